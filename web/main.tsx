@@ -30,8 +30,8 @@ import { fromDkron } from './app/dkron-links.ts';
 import { Layout } from './app/layout.tsx';
 import { lazyPage } from './app/lazy-page.tsx';
 import { EmptyState } from './components/card.tsx';
+import { UndoDeletion } from './jobs/undo-deletion.tsx';
 import { CalendarsPage } from './pages/calendars.tsx';
-import { ClusterPage } from './pages/cluster.tsx';
 import { JobPage } from './pages/job.tsx';
 import { JobsPage } from './pages/jobs.tsx';
 import { NodesPage } from './pages/nodes.tsx';
@@ -46,6 +46,9 @@ import { WorkflowGridPage } from './pages/workflow-grid.tsx';
 import { WorkflowsPage } from './pages/workflows.tsx';
 
 const AdminPage = lazyPage(async () => (await import('./pages/admin.tsx')).AdminPage);
+const ClusterPage = lazyPage(async () => (await import('./pages/cluster.tsx')).ClusterPage);
+const DeletedJobsPage = lazyPage(async () => (await import('./pages/deleted-jobs.tsx')).DeletedJobsPage);
+const ImportPage = lazyPage(async () => (await import('./pages/import.tsx')).ImportPage);
 const EditorPage = lazyPage(async () => (await import('./pages/editor.tsx')).EditorPage);
 
 /**
@@ -85,7 +88,12 @@ if (root !== null) {
           <Layout>
             <Switch>
               <Route path="/" component={OverviewPage} />
-              <Route path="/jobs" component={JobsPage} />
+              <Route path="/jobs">
+                <UndoDeletion />
+                <JobsPage />
+              </Route>
+              <Route path="/deleted" component={DeletedJobsPage} />
+              <Route path="/import" component={ImportPage} />
               <Route path="/new">
                 <EditorPage />
               </Route>

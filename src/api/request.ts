@@ -30,6 +30,7 @@ import type { Denial } from './access/denials.ts';
 import type { People } from './access/people.ts';
 import type { TokenCache } from './access/token-cache.ts';
 import type { Backend } from './backend.ts';
+import type { BackupStatus } from './backup/schemas.ts';
 import { levelIssues } from './cluster/level-issues.ts';
 import type { DiskUsage } from './disk/schemas.ts';
 import type { JsonOut } from './json.ts';
@@ -63,6 +64,8 @@ export interface ApiContext {
   readonly doctor?: DoctorPort;
   /** The path or URL of `backup-dir`, if continuous backup is on. */
   readonly archiveLocation?: string;
+  /** Present with `backup-dir`. */
+  readonly backupStatus?: () => Promise<BackupStatus>;
   /** Present with `await-restore`. */
   readonly restoreGate?: RestoreGate;
   /** If so, the cluster refuses a full restore. */

@@ -1,4 +1,6 @@
 /** A server's use of `backup-dir`: the schedule, the watch for other clusters' backups, and the report for `doctor`. */
+import { backupStatusReader } from '../api/backup/backup-status.ts';
+import type { BackupStatus } from '../api/backup/schemas.ts';
 import type { BackupReport } from '../api/doctor/node-report.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { readSpans } from '../backup/archive/span.ts';
@@ -34,6 +36,7 @@ const SKEW_MS_MAX = 60_000;
 export class NodeBackups {
   readonly store: TreeStore;
   readonly catalog: BackupCatalog;
+  readonly status: () => Promise<BackupStatus>;
   #listed: { readonly listing: BackupListing; readonly nowMs: number } | undefined;
   readonly #options: NodeBackupsOptions;
   readonly #startedMs: number;
@@ -52,6 +55,8 @@ export class NodeBackups {
     const store = openStore(settings.backupDir);
     this.store = settings.backupContinuous && !isS3(settings.backupDir) ? limitedStore(store) : store;
     this.catalog = new BackupCatalog(this.store, { cluster: settings.cluster, uuid, formerClusters });
+    const archive = settings.backupContinuous ? this.store : null;
+    this.status = backupStatusReader({ ...options, catalog: this.catalog, archive });
     this.#startedMs = clock.now();
     this.#startedEmpty = !this.#hadJobs();
   }

@@ -6,9 +6,9 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
+import { API } from '../api/dispatch.ts';
 import { IncidentReporter } from '../api/incidents/incident-reporter.ts';
 import { AttentionWatch } from '../api/problems/attention-watch.ts';
-import { API } from '../api/dispatch.ts';
 import {
   type ApiContext,
   CHANGE_STREAMS_MAX,
@@ -250,6 +250,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     access,
     clusterProblems: () => backend.clusterProblems.list(),
     diskUsage: outlook.diskUsage,
+    ...(backups && { backupStatus: backups.status }),
     ...(backups && archiver && { archiveLocation: backups.store.place }),
     ...(backups && settings.awaitRestore && { restoreGate: backups.createRestoreGate() }),
     // A read through the backend waits until the reader has the applied entries.

@@ -344,12 +344,11 @@ export class FakeBackend implements Backend {
   };
 
   readonly audit: Backend['audit'] = {
-    list: async () => ({
-      items: this.auditItems,
-      next: null,
-      newest: { change: 0, run: 0, refusal: 0 },
-      index: this.index,
-    }),
+    list: async () => {
+      const newest = { change: 0, run: 0, refusal: 0 };
+      return { items: this.auditItems, next: null, newest, index: this.index };
+    },
+    deletedJobs: async () => ({ items: [], next: null, index: this.index }),
     versions: async (job) => {
       const view = this.stored.get(job);
       const current = view && { index: view.modifiedIndex, atMs: NOW_MS, job: view.job, isCurrent: true };

@@ -56,6 +56,7 @@ export interface Tab extends Omit<Locator, 'first' | 'filter' | 'waitFor' | 'tex
   evaluate(script: string): Promise<unknown>;
   screenshot(options: { readonly path: string; readonly fullPage?: boolean }): Promise<unknown>;
   waitForTimeout(ms: number): Promise<void>;
+  waitForEvent(event: 'download'): Promise<{ suggestedFilename(): string; path(): Promise<string> }>;
   /** Intercepts matching requests. */
   route(url: RegExp, handler: (route: Route) => Promise<void>): Promise<void>;
   on(event: 'request', listener: (request: { url(): string }) => void): void;

@@ -274,7 +274,7 @@ test('bulk delete removes children before parents, and reports a job that no lon
   await dialog.filter({ hasText: 'del-a, del-b, del-c' }).waitFor();
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click();
 
-  await tab.getByText('del-a, del-b: was deleted.').waitFor();
+  await tab.getByText('del-a, del-b were deleted.').waitFor();
   await tab.getByText(/^del-c: was not changed: .*del-c/).waitFor();
 });
 

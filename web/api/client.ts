@@ -62,8 +62,9 @@ export async function fetchJson<Body>(path: string, request: Request = {}): Prom
 /** Returns the raw response, for streaming. Throws on an error status. Retries writes with an idempotency key. */
 export async function fetchResponse(path: string, request: Request): Promise<Response> {
   const { method = 'GET', body, headers, signal } = request;
-  // A check is a POST but writes nothing.
-  if (method === 'GET' || path.startsWith('/v1/check') || path.endsWith('/backfills/check')) return send(path, request);
+  // Checks and plans are POST requests, but write nothing.
+  if (method === 'GET' || /^\/v1\/(check|plan)/.test(path) || path.endsWith('/backfills/check'))
+    return send(path, request);
   const fingerprint = JSON.stringify([method, path, body, headers]);
   const key = keyOf(path, fingerprint);
   for (let tries = 1; ; tries += 1) {
@@ -121,7 +122,7 @@ export function selection(fields: QueryFields): string {
   return text === '' ? '' : `?${text}`;
 }
 
-function warningOf({ headers }: Response): string | null {
+export function warningOf({ headers }: Response): string | null {
   const text = headers.get('Carillon-Warning');
   if (text === null) return null;
   try {

@@ -68,11 +68,13 @@ async function reloadSoon(query: Query): Promise<void> {
 
 function isAffected(path: string, { jobs, nodes, cluster }: ChangeEvent): boolean {
   const { pathname, searchParams } = new URL(path, 'http://server');
-  if (/^\/v1\/(cluster|settings|whoami)$/.test(pathname)) return nodes || cluster;
+  if (/^\/v1\/(cluster|cluster\/backups|settings|whoami)$/.test(pathname)) return nodes || cluster;
   // Pauses and limits can affect any response about jobs.
   if (cluster || jobs === 'all') return true;
   // Workers are nodes.
   if (nodes && pathname.startsWith('/v1/queues')) return true;
+  // Every run changes its job, and searching the audit log that often would be wasteful.
+  if (pathname === '/v1/deleted-jobs') return false;
   if (pathname === '/v1/members') return nodes || jobs.length > 0;
   // A workflow run includes jobs other than the one that it is listed under.
   if (pathname.startsWith('/v1/workflows')) return jobs.length > 0;

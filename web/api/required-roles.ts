@@ -38,6 +38,7 @@ export const REQUIRED_ROLES = {
   'message-dismiss': 'operator',
   'node-drain': 'operator',
   'server-add': 'admin',
+  backup: 'admin',
   transfer: 'admin',
   'token-list': 'admin',
 } as const satisfies Readonly<Record<string, Role>>;

@@ -1,12 +1,13 @@
 /** Global search for jobs, runs and nodes. The `/` key focuses it. */
 import { type KeyboardEvent, useEffect, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
+import type { DeletedJob } from '../../src/api/audit/schemas.ts';
 import type { Member } from '../../src/api/cluster/schemas.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { Run } from '../../src/api/runs/schemas.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import { encodeSegment, fetchJson, query } from '../api/client.ts';
-import { useApi } from '../api/queries.ts';
+import { type Page, useApi } from '../api/queries.ts';
 import { useDebounced } from '../format/time.ts';
 import { EXEC_JOB } from '../jobs/job-list.ts';
 import { workflowPath } from '../workflows/workflow-text.ts';
@@ -123,6 +124,10 @@ function useHits(text: string): readonly Hit[] {
   const jobs = useApi<readonly Job[]>(path, false).data;
   const members = useApi<readonly Member[]>(text === '' ? null : '/v1/members', false).data;
   const run = useApi<Run>(isRun ? `/v1/runs/${encodeSegment(text)}` : null, false).data;
+  // Searching the audit log is slower, so it is the fallback.
+  const hasNoJob = jobs?.path === path && jobs.body.length === 0;
+  const deletedPath = hasNoJob ? `/v1/deleted-jobs${query({ find: text, limit: JOBS_MAX })}` : null;
+  const deleted = useApi<Page<DeletedJob>>(deletedPath, false).data;
   if (text === '') return [];
   const isAnswer = jobs?.path === path;
   const named = isAnswer ? jobs.body.filter(({ name }) => name !== EXEC_JOB) : [];
@@ -142,6 +147,11 @@ function useHits(text: string): readonly Hit[] {
       href: `/jobs/${encodeSegment(name)}`,
       text: name,
       what: displayname || (owner === '' ? 'job' : `job owned by ${owner}`),
+    })),
+    ...(deleted?.path === deletedPath ? deleted.body.items : []).map(({ name }) => ({
+      href: `/deleted${query({ q: name })}`,
+      text: name,
+      what: 'deleted job',
     })),
     ...nodes.map(({ Name: name }) => ({ href: `/runs${query({ node: name })}`, text: name, what: 'node' })),
   ];

@@ -34,6 +34,8 @@ const MENU = [
 /** Maps pages without a menu item to the item to highlight. */
 const MENU_PARENTS: Readonly<Record<string, string>> = {
   '/new': '/jobs',
+  '/import': '/jobs',
+  '/deleted': '/jobs',
   '/search': '/runs',
   '/calendars': '/upcoming',
 };

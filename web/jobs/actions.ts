@@ -2,12 +2,14 @@
 
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
+import type { Version } from '../../src/api/audit/schemas.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { isPaused, needsPayload } from '../api/api-types.ts';
 import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query, type Reply, selection } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { client } from '../api/queries.ts';
 import { recordWarning } from '../api/write-warnings.ts';
+import { noteDeleted, noteRestored } from './last-deletion.ts';
 
 /** Resolves to a phrase that follows the job's name in the result message. */
 export type JobAction = (job: string) => Promise<string>;
@@ -59,17 +61,54 @@ export function undoOf(outcomes: readonly ActionResult[]): {
   return { jobs: outcomes.filter(({ text }) => text === DISABLED).map(({ job }) => job), order: enableJob };
 }
 
-export const deleteJob: JobAction = async (job) => {
-  await fetchJson(`/v1/jobs/${encodeSegment(job)}`, { method: 'DELETE' });
-  return 'was deleted';
-};
+export const deleteJob: JobAction = (job) => remove(job, {});
+
+/** `UndoDeletion` reports this result. */
+export const DELETED = 'was deleted';
 
 /** Deletes the job only if it has not changed since the user saw it. */
 export function deleteVersion(job: Job): JobAction {
-  const headers = { 'If-Match': `"${job.modified_index}"` };
+  return (name) => remove(name, { 'If-Match': `"${job.modified_index}"` });
+}
+
+async function remove(name: string, headers: Readonly<Record<string, string>>): Promise<string> {
+  const path = `/v1/jobs/${encodeSegment(name)}`;
+  // The response to a deletion lacks the pause. A repeated deletion finds no job here, but must still be sent.
+  const before = await fetchJson<Job>(path).catch((error: unknown) =>
+    isOutcomeUnknown(error) ? Promise.reject(error) : undefined,
+  );
+  const { body } = await fetchJson<Job>(path, { method: 'DELETE', headers });
+  noteDeleted({ ...body, paused: before?.body.paused ?? null });
+  return DELETED;
+}
+
+/** Never replaces a job that has taken the name since. */
+export async function restoreDeleted(name: string, version: number): Promise<string> {
+  const path = `/v1/jobs/${encodeSegment(name)}/versions/${version}/restore`;
+  await fetchJson(path, { method: 'POST', headers: { 'If-None-Match': '*' } }).catch((error: unknown) => {
+    throw error instanceof ApiError && error.status === 412
+      ? new ApiError(412, 'a job with this name exists again')
+      : error;
+  });
+  noteRestored(name);
+  return 'was restored';
+}
+
+/** Also renews a job's own pause, which is not part of its definition. */
+export function undoDeletion(deleted: readonly Job[]): JobAction {
   return async (name) => {
-    await fetchJson(`/v1/jobs/${encodeSegment(name)}`, { method: 'DELETE', headers });
-    return 'was deleted';
+    const path = `/v1/jobs/${encodeSegment(name)}`;
+    const { modified_index: index = 0, paused = null } = deleted.find((job) => job.name === name) ?? {};
+    const { body: versions } = await fetchJson<readonly Version[]>(`${path}/versions?consistent=true`);
+    const last = versions.find(({ version }) => version <= index);
+    if (last === undefined) throw new ApiError(404, 'its definition is no longer retained');
+    const result = await restoreDeleted(name, last.version);
+    if (paused === null || paused.label !== undefined || !isPaused({ paused })) return result;
+    const pause = query({ reason: paused.reason, until: paused.until, hold: paused.hold ? 'true' : '' });
+    await post(name, `pause${pause}`).catch((error: unknown) =>
+      recordWarning(path, `it was restored, but could not be paused again: ${textOf(error)}`),
+    );
+    return result;
   };
 }
 

@@ -11,6 +11,7 @@ import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { count } from '../format/text.ts';
 import {
   type ActionResult,
+  DELETED,
   deleteJob,
   disableJob,
   enableJob,
@@ -21,6 +22,7 @@ import {
   undoOf,
   useJobActions,
 } from './actions.ts';
+import { forgetDeletion } from './last-deletion.ts';
 import { LostRuns } from './lost-runs.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
 
@@ -50,7 +52,7 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
   const what = names.length === 1 ? (names[0] ?? '') : count(names.length, 'job');
   const perform = (order: JobAction, jobs = names) => {
     setDialog(undefined);
-    actions.mutate({ jobs, order }, { onSuccess: (next) => report(next) });
+    actions.mutate({ jobs, order }, { onSuccess: (next) => report(next.filter(({ text }) => text !== DELETED)) });
   };
   const report = (next: readonly ActionResult[]) => {
     onChoose(next.filter(({ hasFailed }) => hasFailed).map(({ job }) => job));
@@ -118,7 +120,10 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
           yes="Delete"
           isDestructive
           onNo={() => setDialog(undefined)}
-          onYes={() => perform(deleteJob)}
+          onYes={() => {
+            forgetDeletion();
+            perform(deleteJob);
+          }}
         >
           {list}
           <p>Run history is deleted too. Running attempts are allowed to finish.</p>

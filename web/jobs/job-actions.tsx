@@ -13,6 +13,7 @@ import { showToast } from '../components/toast.ts';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { EnqueueButton } from '../runs/enqueue-button.tsx';
 import {
+  DELETED,
   deleteVersion,
   disableJob,
   enableJob,
@@ -23,6 +24,7 @@ import {
   useJobActions,
 } from './actions.ts';
 import { BackfillDialog } from './backfill-dialog.tsx';
+import { forgetDeletion } from './last-deletion.ts';
 import { LostRuns } from './lost-runs.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
 
@@ -40,7 +42,7 @@ export function JobActions({ job }: { readonly job: Job }) {
       {
         onSuccess: ([outcome]) => {
           if (outcome === undefined || outcome.hasFailed) return;
-          showToast(`${job.name} ${outcome.text}.`);
+          if (outcome.text !== DELETED) showToast(`${job.name} ${outcome.text}.`);
           onDone?.();
         },
       },
@@ -117,7 +119,10 @@ export function JobActions({ job }: { readonly job: Job }) {
           yes="Delete"
           isDestructive
           onNo={() => setDialog(undefined)}
-          onYes={() => perform(deleteVersion(dialog), () => navigate('/jobs'))}
+          onYes={() => {
+            forgetDeletion();
+            perform(deleteVersion(dialog), () => navigate('/jobs'));
+          }}
         >
           <p>This deletes the job and its run history. Running attempts are allowed to finish.</p>
           <LostRuns jobs={[job.name]} />

@@ -1,4 +1,5 @@
 /** Empty states for jobs, and the button that creates one. */
+import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Allowed } from '../api/permissions.ts';
 import { EmptyState } from '../components/card.tsx';
@@ -13,7 +14,14 @@ export function NoSuchJob({ name }: { readonly name: string }) {
 
 export function NoJobs() {
   return (
-    <EmptyState title="No jobs yet">
+    <EmptyState
+      title="No jobs yet"
+      action={
+        <div className="act">
+          <OtherJobSources />
+        </div>
+      }
+    >
       A job defines what to run and when.
       <Allowed to="put">
         <Link href="/new" className="btn main">
@@ -22,6 +30,21 @@ export function NoJobs() {
       </Allowed>
       Or use the CLI: <code>carillon job add hello --schedule "@every 1m" --command date</code>
     </EmptyState>
+  );
+}
+
+export function OtherJobSources(): ReactNode {
+  return (
+    <>
+      <Link href="/deleted" className="btn">
+        Recently deleted
+      </Link>
+      <Allowed to="put">
+        <Link href="/import" className="btn">
+          Import a crontab
+        </Link>
+      </Allowed>
+    </>
   );
 }
 

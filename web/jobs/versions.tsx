@@ -10,6 +10,7 @@ import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
 import { isDocument } from '../format/job-document.ts';
 import { formatTimeWithZone } from '../format/time.ts';
+import { RestoreLimits } from './undo-deletion.tsx';
 
 const SHOWN = 5;
 
@@ -114,7 +115,7 @@ function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
       onYes={onYes}
     >
       {current === undefined ? (
-        <p>The job was deleted. Restoring it brings back its definition, but not its run history.</p>
+        <RestoreLimits action="Restoring" />
       ) : changes?.length === 0 ? (
         <p>This version is identical to the current one.</p>
       ) : (

@@ -15,6 +15,7 @@ import { showToast } from '../components/toast.ts';
 import type { Status } from '../format/status.ts';
 import { capitalize, count } from '../format/text.ts';
 import { duration, fromNow, useNow } from '../format/time.ts';
+import { BackupsCard } from '../monitoring/backups-card.tsx';
 import { DiskCard } from '../monitoring/disk-card.tsx';
 import { countUnreachable } from '../monitoring/health.ts';
 
@@ -49,7 +50,7 @@ export function ClusterPage() {
                 <th>Name</th>
                 <th>Role</th>
                 <th>Log</th>
-                <th />
+                <td />
               </tr>
             </thead>
             <tbody>
@@ -102,6 +103,7 @@ export function ClusterPage() {
         {cluster?.links !== undefined && <LinksCard links={cluster.links} />}
         {/* Metrics cover all jobs, so scoped tokens cannot read them. */}
         {!isLimited && <ThisServer />}
+        <BackupsCard problems={cluster?.problems} />
         {!isLimited && <DiskCard />}
       </div>
       <UndeliveredCard />

@@ -18,7 +18,7 @@ import { count, queuedText } from '../format/text.ts';
 import { formatTime, formatTimeWithZone, fromNow, untilNext, useDebounced, useNow, useZone } from '../format/time.ts';
 import { BulkActions } from '../jobs/bulk-actions.tsx';
 import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
-import { NewJob, NoJobs } from '../jobs/no-jobs.tsx';
+import { NewJob, NoJobs, OtherJobSources } from '../jobs/no-jobs.tsx';
 import { useHasLeader } from '../monitoring/health.ts';
 import { type Marker, markersOf } from '../timeline/markers.ts';
 
@@ -89,7 +89,12 @@ export function JobsPage() {
       <PageHeader
         title={isKnown ? `${count(total, 'job')}${isFiltered ? ' found' : ''}` : 'Jobs'}
         tab="Jobs"
-        actions={<NewJob />}
+        actions={
+          <>
+            <OtherJobSources />
+            <NewJob />
+          </>
+        }
       />
       <ErrorMessage error={found.error} />
       <div className="filters">

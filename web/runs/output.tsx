@@ -4,6 +4,7 @@ import { type CSSProperties, useEffect, useMemo, useRef, useState } from 'react'
 import { flushSync } from 'react-dom';
 import type { Execution } from '../../src/api/runs/schemas.ts';
 import { encodeSegment, fetchResponse, query } from '../api/client.ts';
+import { saveResponse } from '../api/download.ts';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
@@ -165,11 +166,7 @@ function hasScrolledUp(box: Element, previousTopPx: number): boolean {
 async function download({ run, node_name: node }: Execution): Promise<void> {
   try {
     const response = await fetchResponse(`/v1/runs/${encodeSegment(run)}/logs${query({ node })}`, {});
-    const link = document.createElement('a');
-    link.href = URL.createObjectURL(await response.blob());
-    link.download = `${run}-${node}.txt`;
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 1_000);
+    await saveResponse(response, `${run}-${node}.txt`);
   } catch {
     showToast('The download failed. Try again.');
   }

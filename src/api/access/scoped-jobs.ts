@@ -40,6 +40,7 @@ export function scopedJobs(guard: ScopeGuard): Backend['jobs'] {
 export function scopedAudit({ unscoped, own, job }: ScopeGuard): Backend['audit'] {
   return {
     list: (filter) => unscoped.audit.list({ ...filter, ...own }),
+    deletedJobs: (filter) => unscoped.audit.deletedJobs({ ...filter, ...own }),
     async versions(name) {
       await job(name);
       const found = await unscoped.audit.versions(name);

@@ -1,8 +1,9 @@
 import { listOf } from '../../base/json/shape.ts';
+import { pageOf } from '../common-schemas.ts';
 import { PUT_JOB } from '../job-schemas.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { auditCursor, numberUpTo, past, plain, wholeNumber, yesOrNo } from '../query-parsers.ts';
-import { AUDIT_PAGE, VERSION, WHOLE_VERSION } from './schemas.ts';
+import { AUDIT_PAGE, DELETED_JOB, VERSION, WHOLE_VERSION } from './schemas.ts';
 
 export const AUDIT_OPERATIONS = {
   audit: {
@@ -23,6 +24,19 @@ export const AUDIT_OPERATIONS = {
       after: param(auditCursor, 'the `newest` of an earlier response, to list only later entries'),
     },
     answer: AUDIT_PAGE,
+    isRead: true,
+  },
+  'deleted-jobs': {
+    does: 'lists the deleted jobs that can be restored and whose names are unused, most recently deleted first',
+    role: 'viewer',
+    http: ['GET /v1/deleted-jobs'],
+    nats: 'job.list-deleted',
+    query: {
+      find: param(plain, 'a case-insensitive substring of the name'),
+      limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
+      cursor: param(wholeNumber, 'the `next` of the previous page'),
+    },
+    answer: pageOf(DELETED_JOB),
     isRead: true,
   },
   versions: {

@@ -18,6 +18,7 @@ import type { AuditView, VersionView } from './list-audit.ts';
 
 export const AUDIT_HANDLERS = {
   audit: listAudit,
+  'deleted-jobs': listDeletedJobs,
   versions: listVersions,
   version: getVersion,
   'version-restore': restoreVersion,
@@ -110,6 +111,18 @@ function writeAuditValue(standing: AuditedFields | undefined, name: string): Jso
   const value = new Map(Object.entries(standing ?? {})).get(name) ?? null;
   if (typeof value !== 'number' || !name.endsWith('Ms')) return value;
   return name.startsWith('keep') ? formatDuration(value) : writeInstant(value);
+}
+
+async function listDeletedJobs({ backend }: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { find = '', limit = LIMIT, cursor = null } = readFields(OPERATIONS['deleted-jobs'].query, request.query);
+  const page = await backend.audit.deletedJobs({ find, limit, cursor });
+  const items = page.items.map(({ name, version, deleted }) => ({
+    name,
+    version,
+    deleted_at: writeInstant(deleted.atMs),
+    deleted_by: writeBy(deleted),
+  }));
+  return { status: 200, headers: indexHeader(page.index), body: { items, next: page.next?.toString() ?? null } };
 }
 
 async function listVersions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -47,7 +47,7 @@ export interface AuditPage {
 }
 
 /** Rows scanned per page. A page that hits this limit is short, but has a cursor. */
-const ROWS_MAX = 20_000;
+export const ROWS_MAX = 20_000;
 const ROWS_PER_SCAN = 200;
 const ROWS_PER_TURN = 1_000;
 
@@ -139,7 +139,11 @@ function firstAfter(
   return low;
 }
 
-async function* rowsBefore(reader: DiskReader, list: AuditList, before: number): AsyncGenerator<Numbered, undefined> {
+export async function* rowsBefore(
+  reader: DiskReader,
+  list: AuditList,
+  before: number,
+): AsyncGenerator<Numbered, undefined> {
   for await (const rows of reader.pages(keys.audit(list, 0), keys.audit(list, before), ROWS_PER_SCAN, true)) {
     for (const { key, value } of rows)
       yield { number: Number(key.slice(key.lastIndexOf('/') + 1)), row: decodeRow<AuditRow>(value) };

@@ -33,6 +33,17 @@ export type Audited = ValueOf<typeof AUDITED>;
 export const AUDIT_PAGE = extend(pageOf(AUDITED), { newest: text('pass this as `after` to get only newer entries') });
 export type AuditPage = ValueOf<typeof AUDIT_PAGE>;
 
+export const DELETED_JOB = object(
+  {
+    name: text('the job name'),
+    version: integer('its last version, for `version-restore`'),
+    deleted_at: time('when the job was deleted'),
+    deleted_by: orNull(text('who deleted it, if known')),
+  },
+  'DeletedJob',
+);
+export type DeletedJob = ValueOf<typeof DELETED_JOB>;
+
 const VERSION_FIELDS = {
   version: integer('the version number, which increases with each change'),
   at: time('when this version was saved'),

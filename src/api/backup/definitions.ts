@@ -2,6 +2,7 @@ import { levelOf } from '../../base/features.ts';
 import { anything, bool, integer, listOf, object, optional, text } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { yesOrNo } from '../query-parsers.ts';
+import { BACKUP_STATUS } from './schemas.ts';
 
 const JOB_RESTORES = object(
   {
@@ -38,6 +39,13 @@ export const BACKUP_OPERATIONS = {
     },
     answer: text('gzipped JSON Lines'),
     file: 'application/gzip',
+  },
+  'backup-status': {
+    does: "shows the last scheduled backup and how far the archive reaches, according to this server's `backup-dir`",
+    role: 'viewer',
+    http: ['GET /v1/cluster/backups'],
+    nats: 'cluster.backups',
+    answer: BACKUP_STATUS,
   },
   'job-restores': {
     does: 'lists the deleted jobs whose runs were restored into a job',

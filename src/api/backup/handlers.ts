@@ -17,12 +17,16 @@ import { invalidField, isConsistent, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
 import { expectResult, submit, writeAuditNote } from '../submit.ts';
 
-export const BACKUP_HANDLERS = { backup: getBackup, restore: applyRestoreStep };
+export const BACKUP_HANDLERS = { backup: getBackup, 'backup-status': getBackupStatus, restore: applyRestoreStep };
 
 /** The response starts at the first of these limits. */
 const HELD_BACK_MS = 1_000;
 const HELD_BACK_BYTES = 1024 * 1024;
 const STALE_WARNING = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
+
+async function getBackupStatus({ backupStatus }: ApiContext): Promise<ApiResponse> {
+  return { status: 200, headers: {}, body: (await backupStatus?.()) ?? { state: 'off' } };
+}
 
 async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, request.query);

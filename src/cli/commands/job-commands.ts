@@ -77,6 +77,7 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   execute: START,
   diff: ROLLBACK,
   undo: ROLLBACK,
+  undelete: ROLLBACK,
   revert: ROLLBACK,
   rollback: ROLLBACK,
   restore: ROLLBACK,

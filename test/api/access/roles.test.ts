@@ -20,7 +20,7 @@ const ROLES: readonly Role[] = ['metrics', 'viewer', 'runner', 'operator', 'admi
 const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
   metrics: [],
   viewer: words(`
-    list get check plan versions version job-contents
+    list get check plan versions version job-contents deleted-jobs backup-status
     fires missed why preview score starts calendars calendar
     runs run-list run-search run-find run-count run-get logs failures executions execution busy batch batch-results
     queues queue queue-history queue-failures queue-retrying attention queue-purge-get ranges workflows workflow

@@ -74,7 +74,7 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
 };
 
 /** A release below this feature level lacks the route. */
-const READ_LEVELS: Readonly<Record<string, number>> = { 'job-restores': levelOf('job-restores') };
+const READ_LEVELS: Readonly<Record<string, number>> = { 'job-restores': levelOf('job-restores'), 'deleted-jobs': 16 };
 
 export class Coverage {
   /** By group and name. */

@@ -114,7 +114,10 @@ test('the CLI pauses a queue with a reason, and resumes it', async () => {
   assert.match(shown, /^paused: .* provider outage$/m);
   assert.match(listed, /^held +1 .* paused: provider outage/m);
   assert.match(await cli('run', 'wait', id), /^hello/);
-  assert.equal(await cli('queue', 'delete', 'held'), 'queue held is deleted\ndeleted with it: 1 finished run');
+  assert.match(
+    await cli('queue', 'delete', 'held'),
+    /^queue held is deleted\ndeleted with it: 1 finished run\nto restore only .*$/,
+  );
 });
 
 test('queue delete refuses a job that is not a queue, and queue pause warns that it does not hold its runs', async () => {
@@ -126,13 +129,13 @@ test('queue delete refuses a job that is not a queue, and queue pause warns that
   assert.equal(deleted.code, 125);
   assert.match(deleted.error, /job report was not created as a queue; to delete it: carillon job delete report/);
   assert.match(paused, /^warning: newly enqueued runs still start, because job report does not have on_pause: hold$/m);
-  assert.equal(await cli('job', 'delete', 'report'), 'job report is deleted');
+  assert.match(await cli('job', 'delete', 'report'), /^job report is deleted\nto restore only .*$/);
 });
 
 test('queue delete deletes a worker job that was saved with job put', async () => {
   await cli('job', 'put', '--name', 'mail', '--schedule', '@manually', '--executor', 'worker');
 
-  assert.equal(await cli('queue', 'delete', 'mail'), 'queue mail is deleted');
+  assert.match(await cli('queue', 'delete', 'mail'), /^queue mail is deleted\nto restore only .*$/);
 });
 
 test('the CLI ranks problems by size, acknowledges one, and undoes that', async (context) => {

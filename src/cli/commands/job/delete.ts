@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { Version } from '../../../api/audit/schemas.ts';
 import type { Execution } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
@@ -39,6 +40,7 @@ export function addDelete(group: Command): void {
         const lost = describeContents(before);
         if (lost !== '' && !isJson) session.note(`deleted with it: ${lost}`);
         await noteUndo(session, name);
+        if (!isJson) await noteRestore(session, name);
         if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
       }),
   );
@@ -54,6 +56,22 @@ export async function noteUndo({ ask, note, where }: Session, name: string): Pro
     note(`to undo this: carillon restore ${shellQuote(archive)} --job ${shellQuote(name)} --merge${where}`);
 }
 
+async function noteRestore(session: Session, name: string): Promise<void> {
+  const version = await lastVersion(session, name);
+  if (version?.deleted_at !== undefined)
+    session.note(`to restore only its definition: ${restoreCommand(session, name, version.version)}`);
+}
+
+/** Undefined if the request fails, because a hint must not fail the deletion. */
+async function lastVersion({ ask }: Session, name: string): Promise<Version | undefined> {
+  const reply = await ask({ operation: 'versions', name, query: { consistent: 'true' } }).catch(() => undefined);
+  return reply && itemsOf(reply)[0];
+}
+
+function restoreCommand({ where }: Session, name: string, version: number): string {
+  return `carillon job restore-version ${shellQuote(name)} ${version}${where}`;
+}
+
 async function previewDeletion({ ask, isJson, print }: Session, noun: string, name: string): Promise<void> {
   const reply = await ask({ operation: 'job-contents', name, query: { consistent: 'true' } });
   const contents = describeContents(answerOf(reply)) || 'no runs';
@@ -67,7 +85,8 @@ async function checkIsQueue(session: Session, name: string): Promise<void> {
   const advice = `to delete it: carillon job delete ${name}${session.where}`;
   if (job.on_pause !== 'hold') throw new CodedError('conflict', `job ${name} was not created as a queue; ${advice}`);
   if (!isScheduledJob(job)) return;
-  const restore = `carillon job restore-version ${name} ${job.modified_index}${session.where}`;
+  // Saving an unchanged job raises `modified_index`, but creates no version.
+  const restore = restoreCommand(session, name, (await lastVersion(session, name))?.version ?? job.modified_index);
   session.warn(
     `${name} is a scheduled job with on_pause: hold, and deleting the queue deletes the job; to restore its definition afterwards: ${restore}`,
   );

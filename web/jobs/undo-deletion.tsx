@@ -1,0 +1,79 @@
+/** Offers to undo the last deletion, and says what that cannot bring back. */
+import { useIsMutating } from '@tanstack/react-query';
+import { type ReactNode, useEffect, useRef } from 'react';
+import type { Cluster } from '../../src/api/cluster/schemas.ts';
+import { useApi } from '../api/queries.ts';
+import { ManualLink } from '../components/manual-link.tsx';
+import { showToast } from '../components/toast.ts';
+import { count } from '../format/text.ts';
+import { type ActionResult, undoDeletion, useJobActions } from './actions.ts';
+import { forgetDeletion, useLastDeletion } from './last-deletion.ts';
+
+const NAMES_MAX = 10;
+
+export function UndoDeletion(): ReactNode {
+  const deleted = useLastDeletion();
+  const actions = useJobActions();
+  // A bulk deletion may still be in progress.
+  const isBusy = useIsMutating() > 0;
+  const card = useRef<HTMLElement>(null);
+  const isShown = deleted.length > 0;
+  useEffect(() => {
+    if (isShown) card.current?.focus();
+  }, [isShown]);
+  if (!isShown) return null;
+  const names = deleted.map(({ name }) => name).sort();
+  const close = (): void => {
+    forgetDeletion();
+    actions.reset();
+    document.getElementById('content')?.focus();
+  };
+  const onSuccess = (results: readonly ActionResult[]): void => {
+    if (results.some(({ hasFailed }) => hasFailed)) return;
+    showToast(`${subjectOf(names)} restored.`);
+    close();
+  };
+  // Parents were deleted last, and must be restored first.
+  const undo = (): void =>
+    actions.mutate({ jobs: deleted.map(({ name }) => name).reverse(), order: undoDeletion(deleted) }, { onSuccess });
+  return (
+    <section className="card paragraphs undo" aria-labelledby="deletion" ref={card} tabIndex={-1}>
+      <div className="row">
+        <b id="deletion">{subjectOf(names)} deleted.</b>
+        <div className="act">
+          <button type="button" className="main" disabled={isBusy} onClick={undo}>
+            Undo
+          </button>
+          <button type="button" disabled={isBusy} onClick={close}>
+            Close
+          </button>
+        </div>
+      </div>
+      <RestoreLimits action="Undo" />
+      {actions.data
+        ?.filter(({ job, hasFailed }) => hasFailed && names.includes(job))
+        .map(({ job, text }) => (
+          <p key={job} className="fault" role="alert">
+            {job} {text}
+          </p>
+        ))}
+    </section>
+  );
+}
+
+export function RestoreLimits({ action }: { readonly action: string }): ReactNode {
+  const hasArchive = useApi<Cluster>('/v1/cluster').data?.body.archive !== undefined;
+  return (
+    <p className="soft">
+      {action} brings back a job’s definition, but not its backlog, kept failures, queue schedules or run history.{' '}
+      {hasArchive ? 'An admin can instead' : 'If you have a backup, an admin can instead'}{' '}
+      <ManualLink section="backup#undo-a-deletion">restore the job with its backlog</ManualLink>
+      {hasArchive && ' from the archive'}.
+    </p>
+  );
+}
+
+function subjectOf(names: readonly string[]): string {
+  if (names.length === 1) return `${names[0]} was`;
+  return `${names.length > NAMES_MAX ? count(names.length, 'job') : names.join(', ')} were`;
+}
