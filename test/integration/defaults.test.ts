@@ -110,7 +110,7 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     },
   };
 
-  for (const [way, saveAll] of Object.entries(savers))
+  for (const [index, [way, saveAll]] of Object.entries(savers).entries())
     test(`minimal jobs that are saved by ${way} get each default`, async () => {
       const request = (name: string, path: string) => ({
         ...{ name: `${way}-${name}`, ...MANUAL, executor: 'http' },
@@ -118,7 +118,8 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
       });
       const owner = `${way}@example.org`;
       const dump = `${way}-dump`;
-      const timing = { schedule: '30 2 29 2 *', timezone: 'Europe/Berlin' };
+      // With the same schedule, `apply` would warn about a renamed job.
+      const timing = { schedule: `${30 + index} 2 29 2 *`, timezone: 'Europe/Berlin' };
       await saveAll([
         { name: dump, ...timing, command: 'test -z "$BROKEN" | gzip >/dev/null', owner_email: owner },
         request('error', '/500'),

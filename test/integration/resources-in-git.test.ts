@@ -24,7 +24,7 @@ async function createFolder(
 const job = (name: string, fields: object = {}) => ({
   name,
   schedule: '0 3 * * *',
-  command: 'date',
+  command: `echo ${name}`,
   targets: 1,
   ...fields,
 });
