@@ -7,6 +7,8 @@ import { splitWords } from '../options/split-words.ts';
 const PREFIX = ', output redirected to ';
 const NOTE = new RegExp(`^exit (?:status|code) \\d+(${PREFIX}.*?)(?:, not retried .*)?$`);
 const TOKEN = /#.*|[\d&]?>[>&|]?|\|\||[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`|\$\([^()]*\)|\\.|[^\s;&|()>])+/g;
+/** The first group is the operator with the rest of its line. */
+const HERE_DOCUMENT = /(<<-? ?['"\\]?(\w+)\b.*)\n(?:.*\n)*?\t*\2$/gm;
 const SCRIPT_CHARACTERS_MAX = 8_000;
 const TARGET_CHARACTERS_MAX = 120;
 const TARGETS_MAX = 2;
@@ -37,7 +39,7 @@ interface Outputs {
 }
 
 function targetsInScript(script: string): readonly string[] {
-  const tokens = `${script.replaceAll('\\\n', '')}\n`.match(TOKEN) ?? [];
+  const tokens = `${script.replaceAll('\\\n', '').replace(HERE_DOCUMENT, '$1')}\n`.match(TOKEN) ?? [];
   const targets: string[] = [];
   let inherited: Outputs = { stdout: '', stderr: '' };
   let outputs = inherited;
@@ -46,7 +48,9 @@ function targetsInScript(script: string): readonly string[] {
     const [previous = '', next = ''] = [tokens[at - 1], tokens[at + 1]];
     if (/^[\d&]?>/.test(token)) outputs = redirected(outputs, token, next);
     else if (/^[;&|()\n]/.test(token)) {
-      targets.push(outputs.stderr, ...targetsInShell(words));
+      // The discarded errors of a condition or an optional command do not explain a failure.
+      const mayFail = /^(?:if|elif|while|until)$/.test(words[0] ?? '') || (token === '||' && /^(?:true|:)$/.test(next));
+      targets.push(mayFail && outputs.stderr === '/dev/null' ? '' : outputs.stderr, ...targetsInShell(words));
       if (token === '|' && previous === '1' && /(?:^|\/)(?:logger|systemd-cat|mailx?)$/.test(next)) targets.push(next);
       if (words.join() === 'exec') inherited = outputs;
       [outputs, words] = [inherited, []];

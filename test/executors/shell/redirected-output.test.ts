@@ -15,6 +15,11 @@ test('a failure without output says where the output is redirected', async () =>
     ["sh -c 'false >task.log 2>&1'", 'task.log'],
     ['false 2>&1 >dump', ''],
     ['false "2>text" # 2>comment', ''],
+    ['if command -v sh >/dev/null 2>&1; then false; fi', ''],
+    ['rm lock 2>/dev/null || true; false', ''],
+    ['if ! false 2>task.log; then exit 1; fi', 'task.log'],
+    ["cat >file <<'END'\npassword 2>text\nEND\nfalse", ''],
+    ['false <<END 2>task.log\n2>text\nEND', 'task.log'],
     ['echo cause; false 2>log', ''],
   ] as const) {
     const { reason } = await world.run(command, { cwd: world.directory });
