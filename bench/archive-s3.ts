@@ -104,7 +104,9 @@ async function upload({ timeline, bases: [base] }: Span, copy: Timeline): Promis
       );
     }
   }
-  await Readable.from(uploads).forEach((start) => start(), { concurrency: PARALLEL_UPLOADS });
+  await Readable.from(uploads)
+    .map((start) => start(), { concurrency: PARALLEL_UPLOADS })
+    .toArray();
   return uploads.length;
 }
 

@@ -110,7 +110,7 @@ const NODE: Headings = {
   'Job isolation': ['job-user', 'su-users', 'job-dir', 'job-nice', 'inherit-env'],
   Restarts: ['drain-timeout', 'survive-restarts', 'restart-timeout'],
   NATS: ['nats-*', 'jetstream-*'],
-  Backups: ['backup-*'],
+  Backups: ['backup-*', 'await-restore'],
   Monitoring: [
     'log-*',
     'job-metrics',

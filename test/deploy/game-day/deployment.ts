@@ -76,6 +76,10 @@ export class Deployment {
   }
 
   async remove(): Promise<void> {
-    await this.shell(`${SHOP} down --timeout 1`).finally(() => this.cluster.remove());
+    try {
+      await this.shell(`${SHOP} down --timeout 1`);
+    } finally {
+      await this.cluster.remove();
+    }
   }
 }

@@ -1,10 +1,13 @@
 /** Renaming a job in its file creates a second job, and both run. Finds new jobs that look like such a copy. */
+import type { PlannedJob } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import { namesText } from '../common/output.ts';
 import type { Document, Session } from '../common/session.ts';
-import type { PlannedPut } from './plan.ts';
+import type { LoadedJob } from './job-directory.ts';
 import { allJobs } from './resource-plan.ts';
+
+type PlannedPut = { readonly found: LoadedJob; readonly planned: PlannedJob };
 
 /** `managed` has the names of the jobs that are in the files or will be pruned. */
 export async function withRenameWarnings(

@@ -196,7 +196,8 @@ function isLatestDeletion(session: Session, row: JobRow, [latest, earlier]: read
 }
 
 async function parentsFirst({ session, flags }: Planning, plans: ReadonlyMap<string, Plan>): Promise<readonly Plan[]> {
-  const [ordered, visited] = [new Array<Plan>(), new Set<Plan>()];
+  const ordered: Plan[] = [];
+  const visited = new Set<Plan>();
   const visit = async (plan: Plan): Promise<void> => {
     if (visited.has(plan)) return;
     visited.add(plan);
