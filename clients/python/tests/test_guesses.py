@@ -80,7 +80,8 @@ class GuessTest(unittest.TestCase):
         queue = FakeCluster().client().queue("double")
         queue.work(forward)
 
-        self.assertEqual([queue.enqueue(number).result() for number in (1, 2)], [2, 4])
+        with self.assertLogs("carillon", "WARNING"):
+            self.assertEqual([queue.enqueue(number).result() for number in (1, 2)], [2, 4])
         self.assertEqual(counts, [2, 1, 1])
 
     def test_an_async_handler_may_omit_the_context_behind_a_forwarding_decorator(self):

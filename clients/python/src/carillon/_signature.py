@@ -80,7 +80,7 @@ class _OpaqueDecorator:
             except TypeError as error:
                 if not self._is_rejected_call(error):
                     raise
-            self._takes_context = False
+            self._drop_context()
         return self._function(payload)
 
     async def _await(self, result: Awaitable[Any], payload: Any) -> Any:
@@ -89,8 +89,13 @@ class _OpaqueDecorator:
         except TypeError as error:
             if not self._is_rejected_call(error):
                 raise
-        self._takes_context = False
+        self._drop_context()
         return await self._function(payload)
+
+    def _drop_context(self) -> None:
+        self._takes_context = False
+        name = getattr(self._inner, "__name__", "")
+        logger.warning("the decorator of %s runs twice for this attempt: add the parameter context to avoid that", name)
 
     def _is_rejected_call(self, error: TypeError) -> bool:
         code, name = getattr(self._inner, "__code__", None), getattr(self._inner, "__qualname__", "")
