@@ -119,6 +119,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'omitted-inputs',
   'omitted-results',
   'ordered-delivery',
+  'owed-joins',
   'owed-work',
   'packed-runs',
   'payload-lanes',
