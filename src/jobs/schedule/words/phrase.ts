@@ -63,6 +63,12 @@ function translate(phrase: string): Phrase {
     if (pattern.test(phrase)) throw new UnclearPhrase(question, example);
   const parts = phrase.split(/ ?; ?/).map(readClauses);
   if (parts.length > PARTS_MAX) throw new UnclearPhrase(`has more than ${PARTS_MAX} phrases`);
+  // In "hourly; except Sunday", the second part must not become a schedule of its own at midnight.
+  if (parts.length > 1 && parts.some(({ times, interval, minutes }) => (times ?? interval ?? minutes) === undefined))
+    throw new UnclearPhrase(
+      'is this one schedule? Then omit the semicolon or line break. Otherwise, give each part a time',
+      'hourly except Sunday',
+    );
   const zone = parts.at(-1)?.zone;
   if (parts.some((part) => (part.zone ?? zone) !== zone))
     throw new UnclearPhrase('all phrases share one time zone, which comes last');
@@ -122,7 +128,16 @@ const QUESTIONS: readonly (readonly [pattern: RegExp, question: string, example:
     'do you mean weekdays, from Monday to Friday? To skip holidays, add a calendar',
     'weekdays at 9am',
   ],
-  [/\bevery second (?:of|day|week)/, 'is that a day of the month?', 'monthly on the 2nd at 9am'],
+  [
+    /\b(?:second|third|2nd|3rd)[ -](?:to[ -])?last\b/,
+    'words cannot count back from the end of a month: do you mean the last day, or a fixed day?',
+    'the last Friday of the month at 9am',
+  ],
+  [
+    /\bevery second (?:of|day|week|first|\d+(?:st|nd|rd|th))/,
+    'is that a day of the month?',
+    'monthly on the 2nd at 9am',
+  ],
   [
     new RegExp(`\\b(?:except|but not|excluding) [^;]*(?:between|during|(?:in|of|from) ${MONTH}|${TIME}${TO}${TIME})`),
     'are whole days excluded? Then put the exception last',
