@@ -22,6 +22,7 @@ import type { ConnectOptions, CreateOptions } from './connect-options.ts';
 import { Connection, emitWarning } from './connection.ts';
 import { Deadlines } from './deadlines.ts';
 import { lazyClient } from './lazy-client.ts';
+import { NonRetryableError } from './non-retryable-error.ts';
 import { openTelemetry } from './open-telemetry.ts';
 import { timeoutMsOf } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
@@ -59,7 +60,7 @@ export type { Work, WorkContext } from './work/handler.ts';
 export type { QueueHandler } from './work/pool.ts';
 export type { CloseOptions, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failed request; its `code` identifies the failure. */
-export { CodedError, type Connection, openTelemetry, RefusedRunsError, RunFailedError };
+export { CodedError, type Connection, NonRetryableError, openTelemetry, RefusedRunsError, RunFailedError };
 
 /**
  * Connects to `url`: http://host:8080, https://… or nats://host:4222. Given several addresses, as an array or separated

@@ -1,4 +1,4 @@
-import { AttemptFailure } from '../executors/attempt-failure.ts';
+import { isAttemptFailure } from '../executors/attempt-failure.ts';
 import { RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
 import { Attempt } from './work/attempt.ts';
@@ -67,7 +67,7 @@ export async function runHandler<Payload, Result>(
 }
 
 function failureOf(error: string, thrown: unknown): Omit<HandlerOutcome<never>, 'output' | 'progress'> {
-  if (!(thrown instanceof AttemptFailure)) return { state: 'failed', error, thrown, retry: true };
+  if (!isAttemptFailure(thrown)) return { state: 'failed', error, thrown, retry: true };
   const { how, retryInMs } = thrown;
   const delay = typeof retryInMs === 'number' ? { delayMs: retryInMs } : {};
   return how === 'snoozed'

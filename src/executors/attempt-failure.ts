@@ -33,6 +33,15 @@ export class AttemptFailure extends Error {
   }
 }
 
+/** Unlike `instanceof`, also recognises an error from a handler that imports its own copy of the client library. */
+export function isAttemptFailure(error: unknown): error is AttemptFailure {
+  return error instanceof Error && 'how' in error && 'retryInMs' in error && 'reasonCode' in error;
+}
+
+export function failureReason(text: string): string {
+  return String(text).trim().slice(0, REASON_CHARACTERS_MAX) || 'failed';
+}
+
 export interface FailOptions {
   /** `false` prevents retries; a duration such as `5m`, or milliseconds, sets the retry delay. Default: the job's retry policy. */
   readonly retry?: false | string | number;
@@ -45,7 +54,7 @@ export function failWork(reason: string, { retry }: FailOptions = {}): never {
     throw new TypeError(`fail(): retry must be ${RETRY_HINT_SYNTAX}, not ${JSON.stringify(retry)}`);
   }
   const text = String(reason).trim();
-  throw new AttemptFailure(text.slice(0, REASON_CHARACTERS_MAX) || 'failed', text, null, 'failed', retryInMs);
+  throw new AttemptFailure(failureReason(text), text, null, 'failed', retryInMs);
 }
 
 /** Implements `snooze()`, with which job code ends its attempt and runs again later without using up a retry. */

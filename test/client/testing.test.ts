@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { RefusedRunsError } from '../../src/client/connect.ts';
+import { NonRetryableError, RefusedRunsError } from '../../src/client/connect.ts';
 import { FakeCluster, runHandler } from '../../src/client/testing.ts';
 
 async function setup() {
@@ -126,6 +126,16 @@ test('`runHandler` reports whether the handler succeeded, failed or snoozed, and
     ],
   );
   assert.match(outcomes[4].output, /the result is left out/);
+});
+
+test('a `NonRetryableError` fails the run without a retry, even from another copy of the library', async () => {
+  const own = new NonRetryableError('gone');
+
+  for (const thrown of [own, Object.assign(new Error(own.message), own)]) {
+    const { output: _output, progress: _progress, ...summary } = await runHandler(() => Promise.reject(thrown), null);
+
+    assert.deepEqual(summary, { state: 'failed', error: 'gone', retry: false });
+  }
 });
 
 test("a fake cluster enqueues a batch's follow-up job after the batch's last run, with the counts and results", async () => {

@@ -3,7 +3,7 @@
 import { format } from 'node:util';
 import type { HandBack } from '../../api/workers/definitions.ts';
 import { messageOf } from '../../base/errors.ts';
-import { AttemptFailure, failWork, snoozeWork } from '../../executors/attempt-failure.ts';
+import { type AttemptFailure, failWork, isAttemptFailure, snoozeWork } from '../../executors/attempt-failure.ts';
 import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
@@ -162,7 +162,7 @@ export class Attempt {
 
   #failureOf(error: unknown, log: (description: string) => void): string {
     try {
-      if (error instanceof AttemptFailure) return deliberateFailure(error);
+      if (isAttemptFailure(error)) return deliberateFailure(error);
       const description = describeError(error);
       this.#print(`${description}\n`);
       log(description);

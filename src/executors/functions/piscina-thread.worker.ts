@@ -8,7 +8,7 @@ import { parentPort } from 'node:worker_threads';
 import { forwardLookups } from '../../base/dns/system-thread-lookups.ts';
 import { stackOf } from '../../base/errors.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { AttemptFailure, failWork, snoozeWork } from '../attempt-failure.ts';
+import { failWork, isAttemptFailure, snoozeWork } from '../attempt-failure.ts';
 import {
   GAUGE,
   MEMORY_EXIT_CODE,
@@ -183,7 +183,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
     callSink.write(note);
     return { isSuccess: true, ...kept };
   } catch (error) {
-    if (error instanceof AttemptFailure) {
+    if (isAttemptFailure(error)) {
       if (error.message !== '') callSink.write(`${error.message}\n`);
       const { reason, reasonCode, exitCode, how, retryInMs } = error;
       return {
