@@ -78,6 +78,7 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   diff: ROLLBACK,
   undo: ROLLBACK,
   undelete: ROLLBACK,
+  deleted: 'carillon job list --deleted lists the deleted jobs that can be restored',
   revert: ROLLBACK,
   rollback: ROLLBACK,
   restore: ROLLBACK,

@@ -22,6 +22,7 @@ import {
 } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { nextTryText } from '../run/waiting-notes.ts';
+import { listDeleted } from './list-deleted.ts';
 
 interface ListFlags extends ClientFlags {
   readonly search?: string;
@@ -29,6 +30,7 @@ interface ListFlags extends ClientFlags {
   readonly disabled?: boolean;
   readonly enabled?: boolean;
   readonly paused?: boolean;
+  readonly deleted?: boolean;
   readonly label?: readonly string[];
   readonly metadata?: readonly string[];
   readonly sort?: string;
@@ -36,6 +38,8 @@ interface ListFlags extends ClientFlags {
   readonly start?: string;
   readonly limit?: string;
 }
+
+const LIVE_JOB_FLAGS = ['status', 'disabled', 'enabled', 'paused', 'label', 'metadata', 'sort', 'descending', 'start'];
 
 export function addListCommand(job: Command): void {
   const list = job
@@ -46,6 +50,7 @@ export function addListCommand(job: Command): void {
     .option('--disabled', 'show only disabled jobs')
     .option('--enabled', 'show only enabled jobs')
     .option('--paused', 'show only paused jobs and queues')
+    .addOption(new Option('--deleted', 'list the deleted jobs that can be restored').conflicts(LIVE_JOB_FLAGS))
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
     .addOption(new Option('--metadata <name=value>', 'alias for --label').argParser(collect).hideHelp())
     .option('--sort <field>', 'sort by name, schedule, success_count, error_count, last_success, last_error or next')
@@ -57,6 +62,7 @@ export function addListCommand(job: Command): void {
       '\nExamples:\n  carillon job list --label team=db\n  carillon job list --status failed --sort last_error --descending',
     );
   sessionAction<ListFlags>(list, async (session, flags) => {
+    if (flags.deleted === true) return listDeleted(session, flags);
     const { ask, isJson, print } = session;
     const start = wholeNumber('--start', flags.start ?? '0');
     const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);

@@ -108,6 +108,18 @@ test('with a continuous backup, deleting an idle job prints the command that und
   );
 });
 
+test('`job list --deleted` shows the version that restores a job', SLOW, async () => {
+  const { cli, ok } = await virtualCli();
+  await ok('job delete mail');
+
+  const version = /^mail +(\d+) /m.exec(await ok('job list --deleted'))?.[1];
+
+  assert.equal(await ok('job list --deleted --search other --json'), '[]\n');
+  assert.match((await cli('job list --deleted --paused')).error, /cannot be used with/);
+  await ok(`job restore-version mail ${version}`);
+  assert.equal(await ok('job list --deleted'), 'no deleted jobs\n');
+});
+
 test('`job create NAME -- COMMAND` points to `job add`', async () => {
   const { cli } = await serve();
 
