@@ -48,7 +48,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
       paused: paused && future.period(paused),
       taken: taken && future.period(taken),
       takenProblems: takenProblems?.map((one) => future.period(one)) ?? null,
-      told: told && { ...told, untilMs: future.deadline(told.untilMs) },
+      told: told && { ...future.rewound(told), untilMs: future.deadline(told.untilMs) },
     }),
     timer: (row, { uid }) => [timerId('retention', uid), row.retentionMs],
   }),
