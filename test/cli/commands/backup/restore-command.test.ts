@@ -55,7 +55,10 @@ test('a restore lists only the secrets that are encrypted with another cluster k
     createdMs: NOW_MS,
     modifiedMs: NOW_MS,
   });
-  Object.assign(backend.secrets, { list: async () => [secret('database', lostBox), secret('mail', currentBox)] });
+  Object.assign(backend.secrets, {
+    list: async () => [secret('database', lostBox), secret('mail', currentBox)],
+    users: async () => new Map(),
+  });
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
 
   const { code, out, error } = await cli(['restore', await backupFile()]);
