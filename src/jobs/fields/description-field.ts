@@ -6,7 +6,8 @@ const CHARACTERS_MAX = 4_000;
 
 const lenientText: FieldType<string, string> = {
   ...text,
-  read: (value) => (typeof value === 'string' ? value.slice(0, CHARACTERS_MAX).replace(/\p{Cs}/gu, '') : undefined),
+  read: (value) =>
+    typeof value === 'string' ? value.slice(0, CHARACTERS_MAX).replace(/[\ud800-\udfff]/gu, '') : undefined,
 };
 
 export const DESCRIPTION_FIELD = field({
