@@ -12,7 +12,7 @@ function neededAgents({ cluster }: Scene) {
 async function lostNodes({ cluster }: Scene) {
   const filter = { job: undefined, metadata: {}, limit: 10 };
   const { items } = await cluster.settled(cluster.context.backend.attention.list(filter));
-  for (const { cause } of items) assert.match(cause, /agent a1/);
+  for (const { cause } of items) assert.match(cause, /node a1 was unavailable/);
   return items.map(({ job, kind, lostNode }) => `${job.name} ${kind} ${lostNode}`);
 }
 
@@ -35,7 +35,7 @@ test('the problems that a lost agent causes carry its name from the start, and a
   for (const line of ['frequent missed a1', 'waiting unattended-backlog a1']) assert.ok(seen.has(line), line);
   for (const line of seen) assert.match(line, / a1$/);
   assert.ok(scene.sent.length > 0);
-  for (const { message } of scene.sent) assert.match(message.reason, /agent a1/);
+  for (const { message } of scene.sent) assert.match(message.reason, /node a1 was unavailable/);
   assert.deepEqual(await neededAgents(scene), ['a1']);
   await scene.cluster.start();
   await scene.pass(0.5);

@@ -94,7 +94,7 @@ export function describeNodeShortage(context: WaitContext): string {
 }
 
 export function describeLostAgent(name: string): string {
-  return `agent ${name} was unavailable`;
+  return `node ${name} was unavailable`;
 }
 
 function noExecutor({ executor }: WaitContext): string {

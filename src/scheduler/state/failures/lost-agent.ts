@@ -1,4 +1,5 @@
-/** Attributes a failed or missed run to the loss of an agent. */
+/** Attributes a failed or missed run to the loss of an agent, or of a server that ran it. */
+import { partsOfRun } from '../../../jobs/ids.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import { keys } from '../model/row-keys.ts';
 import { attemptOf } from '../model/run-lookup.ts';
@@ -12,9 +13,7 @@ export function lostAgentOfRun(rows: RowLookup, run: RunRow | undefined): string
     return run.lack.lostNode;
   const attempt = run.judgedBy === undefined ? lastOfTarget(rows, run, 0) : attemptOf(rows, run, ...run.judgedBy);
   // `node-gone`: the attempt was assigned before the loss was noticed, and never arrived.
-  const node =
-    attempt?.reasonCode === 'node-lost' || attempt?.reasonCode === 'node-gone'
-      ? rows.get(keys.node(attempt.node))
-      : undefined;
-  return node === undefined || node.isServer || node.via !== undefined ? undefined : node.name;
+  if (attempt?.reasonCode !== 'node-lost' && attempt?.reasonCode !== 'node-gone') return undefined;
+  // The node's own row may be gone, as after a restore.
+  return rows.get(keys.job(partsOfRun(run.id)[0]))?.job.executor === 'worker' ? undefined : attempt.nodeName;
 }
