@@ -52,7 +52,8 @@ async function serveMarked() {
       file: join(home, 'file'),
       id: path.startsWith('backfill') ? backfill : workflow,
     };
-    const required = command.registeredArguments.filter((one) => one.required);
+    // `restore` needs its file unless it starts empty.
+    const required = command.registeredArguments.filter((one) => one.required || path === 'restore');
     const flags = command.options.filter(({ mandatory }) => mandatory).map(({ long }) => `${long}=s1`);
     if (path === 'cluster replace') flags.push('--no-wait');
     return [...path.split(' '), ...required.map((one) => values[one.name()] ?? 'mail'), ...flags];
