@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { at } from '../api/http-transport.ts';
-import { MINUTE_MS, Scene } from './scene.ts';
+import { BOTH_RECEIVERS, MINUTE_MS, Scene } from './scene.ts';
 
 const MINUTELY = { schedule: '* * * * *' };
 
@@ -123,7 +123,7 @@ const SITUATIONS: Record<string, (scene: Scene) => Promise<unknown>> = {
 
 for (const [title, begin] of Object.entries(SITUATIONS))
   test(`${title} sends nothing`, async () => {
-    const scene = await Scene.start({ moreServers: title === 'a rolling restart' ? 2 : 0 });
+    const scene = await Scene.start({ receivers: BOTH_RECEIVERS, moreServers: title === 'a rolling restart' ? 2 : 0 });
 
     await begin(scene);
     await scene.pass(16);

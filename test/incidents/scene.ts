@@ -1,4 +1,4 @@
-/** A virtual cluster with default settings, polling workers, and two Slack receivers: `ops` gets events, and `team` incidents. */
+/** A virtual cluster with default settings, polling workers, and a Slack receiver of `all-problems`. */
 import assert from 'node:assert/strict';
 import { IncidentReporter } from '../../src/api/incidents/incident-reporter.ts';
 import { AttentionWatch } from '../../src/api/problems/attention-watch.ts';
@@ -17,6 +17,7 @@ import { createSender } from '../messages/create-sender.ts';
 
 export const MINUTE_MS = 60_000;
 export const FOREVER_MS = 1_000 * MINUTE_MS;
+export const BOTH_RECEIVERS = { ops: {}, team: { on: 'incident' } };
 const STEP_MS = 5_000;
 
 interface Worker {
@@ -50,8 +51,7 @@ export class Scene {
       scene.cluster.server.knownLevel = options.level;
       scene.cluster.replica.startAtLevel(options.level);
     }
-    for (const [name, fields] of Object.entries(options.receivers ?? { ops: {}, team: { on: 'incident' } }))
-      scene.addReceiver(name, fields);
+    for (const [name, fields] of Object.entries(options.receivers ?? { ops: {} })) scene.addReceiver(name, fields);
     for (const node of [scene.cluster.server, scene.cluster.agent])
       node.skewMs -= (options.minutesEarly ?? 0) * MINUTE_MS;
     await scene.cluster.start();

@@ -1,12 +1,12 @@
 /** Whenever work stops, the overview shows it, and a default Slack receiver gets its start and its end. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Scene } from './scene.ts';
+import { BOTH_RECEIVERS, Scene } from './scene.ts';
 import { STOPPAGES } from './stoppages.ts';
 
 for (const [title, kind, heard, stop] of STOPPAGES)
   test(`within 15 minutes, people know that ${title}`, async () => {
-    const scene = await Scene.start();
+    const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
     const repair = await stop(scene);
 
     await scene.pass(15);
