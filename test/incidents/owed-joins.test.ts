@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import type { WholeWorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { test } from '../helpers/slow.ts';
-import { Scene } from './scene.ts';
+import { BOTH_RECEIVERS, Scene } from './scene.ts';
 
 const SLOW = { slow: true };
 
 async function diamond() {
-  const scene = await Scene.start();
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
   await scene.job();
   for (const name of ['left', 'right']) await scene.job({ after: 'work', concurrency: 'forbid' }, name);
   await scene.job({ after: 'left, right' }, 'join');
@@ -88,7 +88,7 @@ test('a join that becomes owed while its root is idle needs attention', SLOW, as
 });
 
 test("the runs of a frequent parent do not restart a join's after_timeout", SLOW, async () => {
-  const scene = await Scene.start();
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
   await scene.job({ schedule: '@every 20s' });
   await scene.job({}, 'idle');
   await scene.job({ after: 'work, idle', after_timeout: '1m' }, 'join');

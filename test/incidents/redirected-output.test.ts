@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { failureCause } from '../../src/jobs/runs/failure-cause.ts';
-import { Scene } from './scene.ts';
+import { BOTH_RECEIVERS, Scene } from './scene.ts';
 
 const reason = 'exit status 1, output redirected to /dev/null';
 
 test('incidents and problems say where the output went, which is not a shared cause', async () => {
-  const scene = await Scene.start();
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
   scene.cluster.fateOf = () => ({ runMs: 10, outcome: 'failed', outputBytes: 0, reason });
 
   for (const name of ['a', 'b', 'c']) {
