@@ -30,10 +30,18 @@ export function* checkRestoredView(original: readonly Reading[], restored: reado
     const other = byPath.get(path);
     const texts =
       other?.status === status
-        ? differences(operation, inStableOrder(operation, body), inStableOrder(operation, other.body))
+        ? differences(operation, comparable(operation, body), comparable(operation, other.body))
         : [`status ${status} became ${other?.status}`];
     for (const text of texts) yield { rule: 'restore', text: `${text} (${path})`, circumstances: [] };
   }
+}
+
+/** `full-queue` is listed for only two minutes after a refusal, so the other problems are compared without their totals. */
+function comparable(operation: string, body: unknown): unknown {
+  if (operation !== 'attention' || !isObject(body) || !Array.isArray(body['items']))
+    return inStableOrder(operation, body);
+  const { total: _total, jobs: _jobs, acknowledged: _acknowledged, ...rest } = body;
+  return { ...rest, items: body['items'].filter(({ kind }) => kind !== 'full-queue') };
 }
 
 /** Failures are sorted by `interval_ms`, so two jobs can swap places as time passes. */
