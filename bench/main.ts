@@ -36,6 +36,8 @@ import { describeMachine, measureSync } from './machine.ts';
 import { MEMORY_TARGETS, memory } from './memory/memory.ts';
 import { startNode } from './node.ts';
 import { page } from './page/page.ts';
+import { PATTERNS } from './patterns/loads.ts';
+import { patterns } from './patterns/patterns.ts';
 import { PAYLOAD_LOADS, PAYLOAD_TARGETS, payloads } from './payloads/payloads.ts';
 import { PRODUCTION_LOADS, PRODUCTION_TARGETS, production } from './production/production.ts';
 import { SOAK_TARGETS, soak } from './production/soak.ts';
@@ -96,6 +98,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['dkron', dkron],
   ['queues', queues],
   ['payloads', payloads],
+  ['patterns', patterns],
   ['celery', celery],
   ['production', production],
   ['soak', soak],
@@ -238,6 +241,7 @@ function readScale(): Scale {
     loads: parseSelection('loads', values.loads, [
       ...QUEUE_LOADS,
       ...Object.keys(PAYLOAD_LOADS),
+      ...Object.keys(PATTERNS),
       ...PRODUCTION_LOADS,
       ...DKRON_LOADS,
       ...DISTANCE_LOADS,

@@ -106,8 +106,7 @@ async function measureRate(side: Side, scale: Scale, load: PayloadLoad, add: Add
       endpoint: { kind: side.kind, library: side.library, urls: system.urls },
       bytes: load.bytes,
       natsPort: load.isNats ? (port ?? (system as Cluster).natsPort) : null,
-      // An explicit `--warm-up` is not capped.
-      warmUpSeconds: Math.min(scale.warmUpSeconds, Number.isFinite(scale.warmUpCalls) ? WARM_UP_SECONDS : Infinity),
+      warmUpSeconds: warmUpSecondsOf(scale),
       seconds: scale.loadSeconds ?? SECONDS,
     });
     add(load.title, { perSecond });
@@ -138,10 +137,15 @@ function totalOf({ benchmark, label, rounds = [] }: Figure): Figure {
   return { benchmark, label, measures: { count, maxMs }, note: 'missed or skipped times, in all rounds' };
 }
 
-function labelOf(side: SideKey, title: string): string {
+/** An explicit `--warm-up` is not capped. */
+export function warmUpSecondsOf(scale: Scale): number {
+  return Math.min(scale.warmUpSeconds, Number.isFinite(scale.warmUpCalls) ? WARM_UP_SECONDS : Infinity);
+}
+
+export function labelOf(side: SideKey, title: string): string {
   return `${SIDE_NAMES[side]}: ${title}`;
 }
 
-function shareLabel(title: string): string {
+export function shareLabel(title: string): string {
   return `${labelOf('node', title)}: per second as a share of BullMQ's`;
 }

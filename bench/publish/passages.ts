@@ -3,6 +3,7 @@ import { BEST_POOL, CARILLON_WORKERS, CELERY_WORKERS } from '../celery/celery.ts
 import { BASELINE, FETCH, IDLE, LATENESS } from '../dkron/labels.ts';
 import { DKRON_MEMORY } from '../figure.ts';
 import { formatNumber, table } from '../markdown.ts';
+import { PATTERNS } from '../patterns/loads.ts';
 import { LATENCY, PAYLOAD_LOADS, TEN_KILOBYTES } from '../payloads/payloads.ts';
 import { CRON_LATENESS } from '../production/cron-job.ts';
 import { DELAYED } from '../queues/delayed.ts';
@@ -14,7 +15,7 @@ import { failoverLabel } from '../raft/failover.ts';
 import { dueLabel } from '../schedules/due-at-once.ts';
 import { AFTER_BURST, BURST, NOT_EXACTLY_ONCE, SAVE, STORED } from '../schedules/schedules.ts';
 import { figureOf, figuresOf, measured, originOf, type Result, type ResultName } from './results.ts';
-import { formatFigure, listOf, type Measurement, type Shown, tableOf } from './tables.ts';
+import { cellOf, filledTable, formatFigure, listOf, type Measurement, type Shown, tableOf } from './tables.ts';
 
 interface Passage {
   readonly from: readonly ResultName[];
@@ -30,6 +31,7 @@ export const PASSAGES: Readonly<Record<string, Passage>> = {
   queues: { from: ['queues'], write: queueSection },
   payloads: section('payloads', payloadTables),
   'slow-disk': section('slow-disk', payloadTables),
+  patterns: { from: ['patterns'], supplement: 'patterns-slow-disk', write: patternSection },
   schedules: { from: ['schedules'], write: scheduleSection },
   celery: section('celery', celeryTables),
   delayed: section('delayed', delayedTables),
@@ -164,13 +166,33 @@ function payloadTables(result: Result): string[] {
   ];
   const sides = ['node', 'cluster', 'bullmq', 'bullmq-replicated'] as const;
   return [
-    `The median disk sync took ${formatNumber(Number(result.sections[0]?.sync.p50Ms))} ms.`,
+    syncOf(result),
     tableOf<SideKey>(result, rows, [
       ...sides.map((side) => [SIDE_NAMES[side], side] as const),
       ['One node ÷ BullMQ', 'node', 'bullmq'],
       ['Three servers ÷ replicated BullMQ', 'cluster', 'bullmq-replicated'],
     ]),
   ];
+}
+
+function patternSection(fast: Result, slow?: Result): string {
+  const disks = Object.entries<Result>({ 'Fast disk': fast, ...(slow && { 'Slow disk': slow }) });
+  const columns = [
+    ['Carillon', 'node'],
+    ['BullMQ', 'bullmq'],
+    ['ratio', 'node', 'bullmq'],
+  ] as const;
+  const headings = disks.flatMap(([disk]) => columns.map(([heading]) => `${disk}: ${heading}`));
+  const lines = Object.values(PATTERNS).map(({ title }) => [
+    title,
+    ...disks.flatMap(([, result]) => columns.map((column) => cellOf(result, sideRow(title, 'perSecond'), column))),
+  ]);
+  const sources = disks.map(([disk, result]) => `**${disk}.** ${syncOf(result)} ${sourceOf(result)}`);
+  return [...sources, filledTable(fast, headings, lines)].join('\n\n');
+}
+
+function syncOf(result: Result): string {
+  return `The median disk sync took ${formatNumber(Number(result.sections[0]?.sync.p50Ms))} ms.`;
 }
 
 function scheduleSection(result: Result): string {

@@ -7,7 +7,7 @@ import { versionOf } from '../machine.ts';
 import type { Report } from '../report.ts';
 
 /** These may be absent, or of another version than the rest: each passage that shows them states their version. */
-export const SUPPLEMENTS = ['payloads', 'slow-disk'] as const;
+export const SUPPLEMENTS = ['payloads', 'slow-disk', 'patterns', 'patterns-slow-disk'] as const;
 
 /** The values of `--save`. */
 export const RESULT_NAMES = [

@@ -54,13 +54,13 @@ export function tableOf<Side>(
   );
 }
 
-function filledTable(result: Result, headings: readonly string[], lines: readonly string[][]): string {
+export function filledTable(result: Result, headings: readonly string[], lines: readonly string[][]): string {
   const filled = lines.filter(([, ...cells]) => cells.some((cell) => cell !== ''));
   if (filled.length === 0) throw new Error(`the result of "${result.command}" lacks "${lines[0]?.[0]}"`);
   return table(['Measurement', ...headings], filled).join('\n');
 }
 
-function cellOf<Side>(
+export function cellOf<Side>(
   result: Result,
   { label, measure }: Measurement<Side>,
   [, side, relativeTo]: Column<Side>,

@@ -17,7 +17,7 @@ export const VERSIONS = {
 export const CLIENTS_FILE = join(projectRoot(), 'node_modules', '.cache', 'bench-queues', 'clients.mjs');
 
 const EXPORTS = `// ${JSON.stringify(VERSIONS)}
-export { Queue, Worker } from 'bullmq';
+export { Queue, QueueEvents, Worker } from 'bullmq';
 export { Redis } from 'ioredis';
 export { PgBoss } from 'pg-boss';
 export { jetstream, jetstreamManager } from '@nats-io/jetstream';

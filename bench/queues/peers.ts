@@ -88,6 +88,18 @@ interface Job {
   readonly data: Payload;
 }
 
+interface BullMqJob extends Job {
+  readonly attemptsMade: number;
+  log(line: string): Promise<unknown>;
+  updateProgress(percent: number): Promise<void>;
+  waitUntilFinished(events: BullMqClient): Promise<unknown>;
+}
+
+interface BullMqClient extends EventEmitter {
+  waitUntilReady(): Promise<unknown>;
+  close(): Promise<void>;
+}
+
 interface Consumer {
   consume(options: {
     max_messages?: number;
@@ -101,18 +113,14 @@ interface Libraries {
   readonly Queue: new (
     name: string,
     options: object,
-  ) => {
-    waitUntilReady(): Promise<unknown>;
-    add(name: string, data: Payload): Promise<unknown>;
+  ) => BullMqClient & {
+    add(name: string, data: Payload, options?: object): Promise<BullMqJob>;
     addBulk(jobs: readonly object[]): Promise<unknown>;
     upsertJobScheduler(key: string, repeat: object, template: Job): Promise<unknown>;
     getCompletedCount(): Promise<number>;
   };
-  readonly Worker: new (
-    name: string,
-    work: (job: Job) => Promise<void>,
-    options: object,
-  ) => EventEmitter & { waitUntilReady(): Promise<unknown>; close(): Promise<void> };
+  readonly QueueEvents: new (name: string, options: object) => BullMqClient;
+  readonly Worker: new (name: string, work: (job: BullMqJob) => Promise<unknown>, options: object) => BullMqClient;
   readonly PgBoss: new (
     options: object,
   ) => {

@@ -23,8 +23,11 @@ function resultWith(figures: readonly Figure[]): Result {
 }
 
 test('every published benchmark has a stored result', () => {
+  // Both results of `patterns` share one passage.
   const unmeasured: readonly string[] = SUPPLEMENTS.filter((name) =>
-    read('bench/README.md').includes(`<!-- generated: ${name} -->\n\nNo result is stored yet.\n\n<!-- end -->`),
+    read('bench/README.md').includes(
+      `<!-- generated: ${name.replace('-slow-disk', '')} -->\n\nNo result is stored yet.\n\n<!-- end -->`,
+    ),
   );
   assert.deepEqual(
     Object.keys(results),
@@ -73,6 +76,19 @@ test('a payload result of another version says so in the speed table, and one of
   assert.ok(page.includes('| 10 kB payloads | 300/s | 400/s | 0.75 (0.75) |'));
   const elsewhere = { ...payloads, machine: { ...dkron.machine, cores: 999 } };
   assert.throws(() => fillPage('', { dkron, payloads: elsewhere }), /not of one version and machine/);
+});
+
+test('the usage patterns of both disks share one table', () => {
+  const resultAt = (perSecond: number): Result => {
+    const rounds = new Rounds('patterns');
+    rounds.add('Carillon, one node: one caller', { perSecond });
+    rounds.add('BullMQ: one caller', { perSecond: 400 });
+    return resultWith(rounds.medians());
+  };
+
+  const page = fillPage(read('bench/README.md'), { patterns: resultAt(300), 'patterns-slow-disk': resultAt(100) });
+
+  assert.ok(page.includes('| one caller | 300/s | 400/s | 0.75 (0.75) | 100/s | 400/s | 0.25 (0.25) |'));
 });
 
 test('a generated table has the medians, their ratio and the ratios within rounds, and omits what was not measured', () => {
