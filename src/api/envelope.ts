@@ -1,6 +1,6 @@
 /** Parses a request around the payloads or results that it carries, which stay text. */
 import { endOfString } from '../base/json/json-parts.ts';
-import { type JsonText, scanJson } from '../base/json/json-text.ts';
+import { type JsonText, scannerOf } from '../base/json/json-text.ts';
 import { JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
@@ -39,6 +39,7 @@ export function parseEnvelope(written: string, { name, isInRuns }: OpaqueField):
 
 function cutValues(written: string, key: string): { readonly text: string; readonly values: JsonText[] } | undefined {
   const values: JsonText[] = [];
+  const scan = scannerOf(written);
   let [text, copied] = ['', 0];
   for (let at = written.indexOf('"'); at !== -1; at = written.indexOf('"', at)) {
     const quoted = written.slice(at, endOfString(written, at) + 1);
@@ -48,7 +49,7 @@ function cutValues(written: string, key: string): { readonly text: string; reado
     // This may be another spelling of the key.
     if (quoted.includes('\\')) return undefined;
     if (quoted !== key) continue;
-    const json = scanJson(written, COLON.lastIndex, DEPTH_MAX);
+    const json = scan(COLON.lastIndex, DEPTH_MAX);
     if (json === undefined) return undefined;
     values.push(json);
     text += written.slice(copied, COLON.lastIndex) + PLACEHOLDER;
