@@ -43,8 +43,9 @@ export function executeBatches(items: readonly ExecuteItem[]): readonly (readonl
 }
 
 function finishBatches(finishes: Iterable<Finish>): readonly (readonly Finish[])[] {
+  // A result is compact JSON, so escaping can at most double it.
   const size = ({ outputTail, result, reason }: Finish) =>
-    400 + jsonBytes(outputTail) + jsonBytes(result ?? '') + jsonBytes(reason);
+    400 + escapedBytesMax(outputTail) + 2 * Buffer.byteLength(result ?? '') + escapedBytesMax(reason);
   return batches(finishes, size, { countMax: FINISHES_MAX, bytesMax: FINISH_BYTES_PER_COMMAND });
 }
 
@@ -69,8 +70,12 @@ function batches<Item>(
   return parts;
 }
 
-function jsonBytes(text: string): number {
-  return text === '' ? 0 : Buffer.byteLength(JSON.stringify(text));
+/** Control characters and lone surrogates, which JSON may write as `\uXXXX`. */
+const LONG_ESCAPE = /[^\t\n\r -\ud7ff\ue000-\u{10ffff}]/gu;
+
+/** An upper bound for a text's size in JSON. */
+function escapedBytesMax(text: string): number {
+  return text === '' ? 0 : Buffer.byteLength(text) + text.length + 4 * (text.match(LONG_ESCAPE)?.length ?? 0);
 }
 
 /** Maximum number of finishes waiting to be proposed. Further ones are dropped, and their nodes resend them. */

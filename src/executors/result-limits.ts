@@ -2,7 +2,7 @@
 
 import { messageOf } from '../base/errors.ts';
 import { compactJson } from '../base/json/json-parts.ts';
-import { scanWholeJson } from '../base/json/json-text.ts';
+import { type JsonText, scanWholeJson } from '../base/json/json-text.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import { type OmissionReason, RESULT_TOO_LARGE } from '../jobs/execution.ts';
 
@@ -49,8 +49,9 @@ export class RawJsonResult {
 }
 
 /** Like `keepResult`, for existing JSON text. Preserves large numbers. */
-export function keepRawResult(text: string, bytesMax = RESULT_BYTES_MAX): KeptResult {
-  const result = scanWholeJson(text, JSON_DEPTH_MAX)?.compact;
+export function keepRawResult(json: string | JsonText, bytesMax = RESULT_BYTES_MAX): KeptResult {
+  const [text, scanned] = typeof json === 'string' ? [json, scanWholeJson(json, JSON_DEPTH_MAX)] : [json.written, json];
+  const result = scanned?.compact;
   if (result !== undefined && Buffer.byteLength(result) <= bytesMax) return { result, reason: '', note: '' };
   return keepResult(() => {
     JSON.parse(text);

@@ -3,7 +3,7 @@
 import type { ValidationError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
-import { keepRawResult, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
+import { keepRawResult } from '../../executors/result-limits.ts';
 import type { StreamLine } from '../../executors/workers/stream-messages.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
 import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
@@ -205,12 +205,13 @@ function readEnd(
   };
 }
 
-function readResult(result: Json | undefined, written: () => string): Pick<WorkerEnd, 'result' | 'omitted'> {
+function readResult(
+  result: Json | undefined,
+  written: () => string,
+): Pick<WorkerEnd, 'result' | 'isChecked' | 'omitted'> {
   if (result === undefined || result === null) return { result: null };
-  const text = result instanceof JsonText ? result.written : (membersOf(written()).get('result') ?? 'null');
-  if (text.length <= RESULT_BYTES_MAX) return { result: text };
-  const kept = keepRawResult(text);
-  return kept.result === null ? { result: null, omitted: kept } : { result: kept.result };
+  const kept = keepRawResult(result instanceof JsonText ? result : (membersOf(written()).get('result') ?? 'null'));
+  return kept.result === null ? { result: null, omitted: kept } : { result: kept.result, isChecked: true };
 }
 
 function isId(value: Json | undefined): boolean {

@@ -270,7 +270,7 @@ export class RemoteRuns {
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
       return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), reasonCode, ...retry });
     }
-    const kept = result === null ? omitted : keepRawResult(result);
+    const kept = result === null ? omitted : end.isChecked ? { ...NO_RESULT, result } : keepRawResult(result);
     if (kept.note !== '') run.tail.write(Buffer.from(`\n${kept.note}`));
     this.#end(execution, { outcome: 'succeeded', result: kept.result, reason: kept.reason });
   }

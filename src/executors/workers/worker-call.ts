@@ -59,6 +59,8 @@ export interface WorkerRun {
 export interface WorkerEnd {
   /** The result of a successful attempt as JSON text, if any. */
   readonly result: string | null;
+  /** The result is compact and within the limits. Earlier versions forward results unchecked. */
+  readonly isChecked?: true;
   /** Replaces a result that is too large to keep, and so need not travel between servers. */
   readonly omitted?: KeptResult;
   /** Null on success. */
@@ -116,20 +118,21 @@ const WORK_BYTES_MAX = 400_000;
 
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
 export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
-  if (tasks.length === 1 || tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
+  if (tasks.length === 1) return tasks;
   let bytes = 0;
   const past = tasks.findIndex((task, index) => {
-    bytes += Buffer.byteLength(JSON.stringify(task));
+    bytes += bytesAtMost(task);
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
-/** Saves serializing a task that has nothing but an input and a schedule key. */
+/** Does not serialise the input. It is JSON, so escaping can at most double it. */
 function bytesAtMost(task: WorkerTask): number {
   const { input, parents, workflow, batch, headers, event, scheduleKey = '' } = task;
   const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event) === undefined;
-  return isPlain ? 1_000 + 3 * input.length + 6 * scheduleKey.length : Number.POSITIVE_INFINITY;
+  const rest = isPlain ? 1_000 + 6 * scheduleKey.length : Buffer.byteLength(JSON.stringify({ ...task, input: '' }));
+  return rest + 2 * Buffer.byteLength(input);
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */
