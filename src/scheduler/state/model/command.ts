@@ -4,6 +4,7 @@
  * one that it does not know.
  */
 
+import { copyJson } from '../../../base/json/copy-json.ts';
 import type { Finish, ResultPart } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
@@ -321,14 +322,21 @@ export const EXPIRIES_MAX = 75;
 /** Servers of data format 1 stop at a version above 2. */
 const COMMAND_VERSION = 3;
 
+/** Saves the leader from parsing the payloads and results that it has just encoded. Each copy is decoded only once. */
+const COPIES = new WeakMap<Uint8Array, unknown>();
+/** Copying is cheaper than parsing only for a command that consists mostly of long strings. */
+const [COPIED_BYTES_MIN, BYTES_PER_COPIED_VALUE] = [8 * 1024, 128];
+
 export function encodeCommand(command: Command): Uint8Array {
-  const text = JSON.stringify([
+  const written = [
     COMMAND_VERSION,
     isPacked(command) ? { ...command, finishes: command.finishes.map(packFinish) } : command,
-  ]);
+  ];
+  const text = JSON.stringify(written);
   // Unpooled because the log retains the buffer: a small pooled buffer would pin a whole 64 KiB slab.
   const bytes = Buffer.allocUnsafeSlow(Buffer.byteLength(text));
   bytes.write(text);
+  if (bytes.length >= COPIED_BYTES_MIN) COPIES.set(bytes, copyJson(written, bytes.length / BYTES_PER_COPIED_VALUE));
   return bytes;
 }
 
@@ -339,8 +347,9 @@ export function commandPrefix(type: Command['type']): Uint8Array {
 
 /** Throws for an unknown version: the server must stop, never skip a command. */
 export function decodeCommand(data: Uint8Array): Command {
-  const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('utf8');
-  const [version, command] = JSON.parse(text) as [number, Command];
+  const written = COPIES.get(data) ?? JSON.parse(Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString());
+  COPIES.delete(data);
+  const [version, command] = written as [number, Command];
   checkVersion('command', version, COMMAND_VERSION);
   return isPacked(command) ? { ...command, finishes: command.finishes.map(unpackFinish) } : command;
 }
