@@ -166,14 +166,17 @@ export class Attempts {
     this.#options.outbox.owe(refusedFinish(execution, 'never-started', this.#context.clock.now()));
   }
 
-  /** Starts waiting attempts while slots are free and the lease is valid. */
+  /** Starts waiting attempts in order, while slots are free and the lease is valid. */
   startDue(): void {
     const { membership, slots } = this.#options;
     const { mayStart } = membership;
+    // Slots are reserved for an attempt whose payload is being unpacked, and for those behind it.
+    let reserved = 0;
     for (const [execution, waiting] of this.#waiting) {
       if (this.#isTooLate(waiting.item)) this.#refuse(execution, 'start-by');
-      else if (mayStart && this.#running.size < slots) this.#start(waiting);
-      else return;
+      else if (!mayStart || this.#running.size + reserved >= slots) return;
+      else if (this.#preparePayload(waiting.item) && reserved === 0) this.#start(waiting);
+      else reserved += 1;
     }
   }
 
@@ -288,6 +291,11 @@ export class Attempts {
 
   #isTooLate({ startByMs }: ExecuteItem): boolean {
     return this.#options.membership.clusterMs > startByMs;
+  }
+
+  #preparePayload({ payload }: ExecuteItem): boolean {
+    if (payload === undefined) return true;
+    return this.#options.unpacker?.prepare(payload, () => this.#context.self.send({ type: 'unpacked' })) ?? true;
   }
 
   #start({ item, executor }: Waiting): void {

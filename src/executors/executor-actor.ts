@@ -84,6 +84,8 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
       case 'ended':
         this.#attempts.ended(message.execution, message.ending);
         return this.#answerDrain();
+      case 'unpacked':
+        return this.#attempts.startDue();
       case 'send':
         return this.#outbox.send();
       case 'write':

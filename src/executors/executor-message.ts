@@ -35,6 +35,7 @@ export type ExecutorMessage =
   // Internal messages.
   | { readonly type: 'tick' }
   | { readonly type: 'leave-again' }
+  | { readonly type: 'unpacked' }
   | { readonly type: 'send' }
   | { readonly type: 'write' }
   | { readonly type: 'written'; readonly error: Error | null }

@@ -49,12 +49,13 @@ export function withPayload(
   executor: string,
   config: ExecutorConfig,
   { parts, isList, inputs }: OrderedPayload,
+  unpacked: Buffer | undefined,
 ): Pick<Task, 'config' | 'input'> | string {
   const target = payloadOptionOf(executor);
   if (target === null) return { config };
   if (parts.length === 0) return 'the payload of the run is no longer kept';
   try {
-    const input = unpackPayload(parts, isList);
+    const input = unpackPayload(parts, isList, unpacked);
     const before = target.isJson === true ? (config['input'] as InputValues) : {};
     const hasInputs = Object.keys(before).length > 0;
     if (!hasInputs && passesAsText(executor, input)) return { config, input };

@@ -6,6 +6,7 @@ import { attemptTraceparent } from '../jobs/runs/trace-context.ts';
 import { resolveOptions, secretNames } from '../jobs/secrets/references.ts';
 import type { Task } from './executor.ts';
 import { withPayload } from './ordered-payload.ts';
+import type { PayloadUnpacker } from './payload-unpacker.ts';
 import type { ExecuteItem } from './protocol.ts';
 
 /** How many of the last output bytes are sent to the servers. As in Dkron; it fits in one NATS message. */
@@ -13,16 +14,18 @@ export const OUTPUT_BYTES_MAX = 256_000;
 
 export interface TaskOptions {
   readonly secretBox?: SecretOpener;
+  /** Without it, a stored payload is decompressed on this thread. */
+  readonly unpacker?: PayloadUnpacker;
   /** The cluster exports a span for each attempt. Default: false. */
   readonly isTraced?: boolean;
 }
 
 /** Returns the task for an executor, or an error message about a secret that is unavailable. */
-export function taskOfItem(item: ExecuteItem, { secretBox, isTraced = false }: TaskOptions): Task | string {
+export function taskOfItem(item: ExecuteItem, { secretBox, unpacker, isTraced = false }: TaskOptions): Task | string {
   const { session: _session, notBeforeMs: _notBefore, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
   const opened = openSecrets(item, secretBox);
   if (typeof opened === 'string') return opened;
-  const filled = payload && withPayload(item.executor, opened.config, payload);
+  const filled = payload && withPayload(item.executor, opened.config, payload, unpacker?.take(payload));
   if (typeof filled === 'string') return filled;
   const stored = filled && { ...filled, hasStoredPayload: true as const };
   const outputBytesMax = Math.min(OUTPUT_BYTES_MAX, item.keepOutputBytes ?? OUTPUT_BYTES_MAX);

@@ -13,6 +13,7 @@ import assert from 'node:assert/strict';
 import { ActorSystem } from '../actors/system.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { offeredLevel } from '../base/offered-level.ts';
+import { PayloadUnpacker } from '../executors/payload-unpacker.ts';
 import type { NotifierTools } from '../messages/notification.ts';
 import {
   createNotifierActor,
@@ -103,6 +104,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     version,
     address,
     firstSession: config.firstSession,
+    unpacker: new PayloadUnpacker(platform.gunzip),
     isTraced: config.isTraced === true,
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
     offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL),

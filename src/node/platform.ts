@@ -11,6 +11,7 @@ import type { Identity } from '../cluster/identity.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import type { Executor } from '../executors/executor.ts';
+import type { Gunzip } from '../executors/payload-unpacker.ts';
 import type { Zones } from '../jobs/schedule/time/zone.ts';
 import type { Notifier, NotifierTools } from '../messages/notification.ts';
 import type { State } from '../scheduler/state/core/state.ts';
@@ -63,6 +64,7 @@ export interface Platform {
   readonly metrics: Metrics;
   readonly disk: Disk;
   readonly zones: Zones;
+  readonly gunzip: Gunzip;
   readonly executors: ReadonlyMap<string, Executor>;
   /** Returns the names of the executors that are currently usable. Default: all. */
   readonly executorsHere?: () => readonly string[];

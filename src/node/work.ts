@@ -10,6 +10,7 @@ import type { Transport } from '../cluster/transport/transport.ts';
 import type { Ending } from '../executors/executor.ts';
 import { createExecutorActor } from '../executors/executor-actor.ts';
 import type { ExecutorMessage, ExecutorReply, Resumed } from '../executors/executor-message.ts';
+import type { PayloadUnpacker } from '../executors/payload-unpacker.ts';
 import { addressed, type FromNode, type OutputChunk, type PartResponse } from '../executors/protocol.ts';
 import { type NodeStoreState, openNodeStore, type StartRecord } from '../executors/results/node-store.ts';
 import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
@@ -35,6 +36,7 @@ export interface WorkOptions
   readonly system: ActorSystem;
   readonly diskSpace: DiskSpaceMonitor;
   readonly damage: DamageStatus;
+  readonly unpacker: PayloadUnpacker;
   /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
   readonly transport: Transport | null;
@@ -139,6 +141,7 @@ function openWorkerRegistry(
     version,
     isTraced,
     secretBox,
+    unpacker,
     transport,
     servers,
     assignedAttempts,
@@ -149,7 +152,7 @@ function openWorkerRegistry(
   to: Pick<WorkerRegistryOptions, 'toLeader' | 'toServer'>,
 ): WorkerRegistry {
   return new WorkerRegistry({
-    ...{ version, isTraced, transport, servers, knownLevel: self.knownLevel, leaseMs: timing.leaseMs },
+    ...{ version, isTraced, unpacker, transport, servers, knownLevel: self.knownLevel, leaseMs: timing.leaseMs },
     downMs: timing.leaseMs + timing.marginMs,
     ...(secretBox === undefined ? {} : { secretBox }),
     ...{ ...platform, log: system.log, server: self.node, boot: self.boot, begun: assignedAttempts },

@@ -1,4 +1,5 @@
 /** Starts `carillon agent`, a node that only executes jobs. With an HTTP address, it also serves probes and metrics. */
+import { gunzip } from 'node:zlib';
 import { askPromise } from '../actors/ask.ts';
 import { systemTurns } from '../actors/system-turns.ts';
 import { diskSpaceCheck } from '../api/cluster/state-checks.ts';
@@ -94,6 +95,7 @@ async function runAgent(
       disk,
       zones: openZones(),
       ...createExecutors(settings, version, log, directory),
+      gunzip,
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
       phases,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import { gunzip, gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
 import { API } from '../api/dispatch.ts';
@@ -146,6 +146,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       executors,
       messenger,
       executorsHere,
+      gunzip,
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
       phases,

@@ -5,11 +5,13 @@ import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
 import { createExecutorActor } from '../../src/executors/executor-actor.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../../src/executors/executor-message.ts';
+import { PayloadUnpacker } from '../../src/executors/payload-unpacker.ts';
 import type { ExecuteItem, Finish, FromNode, OutputChunk, PartResponse } from '../../src/executors/protocol.ts';
 import { openNodeStore } from '../../src/executors/results/node-store.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';
+import { virtualGunzip } from './virtual-gunzip.ts';
 
 /** A fake executor whose attempts finish when the test calls `end`. */
 export class FakeExecutor implements Executor {
@@ -144,6 +146,7 @@ export class ExecutorWorld {
         executors: new Map([['shell', this.executor]]),
         storage,
         stored: await reading,
+        unpacker: new PayloadUnpacker(virtualGunzip(this.clock)),
         toLeader: (leader, message) => this.toLeader.push({ leader, message }),
         toServer: (server, message) => {
           if (message.type === 'output') this.chunks.push({ server, chunk: message });

@@ -30,13 +30,16 @@ function splitPacked(packed: Buffer): readonly string[] {
   );
 }
 
-/** Returns the JSON text. Throws if the parts are incomplete. */
-export function unpackPayload(parts: readonly string[], isList: boolean): string {
-  const packed = Buffer.concat(parts.map((part) => Buffer.from(part, 'base64')));
-  const lines = gunzipSync(packed).toString().slice(0, -1);
+export function packedBytes(parts: readonly string[]): Buffer {
+  return Buffer.concat(parts.map((part) => Buffer.from(part, 'base64')));
+}
+
+/** Returns the JSON text. Throws if the parts are incomplete. Pass `unpacked` if they are already decompressed. */
+export function unpackPayload(parts: readonly string[], isList: boolean, unpacked?: Buffer): string {
+  const lines = (unpacked ?? gunzipSync(packedBytes(parts))).toString().slice(0, -1);
   return isList ? `[${lines.replaceAll('\n', ',')}]` : lines;
 }
 
 export function joinParts(first: string, second: string): string {
-  return Buffer.concat([Buffer.from(first, 'base64'), Buffer.from(second, 'base64')]).toString('base64');
+  return packedBytes([first, second]).toString('base64');
 }

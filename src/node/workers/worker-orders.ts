@@ -125,6 +125,8 @@ export class WorkerOrders {
     const wallMs = this.#wallMs;
     const clusterMs = session.clusterMs(nowMs) ?? wallMs;
     const prepared = new Map<ExecuteItem, StartAttempt | string>();
+    // Slots are reserved for an attempt whose payload is being unpacked, and for those behind it.
+    let reserved = 0;
     for (const order of this.#waiting.values()) {
       const refusal = this.#holder.refusalOf(order.job);
       if (order.session !== session.session) this.#refuse(order, 'session');
@@ -132,8 +134,10 @@ export class WorkerOrders {
       // The job has changed its executor since the attempt was assigned.
       else if (order.item.executor !== 'worker') this.#refuse(order, 'no-executor');
       else if (refusal !== null) this.#refuse(order, refusal);
-      else if (runs.size < slots && session.mayStart(nowMs)) this.#start(order, prepared, wallMs);
       else if (runs.size >= slots && nowMs - order.sinceMs >= SLOT_WAIT_MS) this.#refuse(order, 'no-slot');
+      else if (runs.size + reserved >= slots || !session.mayStart(nowMs)) continue;
+      else if (this.#preparePayload(order.item) && reserved === 0) this.#start(order, prepared, wallMs);
+      else reserved += 1;
     }
   }
 
@@ -160,6 +164,11 @@ export class WorkerOrders {
     const undecided = [...this.#undecided.values()];
     this.#undecided.clear();
     for (const again of undecided) again();
+  }
+
+  #preparePayload({ payload }: ExecuteItem): boolean {
+    if (payload === undefined) return true;
+    return this.#services.options.unpacker?.prepare(payload, () => this.#holder.onChange()) ?? true;
   }
 
   #start(order: Order, prepared: Map<ExecuteItem, StartAttempt | string>, startedAtMs: number): void {

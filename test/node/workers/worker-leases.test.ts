@@ -275,9 +275,29 @@ test('an attempt with a stored payload starts exactly once, even if it arrives l
     await servers.advance(7_000);
     servers.sendToWorker({ type: 'execute', leader: 's3', items: [delayedItem] });
     await turn();
+    await servers.advance(100);
   }
 
   assert.deepEqual(stream.tasks(), ['a', 'paced']);
+});
+
+test('an attempt waits until its stored payload is unpacked, and later attempts do not overtake it', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  const payload = { id: 'p', parts: packPayload('[7]'), isList: false, inputs: [] };
+
+  servers.sendToWorker({
+    type: 'execute',
+    leader: 's3',
+    items: [{ ...servers.assign('a'), execution: 'large', payload }],
+  });
+  servers.assign('b');
+  await turn();
+  const early = stream.tasks();
+  await servers.advance(100);
+
+  assert.deepEqual([early, stream.tasks()], [['a'], ['a', 'large', 'b']]);
+  assert.equal(stream.responses().flatMap(({ start }) => start)[1]?.input, '[7]');
 });
 
 test("a change to a worker's job list is resent to the leader only until it is committed", async () => {

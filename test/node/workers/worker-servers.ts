@@ -4,6 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { Transport } from '../../../src/cluster/transport/transport.ts';
+import { PayloadUnpacker } from '../../../src/executors/payload-unpacker.ts';
 import type { ExecuteItem, ForWorker, FromNode } from '../../../src/executors/protocol.ts';
 import type { Finish } from '../../../src/jobs/execution.ts';
 import { unpackFinish } from '../../../src/jobs/packed-finish.ts';
@@ -12,6 +13,7 @@ import type { StartedAttempt } from '../../../src/node/workers/worker-orders.ts'
 import { WorkerRegistry, workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import type { NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { virtualGunzip } from '../../executors/virtual-gunzip.ts';
 
 export const WORKER = '0'.repeat(32);
 
@@ -88,6 +90,7 @@ export class WorkerServers {
     return new WorkerRegistry({
       ...{ server, boot: 1, version: '1', knownLevel: 12, clock: this.clock, leaseMs: 5_000, downMs: 7_000 },
       log: silentLog,
+      unpacker: new PayloadUnpacker(virtualGunzip(this.clock)),
       turns: { schedule: queueMicrotask },
       transport: { send } as unknown as Transport,
       servers: () => ['s1', 's2', 's3'],

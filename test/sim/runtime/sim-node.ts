@@ -16,6 +16,7 @@ import type { RaftAnswer, RaftRequest } from '../../../src/raft/model/raft-proto
 import type { VirtualTurns } from '../../actors/virtual-turns.ts';
 import type { VirtualClock } from '../../base/virtual-clock.ts';
 import type { MemoryNetwork } from '../../cluster/memory-transport.ts';
+import { virtualGunzip } from '../../executors/virtual-gunzip.ts';
 import { MemoryDrive } from '../../store/memory-disk.ts';
 import type { CrashMode } from '../../store/memory-storage.ts';
 import { Incarnation, type Thread } from './incarnation.ts';
@@ -223,6 +224,7 @@ export class SimNode {
       zones: world.zonesOf(this),
       executors: new Map((world.executorKinds ?? ['shell']).map((kind) => [kind, world.executor(this, incarnation)])),
       messenger: () => world.messenger(this, clock),
+      gunzip: virtualGunzip(clock),
       mint: () => this.id,
       connect: (self) => {
         this.isFormed = true;
