@@ -1,7 +1,7 @@
-/** Gives what a round trip through JSON would give, without reading the strings. */
+/** Copies a value as a round trip through JSON would, but without reading its strings. */
 
 /**
- * Returns the equal of `JSON.parse(JSON.stringify(root))`, which shares no object with `root`. Returns undefined if `root`
+ * Returns a deep copy that is equal to `JSON.parse(JSON.stringify(root))`. Returns undefined if `root`
  * has more than `valuesMax` values, or anything but plain data.
  */
 export function copyJson(root: object, valuesMax: number): unknown {

@@ -112,7 +112,11 @@ export class Scanner implements Facts {
     const first = codes[at] as number;
     for (let code = first; SPECIAL[code] === 0; code = codes[++at] as number) hash = (Math.imul(hash, 131) + code) | 0;
     // JavaScript sorts the keys that are integers.
-    if (codes[at] !== QUOTE || isDigit(first) || (first === UNDERSCORE && at - start - 1 === '__proto__'.length)) {
+    if (
+      codes[at] !== QUOTE ||
+      isDigit(first) ||
+      (first === UNDERSCORE && this.#text.startsWith('"__proto__"', start))
+    ) {
       at = this.#unusualKey(codes, start);
       if (at < 0) return DECLINED;
     } else {

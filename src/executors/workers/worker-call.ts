@@ -118,21 +118,21 @@ const WORK_BYTES_MAX = 400_000;
 
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
 export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
-  if (tasks.length === 1) return tasks;
+  if (tasks.length === 1 || tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
   let bytes = 0;
   const past = tasks.findIndex((task, index) => {
-    bytes += bytesAtMost(task);
+    // The input is JSON, so escaping can at most double it.
+    bytes += Buffer.byteLength(JSON.stringify({ ...task, input: '' })) + 2 * Buffer.byteLength(task.input);
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
-/** Does not serialise the input. It is JSON, so escaping can at most double it. */
+/** Saves serializing a task that has nothing but an input and a schedule key. */
 function bytesAtMost(task: WorkerTask): number {
   const { input, parents, workflow, batch, headers, event, scheduleKey = '' } = task;
   const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event) === undefined;
-  const rest = isPlain ? 1_000 + 6 * scheduleKey.length : Buffer.byteLength(JSON.stringify({ ...task, input: '' }));
-  return rest + 2 * Buffer.byteLength(input);
+  return isPlain ? 1_000 + 3 * input.length + 6 * scheduleKey.length : Number.POSITIVE_INFINITY;
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */

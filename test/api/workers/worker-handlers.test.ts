@@ -72,7 +72,7 @@ test('the result of a worker keeps numbers that JavaScript would round', async (
 
   assert.deepEqual(
     calls[0]?.runs.map(({ end }) => end?.result),
-    [undefined, result],
+    [undefined, '{"id":12345678901234567890}'],
   );
 });
 

@@ -12,7 +12,8 @@ test('a response to a worker stays within the NATS payload limit, but has at lea
   const [small, large, huge] = [tasks(1_000, 100), tasks(30, 60_000), tasks(2, 900_000)];
 
   assert.equal(firstTasks(small), small);
-  assert.deepEqual(firstTasks(large), large.slice(0, 6));
+  // An input counts twice, in case every character must be escaped.
+  assert.deepEqual(firstTasks(large), large.slice(0, 3));
   assert.deepEqual(firstTasks(huge), huge.slice(0, 1));
   assert.deepEqual(firstTasks([]), []);
 });

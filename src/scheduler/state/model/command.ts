@@ -322,7 +322,7 @@ export const EXPIRIES_MAX = 75;
 /** Servers of data format 1 stop at a version above 2. */
 const COMMAND_VERSION = 3;
 
-/** Saves the leader from parsing the payloads and results that it has just encoded. Each copy is decoded only once. */
+/** Saves the leader from parsing the payloads and results that it has just encoded. Each copy is used only once. */
 const COPIES = new WeakMap<Uint8Array, unknown>();
 /** Copying is cheaper than parsing only for a command that consists mostly of long strings. */
 const [COPIED_BYTES_MIN, BYTES_PER_COPIED_VALUE] = [8 * 1024, 128];
