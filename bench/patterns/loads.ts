@@ -1,4 +1,4 @@
-/** The usage patterns. Each changes one aspect of the plain load. */
+/** The usage patterns. Each is a variation of the plain load. */
 import { randomUUID } from 'node:crypto';
 import { orderItems } from '../payloads/order.ts';
 
