@@ -32,3 +32,16 @@ test('the restore checker compares failures by job, since their order depends on
 
   assert.deepEqual([count(2), count(3)], [0, 1]);
 });
+
+test('the restore checker compares the attention totals, unless a full-queue problem may have expired', () => {
+  const [failed, full] = [{ kind: 'failed-run' }, { kind: 'full-queue' }];
+  const reading = (items: object[], totals: object = {}) => [
+    { ...ORIGINAL, operation: 'attention', body: { items, total: items.length, jobs: items.length, ...totals } },
+  ];
+  const count = (...readings: Parameters<typeof checkRestoredView>) => [...checkRestoredView(...readings)].length;
+
+  assert.equal(count(reading([failed]), reading([failed], { total: 2, jobs: 0 })), 2);
+  assert.equal(count(reading([failed, full]), reading([failed])), 0);
+  assert.equal(count(reading([failed, full]), reading([])), 1);
+  assert.equal(count(reading([failed], { total: 2 }), reading([failed])), 0);
+});

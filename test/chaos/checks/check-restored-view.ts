@@ -28,18 +28,25 @@ export function* checkRestoredView(original: readonly Reading[], restored: reado
   const byPath = new Map(restored.map((reading) => [reading.path, reading]));
   for (const { operation, path, status, body } of original) {
     const other = byPath.get(path);
+    const mayExpire = operation === 'attention' && mayHaveFullQueue(body);
+    const comparable = (value: unknown): unknown =>
+      mayExpire ? withoutFullQueues(value) : inStableOrder(operation, value);
     const texts =
       other?.status === status
-        ? differences(operation, comparable(operation, body), comparable(operation, other.body))
+        ? differences(operation, comparable(body), comparable(other.body))
         : [`status ${status} became ${other?.status}`];
     for (const text of texts) yield { rule: 'restore', text: `${text} (${path})`, circumstances: [] };
   }
 }
 
-/** `full-queue` is listed for only two minutes after a refusal, so the other problems are compared without their totals. */
-function comparable(operation: string, body: unknown): unknown {
-  if (operation !== 'attention' || !isObject(body) || !Array.isArray(body['items']))
-    return inStableOrder(operation, body);
+/** `full-queue` is listed for only two minutes after a refusal. The totals also include problems beyond the page. */
+function mayHaveFullQueue(body: unknown): boolean {
+  const { items, total } = Object(body);
+  return Array.isArray(items) && (items.length < total || items.some(({ kind }) => kind === 'full-queue'));
+}
+
+function withoutFullQueues(body: unknown): unknown {
+  if (!isObject(body) || !Array.isArray(body['items'])) return body;
   const { total: _total, jobs: _jobs, acknowledged: _acknowledged, ...rest } = body;
   return { ...rest, items: body['items'].filter(({ kind }) => kind !== 'full-queue') };
 }
