@@ -26,8 +26,8 @@ export const INTERRUPTED = { phase: 'missed', reason: RESTORED } as const;
 
 /** See `archive/lost-runs.ts` for the rule. */
 export interface RunChoice extends Pick<Loss, 'purge' | 'fates'> {
-  /** An earlier state, whose runs the job has already. */
-  readonly restored?: BackupState | undefined;
+  /** Other states, whose runs the job has already. */
+  readonly restored?: readonly BackupState[];
   /** Whether the cluster knows `isSettled`. Otherwise settled runs return as missed. */
   readonly canSkip?: boolean;
 }
@@ -71,10 +71,10 @@ function dueTimeOf({ phase, beginsMs, linedUpMs, createdMs }: RunRow): number {
 function lostRun(
   state: BackupState,
   run: RunRow,
-  { purge, fates, restored, canSkip }: RunChoice,
+  { purge, fates, restored = [], canSkip }: RunChoice,
 ): RestoredRun | undefined {
   if (purge && (hasEnded(run) || run.phase === 'running' || (purge.only ?? run.phase) !== run.phase)) return undefined;
-  if (restored?.get(keys.run(...partsOfRun(run.id))) !== undefined) return undefined;
+  if (restored.some((other) => other.get(keys.run(...partsOfRun(run.id))) !== undefined)) return undefined;
   const found = restoredRun(state, run);
   if (found === undefined) return undefined;
   const fate = fates?.get(run.id);
@@ -82,7 +82,7 @@ function lostRun(
     return { phase: 'missed', cause: found.cause, dueMs: 0, scheduledAtMs: null, isSettled: true };
   // A backfill or a workflow retry can do a run's work without mentioning the run.
   const mayBeRepaired = purge !== undefined && (run.scheduledAtMs !== null || run.workflow !== undefined);
-  const mayRetryRestored = restored !== undefined && (run.isRepair ?? run.retriesFailure) === true;
+  const mayRetryRestored = restored.length > 0 && (run.isRepair ?? run.retriesFailure) === true;
   const isUncertain = fate !== undefined || mayBeRepaired || mayRetryRestored;
   return { ...found, ...(isUncertain && INTERRUPTED), ...(purge && { original: run.id }) };
 }

@@ -26,7 +26,8 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     expectResult(await submit(context, request, { type: 'stage-payload', name, ...step.part }, { body }), 'noted');
     return restoresOf({});
   }
-  if (step.restore.runs.some(({ original, isSettled }) => (original ?? isSettled) !== undefined))
+  const { knownRetries, runs } = step.restore;
+  if (knownRetries !== undefined || runs.some(({ original, isSettled }) => (original ?? isSettled) !== undefined))
     await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
   return restoresOf(expectResult(result, 'job').job);

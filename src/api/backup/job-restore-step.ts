@@ -149,6 +149,7 @@ const LEDGER = shapeOf<StreamLedger>({
 const STEP = shapeOf<RunsStep>({
   ...{ uid: TEXT, source: TEXT, backupIndex: INTEGER, backupMs: NUMBER, reachesDeletion: bool(), isMerged: bool() },
   ...{ position: INTEGER, runs: listOf(RUN), isLast: optional(bool()) },
+  knownRetries: optional(INTEGER),
   startedRuns: optional(INTEGER),
   stream: optional(object({ cursor: CURSOR, ledger: orNull(LEDGER) })),
 });

@@ -1,5 +1,6 @@
 /** The problems of continuous backup, from the leader's own checks and from what each follower finds in its store. */
 import type { ArchiveStatus } from '../../backup/archive/archiver.ts';
+import { shellQuote } from '../../jobs/options/split-words.ts';
 import { PROBLEM_KINDS, type ProblemKind, type ProblemName } from '../../messages/cluster-events.ts';
 import type { CurrentProblem } from './current-problems.ts';
 
@@ -44,7 +45,7 @@ export function* archiveFindings({ archive, servers }: ArchiveFacts): Generator<
   if (abandoned) {
     const { id, place, folder } = abandoned;
     const text = `timeline ${id} of the archive has writes that the cluster lacks, as after a return to a disk snapshot`;
-    const advice = `Save them with carillon backup lost.jsonl.gz --archive ${place} --timeline ${id} and restore what you need. Then delete ${folder}.`;
+    const advice = `To get the lost jobs and runs back, run carillon restore ${shellQuote(place)} --timeline ${id} --all-jobs --merge and resume those jobs. Then delete ${folder}.`;
     yield { kind: 'archive-ahead', subject: '', text, advice };
   }
 }

@@ -28,6 +28,8 @@ import type { Span } from './span.ts';
 export interface WantedJob extends DeletedJob {
   /** The latest deletion of this name that the cluster remembers. */
   readonly deletedMs?: number | undefined;
+  /** The live job has a finished or unfinished restore. */
+  readonly hasRestore?: boolean;
   /** The live job's completed restores: the deleted job (see `restoreSourceOf`), and the log index of its state. */
   readonly restoredStates?: readonly { readonly origin: string; readonly index: number }[];
 }
@@ -39,6 +41,8 @@ export interface Loss {
   readonly reachesDeletion: boolean;
   readonly purge?: Pick<QueuePurge, 'index' | 'only'>;
   readonly nextPurgeIndex?: number;
+  /** As in `RestoreRuns`. */
+  readonly knownRetries?: number | undefined;
   /** By run ID. It has only runs of the snapshot. */
   readonly fates?: ReadonlyMap<string, Fate>;
 }
@@ -145,13 +149,15 @@ class LossWatch {
   #watchTakeovers(state: State, { data }: Entry, command: Command | null): () => void {
     if (command === null || !TAKEOVERS.has(command.type)) return () => {};
     const isRestore = command.type === 'restore-runs';
+    // A request can be repeated even after retention has dropped its run.
+    const again = command.type === 'run-job' ? command.request.again : undefined;
     const ids = isRestore
       ? command.runs.flatMap(({ original }) => original ?? [])
       : (
           Buffer.from(data)
             .toString()
             .match(new RegExp(`${this.#uid}-\\w+`, 'g')) ?? []
-        ).filter((id) => this.#isCandidate(state, id));
+        ).filter((id) => id === again || this.#isCandidate(state, id));
     return () => {
       for (const id of ids) {
         const run = findRun(state, id);

@@ -28,7 +28,8 @@ export const RESTORE_DRAWS: Pick<IntentDraws, 'restore-runs'> = {
         }),
       );
       const fields = { runs, position: pick(random, [0, 0, 2]), reachesDeletion: chance(random, 0.5) };
-      return { type: 'restore-runs', name: row.job.name, ...restoreStep(row.uid, fields) };
+      const known = knowsLosses && chance(random, 0.3) && { knownRetries: randomInteger(random, 0, 1) };
+      return { type: 'restore-runs', name: row.job.name, ...restoreStep(row.uid, { ...fields, ...known }) };
     },
   },
 };

@@ -1,11 +1,15 @@
 /** Finds the snapshot from which `restore --job` takes each job, with as few replays as possible. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { findLosses, type Loss, type WantedJob } from '../../../backup/archive/lost-runs.ts';
-import { basesFor, replayAvailable } from '../../../backup/archive/replay.ts';
+import { basesFor, type Replayed, replayAvailable } from '../../../backup/archive/replay.ts';
 import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.ts';
+import { pathOf } from '../../../backup/archive/timeline.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import { findStatus } from '../../../scheduler/state/core/apply-context.ts';
+import { hasFeature } from '../../../scheduler/state/model/feature-level.ts';
+import { UNKNOWN_RETRIES } from '../../../scheduler/state/model/job-restore.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
@@ -27,6 +31,11 @@ export interface LossRequest extends ArchiveFlags {
   readonly cluster: Pick<AnswerOf<'cluster'>, 'uuid' | 'commit_index'>;
 }
 
+export interface Rollback {
+  readonly atMs: number;
+  readonly file: string;
+}
+
 /** Returns a loss for each job, by name, or throws. */
 export async function locateLosses(
   session: Session,
@@ -43,20 +52,23 @@ export async function locateLosses(
   if (spans.length === 0) throw new CodedError('invalid', `the archive in ${store.place} has no base backup`);
   const span = chooseSpan(spans, { ...choice, ...target });
   const isOwn = span.timeline.name.uuid === cluster.uuid;
-  const seemsUndeleted = ({ liveUid, deletedMs }: WantedJob): boolean =>
-    isOwn && asOf === undefined && liveUid !== undefined && deletedMs === undefined;
+  const isCurrent = isOwn && span.timeline.name.untilMs === undefined;
+  const seemsUndeleted = ({ liveUid, deletedMs, hasRestore }: WantedJob): boolean =>
+    isCurrent && asOf === undefined && liveUid !== undefined && deletedMs === undefined && !hasRestore;
   // The cluster forgets old versions, so search the archive if the user says that the job was recreated.
   const unknown = request.merge || request.replace ? undefined : jobs.find(seemsUndeleted);
   if (unknown !== undefined) throw notDeleted(session, unknown.name, otherTimelines(spans, span));
-  const losses = isOwn
+  const losses = isCurrent
     ? await (asOf === undefined ? findDeletions : findLossesSince)(session, request, findSpan, jobs)
     : await withReplays(session, async (options, save) => {
+        const found = new Map<string, Loss>();
+        // Only the search for each job below recognises a deletion that this cluster remembers.
+        if (isOwn) return found;
         // If the log is broken, the search for each job below reports it.
         const end = await replayAvailable(span, target, options);
         const isReached =
           (end.problem === undefined && target.untilIndex === undefined) ||
           end.state.meta.appliedIndex === target.untilIndex;
-        const found = new Map<string, Loss>();
         for (const { name, liveUid } of isReached ? jobs : []) {
           const uid = end.state.get(keys.name(name))?.uid;
           if (uid !== undefined && uid !== liveUid) found.set(name, { file: await save(end), reachesDeletion: false });
@@ -65,15 +77,10 @@ export async function locateLosses(
       });
   for (const job of jobs.filter(({ name }) => !losses.has(name))) {
     const { deletedMs } = job;
-    const beforeDeletionOf = { ...job, isRecentOnly: deletedMs === undefined };
-    const loss = await replayArchive(store, { ...choice, beforeDeletionOf, deletedMs }, session).catch(
+    const loss = await replayArchive(store, { ...choice, beforeDeletionOf: job, deletedMs }, session).catch(
       (error: unknown) => {
         if (!(error instanceof CodedError && error.code === 'not-found')) throw error;
-        const since = formatTime(basesFor(span, target).at(-1)?.loggedMs ?? 0);
-        const advice =
-          deletedMs === undefined
-            ? ` since ${since}: check the name, or pass a time at which the job existed as --as-of`
-            : '';
+        const advice = deletedMs === undefined ? ` since ${formatTime(span.firstMs)}: check the name` : '';
         throw new CodedError('not-found', `${error.message}${advice}${otherTimelines(spans, span)}`);
       },
     );
@@ -81,6 +88,20 @@ export async function locateLosses(
     losses.set(job.name, loss);
   }
   return losses;
+}
+
+/** If the cluster has left the timeline in `--timeline` by returning to a disk snapshot, returns its earliest state since. */
+export async function locateRollback(request: LossRequest): Promise<Rollback | undefined> {
+  const { argument, cluster, timeline, asOf } = request;
+  if (timeline === undefined || !(await isArchive(argument, request))) return undefined;
+  const spans = await readSpans(openStore(argument));
+  const { uuid, untilMs: atMs } = chooseSpan(spans, { timeline, ...readTarget(asOf) }).timeline.name;
+  if (uuid !== cluster.uuid || atMs === undefined) return undefined;
+  const branch = spans.findLast(({ timeline: { name } }) => name.uuid === uuid && name.untilMs === undefined);
+  const base = branch?.bases[0];
+  if (base === undefined)
+    throw new CodedError('conflict', "the cluster's new timeline has no base backup yet: try again in a minute");
+  return { atMs, file: pathOf(base) };
 }
 
 export function notDeleted({ where }: Session, name: string, advice = ''): CodedError {
@@ -125,7 +146,7 @@ async function findDeletions(
   return found;
 }
 
-/** A purged run can be retried at any time, so the log must be read up to the present. */
+/** A purged run can be retried at any time, so the log is read up to the present. */
 async function findLossesSince(
   session: Session,
   request: LossRequest,
@@ -145,13 +166,36 @@ async function findLossesSince(
   const { losses, end } = await withReplays(session, (options, save) => findLosses(span, { ...search, save }, options));
   const { appliedIndex, loggedMs } = end.state.meta;
   const problem = end.problem ?? `the archive ends at ${formatTime(loggedMs)}`;
-  if (appliedIndex < presentIndex && [...losses.values()].some(({ purge }) => purge !== undefined))
-    throw new CodedError(
-      'conflict',
-      `${problem}, so it cannot show which purged runs were retried later: try again when it is complete`,
-    );
+  const found = new Map(losses);
+  for (const { name, liveUid, deletedMs: knownMs } of jobs) {
+    const loss = losses.get(name);
+    const isLive = liveUid !== undefined && end.state.get(keys.name(name))?.uid === liveUid;
+    const mayMeanDeletion = knownMs !== undefined || request.merge || request.replace;
+    if (loss === undefined && isLive && end.problem !== undefined && !mayMeanDeletion)
+      throw purgeBehindGap(session, name, span, end);
+    if (loss?.purge === undefined) continue;
+    if (appliedIndex < presentIndex && end.problem === undefined)
+      throw new CodedError(
+        'conflict',
+        `${problem}, so it cannot show which purged runs were retried later: try again when it is complete`,
+      );
+    const isCounted = appliedIndex >= presentIndex || (isLive && hasFeature(end.state, 'lost-runs'));
+    const retries = isLive ? (findStatus(end.state, liveUid)?.purge?.retries ?? 0) : undefined;
+    found.set(name, { ...loss, knownRetries: isCounted ? retries : UNKNOWN_RETRIES });
+  }
   if (end.problem !== undefined || !isShipped(span)) session.warn(problem);
-  return new Map(losses);
+  return found;
+}
+
+function purgeBehindGap({ where }: Session, name: string, { bases }: Span, { problem, state }: Replayed): CodedError {
+  const { appliedIndex, loggedMs } = state.meta;
+  const next = bases.find(({ index }) => index > appliedIndex);
+  const lines = [
+    `${problem}, and no purge of job ${name} was found before this gap`,
+    ...(next ? [`for a purge after ${formatTime(next.loggedMs)}, use --as-of entry:${next.index}`] : []),
+    `for a purge in the gap, retry the cancelled runs that retention has kept: ${undoPurgeCommand(name, formatTime(loggedMs))}${where}`,
+  ];
+  return new CodedError('conflict', lines.join('\n'));
 }
 
 function lastDeletionMs(jobs: readonly WantedJob[]): number {

@@ -15,7 +15,12 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
 import { jobNamed } from '../../../scheduler/state/core/apply-context.ts';
 import { readMeta } from '../../../scheduler/state/core/state.ts';
-import { placeholderName, type RestoredRun, restoreSourceOf } from '../../../scheduler/state/model/job-restore.ts';
+import {
+  PLACEHOLDER_PREFIX,
+  placeholderName,
+  type RestoredRun,
+  restoreSourceOf,
+} from '../../../scheduler/state/model/job-restore.ts';
 import type { RowSource } from '../../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import type { JobRow } from '../../../scheduler/state/model/rows.ts';
@@ -23,7 +28,7 @@ import type { Storage } from '../../../store/storage.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import { isArchive, openBackupArgument } from './backup-argument.ts';
-import { locateLosses, notDeleted } from './locate-losses.ts';
+import { locateLosses, locateRollback, notDeleted, type Rollback } from './locate-losses.ts';
 import { type JobRestoreFlags, type Plan, restoreJob } from './restore-job.ts';
 import type { RestoreProgress } from './restore-runs.ts';
 import { withTemporaryStorages } from './temporary-storages.ts';
@@ -43,6 +48,7 @@ interface Planning {
   readonly cluster: AnswerOf<'cluster'>;
   readonly load: (file: string) => Promise<Snapshot>;
   readonly sorted: Storage;
+  readonly findRollback: () => Promise<Rollback | undefined>;
 }
 
 const CONSISTENT = { consistent: 'true' } as const;
@@ -69,7 +75,12 @@ export async function restoreNamedJobs(
     for (const name of whole ? await jobNames(await load(whole.file)) : new Set(names))
       targets.push(await readTarget(session, name));
     const losses = whole ? undefined : await locateLosses(session, { ...flags, argument, cluster }, targets);
-    const planning = { session, argument, flags, cluster, load, sorted: await openStorage('sorted') };
+    let rollback: Promise<Rollback | undefined> | undefined;
+    const findRollback: Planning['findRollback'] = () => {
+      rollback ??= locateRollback({ ...flags, argument, cluster });
+      return rollback;
+    };
+    const planning = { session, argument, flags, cluster, load, findRollback, sorted: await openStorage('sorted') };
     const plans = new Map<string, Plan>();
     for (const target of targets)
       plans.set(target.name, await planJob(planning, target, (whole ?? losses?.get(target.name)) as Loss));
@@ -101,7 +112,8 @@ async function readTarget(session: Session, name: string): Promise<Target> {
   const restoredStates = items.flatMap(({ source, done, backup_index: index }) =>
     done && index !== undefined ? { origin: source.split('+')[0] ?? '', index } : [],
   );
-  return { name, live, liveUid: live?.uid, deletions, deletedMs, restores: items, restoredStates };
+  const hasRestore = items.length > 0 || live?.displayname.startsWith(PLACEHOLDER_PREFIX) === true;
+  return { name, live, hasRestore, liveUid: live?.uid, deletions, deletedMs, restores: items, restoredStates };
 }
 
 async function loadSnapshot({ warn }: Session, file: string, rows: Storage): Promise<Snapshot> {
@@ -129,23 +141,34 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     throw new CodedError('not-found', `the backup has no job ${name}: carillon backup show --jobs lists its jobs`);
   const { purge } = loss;
   if (purge !== undefined) requireLevel(cluster, 'undoing a purge', levelOf('lost-runs'));
-  else if (live?.uid === row.uid && Date.parse(live.created_at) === row.createdMs) throw notDeleted(session, name);
-  const origin = `${restoreSourceOf(row)}${purge === undefined ? '' : `~${purge.index}`}`;
+  const isIntact = purge === undefined && live?.uid === row.uid && Date.parse(live.created_at) === row.createdMs;
+  const rollback = isIntact ? await planning.findRollback() : undefined;
+  if (isIntact && rollback === undefined) throw notDeleted(session, name);
+  const lostJob = `${restoreSourceOf(row)}${rollback === undefined ? '' : `^${rollback.atMs}`}`;
+  const origin = `${lostJob}${purge === undefined ? '' : `~${purge.index}`}`;
   const earlier = restores.filter(({ source }) => source.split('+')[0] === origin);
   const isRecreated = live !== undefined && live.displayname !== placeholderName(row);
-  if (isRecreated && !(purge || earlier.length > 0 || flags.merge || flags.replace))
+  if (isRecreated && !(purge || rollback || earlier.length > 0 || flags.merge || flags.replace))
     throw new CodedError(
       'conflict',
       `job ${name} has been created again: --merge pauses it and adds the backup's runs and schedules, and --replace also restores its definition`,
     );
   // Older servers do not report the index.
   const doneIndex = Math.max(0, ...earlier.map(({ done, backup_index: index = Infinity }) => (done ? index : 0)));
-  const isDone = doneIndex >= backup.head.index;
+  let isDone = doneIndex >= backup.head.index;
   // A purged run has also returned if the job was restored from a state before the purge.
-  const before = restoredStates.filter((one) => one.origin === restoreSourceOf(row) && one.index <= backup.head.index);
+  const before = restoredStates.filter((one) => one.origin === lostJob && one.index <= backup.head.index);
   const restoredIndex = Math.max(0, ...before.map(({ index }) => index));
-  const restored =
-    restoredIndex === 0 || isDone ? undefined : await loadRestored(planning, name, backup.head.uuid, restoredIndex);
+  const restored = rollback === undefined ? [] : [(await planning.load(rollback.file)).state];
+  try {
+    if (restoredIndex > 0 && !isDone)
+      restored.push(await loadRestored(planning, name, backup.head.uuid, restoredIndex));
+  } catch (error) {
+    // Repeating a finished restore succeeds, whichever backup it is given.
+    if (doneIndex === 0 || !(error instanceof CodedError)) throw error;
+    session.warn(`job ${name} was restored from an earlier state, and any later runs are not added: ${error.message}`);
+    isDone = true;
+  }
   const canSkip = cluster.feature_level >= levelOf('lost-runs');
   if (!isDone) await sortJobRuns(state, row.uid, { rows, sorted }, { ...loss, restored, canSkip });
   const isMerged = earlier[0]?.merged ?? isRecreated;
@@ -161,7 +184,9 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     session.note(`job ${name} was purged again later: to undo that too, use --as-of entry:${loss.nextPurgeIndex - 1}`);
   const isOwn = backup.head.uuid === cluster.uuid;
   return {
-    ...{ backup, state, row, live, isMerged, isDone, runs, isPurge: purge !== undefined, isAddition: doneIndex > 0 },
+    ...{ backup, state, row, live, isMerged, isDone, runs, isAddition: doneIndex > 0 },
+    cause: purge ? 'purge' : rollback ? 'rollback' : 'deletion',
+    knownRetries: loss.knownRetries,
     source: doneIndex === 0 ? origin : `${origin}+${doneIndex}`,
     reachesDeletion:
       purge !== undefined || (loss.reachesDeletion && isOwn && isLatestDeletion(session, row, deletions)),
@@ -176,10 +201,7 @@ async function loadRestored(
   index: number,
 ): Promise<Plan['state']> {
   if (!(await isArchive(argument, {})))
-    throw new CodedError(
-      'conflict',
-      `job ${name} was restored already, from an earlier backup: only a continuous backup can add the later runs`,
-    );
+    throw new CodedError('conflict', 'only a continuous backup can show which runs are missing');
   session.note(`job ${name} was restored as of entry ${index}: looking for later runs`);
   const request = { asOf: `entry:${index}`, timeline: flags.timeline, clusterUuid };
   return (await load((await openBackupArgument(argument, request, { ...session, note: () => {} })).file)).state;

@@ -38,8 +38,9 @@ export interface Plan {
   /** Identifies this restore in the job's record of its progress. */
   readonly source: string;
   readonly isDone: boolean;
-  /** Only the runs return. */
-  readonly isPurge: boolean;
+  /** After a purge or a rollback to a disk snapshot, the job still exists, so only its runs return. */
+  readonly cause: 'deletion' | 'purge' | 'rollback';
+  readonly knownRetries: number | undefined;
   /** The job was restored from an earlier state already. */
   readonly isAddition: boolean;
   readonly backup: Backup;
@@ -63,6 +64,8 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
       `job ${name} was restored already: nothing has changed`,
     );
   const counts = await countWork(plan, flags);
+  if (plan.cause === 'rollback' && Object.values(counts).every((count) => count === 0))
+    return report(session, { job: name, outcome: 'unchanged' }, `job ${name} has lost no runs`);
   if (!session.isJson) session.print(previewText(plan, counts));
   const preview = { job: name, reaches_deletion: plan.reachesDeletion, preview: counts };
   if (flags.dryRun === true) return report(session, { ...preview, outcome: 'dry-run' }, 'dry run: nothing has changed');
@@ -88,10 +91,10 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
 }
 
 async function countWork(
-  { state, row, runs, reachesDeletion, isPurge }: Plan,
+  { state, row, runs, reachesDeletion, cause }: Plan,
   { keepWaiting = false }: JobRestoreFlags,
 ): Promise<Counts> {
-  const schedules = isPurge ? 0 : (state.get(keys.schedules(row.uid))?.count ?? 0);
+  const schedules = cause !== 'deletion' ? 0 : (state.get(keys.schedules(row.uid))?.count ?? 0);
   const counts = { waiting: 0, delayed: 0, failures: 0, missed: 0, schedules };
   for await (const run of runs()) {
     if (run.isSettled) continue;
@@ -101,9 +104,9 @@ async function countWork(
   return counts;
 }
 
-function previewText({ row, backup, reachesDeletion, isPurge }: Plan, counts: Counts): string {
+function previewText({ row, backup, reachesDeletion, cause }: Plan, counts: Counts): string {
   return `${[
-    `job ${row.job.name} as of ${formatTime(backup.head.loggedMs)}${reachesDeletion ? `, just before its ${isPurge ? 'purge' : 'deletion'}` : ''}:`,
+    `job ${row.job.name} as of ${formatTime(backup.head.loggedMs)}${reachesDeletion ? `, just before its ${cause}` : ''}:`,
     pluralize(counts.waiting, 'waiting run'),
     pluralize(counts.delayed, 'delayed run'),
     `${pluralize(counts.missed, 'run')} that may have run since, to be recorded as missed (restored)`,
@@ -113,12 +116,18 @@ function previewText({ row, backup, reachesDeletion, isPurge }: Plan, counts: Co
 }
 
 async function restore(session: Session, plan: Plan, flags: JobRestoreFlags): Promise<RestoreProgress> {
-  const { backup, reachesDeletion, state, row, live, isMerged, source } = plan;
+  const { backup, reachesDeletion, state, row, live, isMerged, source, knownRetries } = plan;
   const { replace: isReplacing = false, keepWaiting = false } = flags;
-  const fields = { source, backupIndex: backup.head.index, backupMs: backup.head.loggedMs, isMerged };
+  const fields = {
+    source,
+    backupIndex: backup.head.index,
+    backupMs: backup.head.loggedMs,
+    isMerged,
+    ...(knownRetries !== undefined && { knownRetries }),
+  };
   const senderTo = (uid: string): RunSender =>
     new RunSender(session, state, row, { ...fields, uid, reachesDeletion: reachesDeletion || keepWaiting });
-  if (plan.isPurge) {
+  if (plan.cause !== 'deletion') {
     const sender = senderTo((live ?? row).uid);
     await sender.send({});
     await sender.sendRuns(plan.runs());

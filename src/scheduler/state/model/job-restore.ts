@@ -6,6 +6,7 @@ import type { ExecutionRow, JobRow } from './rows.ts';
 import type { Run } from './run-row.ts';
 
 export const RESTORED_RUNS_MAX = 75;
+export const UNKNOWN_RETRIES = -1;
 export const RESTORE_PAUSE = { untilMs: null, reason: 'restored from a backup', isHolding: true } as const;
 
 export interface RestoreRuns {
@@ -29,6 +30,11 @@ export interface RestoreRuns {
   /** Counts towards `max_runs`. Like `stream`, it applies only in the first step. */
   readonly startedRuns?: number;
   readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
+  /**
+   * `QueuePurge.retries` where the sender stopped reading the archive. If the job's differs, a purged run that retention has
+   * dropped may have been retried since. From feature level 16.
+   */
+  readonly knownRetries?: number;
   readonly isLast?: boolean;
 }
 

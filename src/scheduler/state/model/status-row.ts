@@ -167,6 +167,8 @@ export interface QueuePurge extends Attributed {
   readonly evictsPayloads?: true;
   /** Disk space was low when it was requested. */
   readonly wasDiskLow?: true;
+  /** How many cancelled runs have been retried since the job's first purge. From feature level 16. */
+  readonly retries?: number;
 }
 
 /** A restore's progress. The job keeps it for good, so that a repeated restore adds no run. */

@@ -55,7 +55,7 @@ import { cancelIfPurged } from './apply-queue-purge.ts';
 import { createRun, requestOf } from './apply-runs.ts';
 import { deduplicate } from './deduplicate.ts';
 import { ListOrder } from './list-order.ts';
-import { isOpenFailure, markRetried } from './record-repairs.ts';
+import { countPurgedRetry, isOpenFailure, markRetried } from './record-repairs.ts';
 import { scheduleRetention } from './retention.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
@@ -116,6 +116,7 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
   if (repeats === 'yes' && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
   const isGone = answer?.type === 'run' && answer.run === again && (work === undefined || hasUnknownRetry(state, work));
   const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats !== 'no' || isGone });
+  if (outcome.type === 'run' && !outcome.isRepeated && isGone) countPurgedRetry(state, row.uid);
   if (outcome.type === 'run' && !outcome.isRepeated && work?.run !== undefined && isOpenFailure(state, work.run)) {
     markRetried(applying, work.run, outcome.run.id, 'supersededBy');
     scheduleRetention(applying, row);

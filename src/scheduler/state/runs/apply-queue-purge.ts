@@ -59,6 +59,7 @@ export function purgeQueue(
     cursor: only === 'delayed' ? 'timers ' : 'runs ',
     ...(evictsPayloads && hasFeature(state, 'freeing-space') && { evictsPayloads }),
     ...(isFreeingSpace(state) && { wasDiskLow: true }),
+    ...(status.purge?.retries !== undefined && { retries: status.purge.retries }),
     ...signature,
   };
   patchStatus(state, row.uid, { purge });

@@ -3,7 +3,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { isClaimed } from '../../../jobs/runs/work-state.ts';
-import { type ApplyContext, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, findStatus, patchStatus, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
@@ -38,6 +38,14 @@ export function markRetried(
       ...(isRedundant && { isRedundant }),
     });
   markSettled(applying, run, { [link]: repair, ...(isTracked && link === 'retriedAs' && { isRetryTracked: true }) });
+  if (earlier === undefined || earlier.phase === 'cancelled') countPurgedRetry(state, partsOfRun(run)[0]);
+}
+
+/** The count outlives the retried run, so that undoing the purge does not repeat its work. */
+export function countPurgedRetry(state: State, uid: string): void {
+  const purge = findStatus(state, uid)?.purge;
+  if (purge && hasFeature(state, 'lost-runs'))
+    patchStatus(state, uid, { purge: { ...purge, retries: (purge.retries ?? 0) + 1 } });
 }
 
 /** Lists a step's new run under the time of the step's earlier trigger, which started none. */

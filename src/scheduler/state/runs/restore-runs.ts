@@ -77,6 +77,8 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     restoreStream(applying, row, step);
     if (step.startedRuns) countRun(applying, row, step.startedRuns);
   }
+  const retries = statusRow(state, row.uid).purge?.retries ?? 0;
+  const hasUnknownRetries = knowsLosses && (step.knownRetries ?? retries) !== retries;
   let { missed, skipped = 0 } = before;
   for (const { original = '', isSettled, ...given } of added) {
     const purged = knowsLosses && parseRunId(original)?.uid === row.uid ? findRun(state, original) : undefined;
@@ -84,7 +86,9 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
       skipped += 1;
       continue;
     }
-    const run = restoreRun(applying, row, given, step.reachesDeletion);
+    const mayBeRetried = hasUnknownRetries && purged === undefined;
+    const request: RestoredRun = mayBeRetried ? { ...given, phase: 'missed', reason: RESTORED } : given;
+    const run = restoreRun(applying, row, request, step.reachesDeletion);
     if (purged !== undefined) markSettled(applying, original, { retriedAs: run.id });
     if (run.phase === 'missed' && run.reason === RESTORED) missed += 1;
   }

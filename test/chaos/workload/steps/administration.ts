@@ -195,7 +195,10 @@ function jobRestore(level: number, runs: readonly ReturnType<typeof restoredRun>
         ...temporaryJob(team),
         name,
       });
-      const restore = restoreStep(created.body.uid, { runs });
+      const restore = restoreStep(created.body.uid, {
+        runs,
+        ...(level >= levelOf('lost-runs') && { knownRetries: 0 }),
+      });
       for (const _copy of created.outcome === 'accepted' ? [1, 2] : []) {
         const { outcome, body } = await team.send<{ items: { runs: number }[] }>(
           admin,

@@ -131,6 +131,25 @@ test('a purged run returns once, and neither an active nor a settled run returns
   assert.deepEqual([phases(), machine.status(uid).restores?.[0]?.skipped], [['cancelled', 'waiting'], 3]);
 });
 
+for (const [knownRetries, phase] of [
+  [0, 'missed'],
+  [1, 'waiting'],
+] as const)
+  test(`a dropped purged run returns as ${phase} if the sender knows ${knownRetries} of 1 retries`, () => {
+    const { machine, uid, send, phases } = setup();
+    machine.put({ name: 'job', keepRuns: 1, keepResults: 0 });
+    machine.submit({ type: 'run-job', name: 'job', terms: { delayMs: MINUTE_MS } });
+    const [original = ''] = [...machine.rows().values()].flatMap((row) => (row.type === 'run' ? row.id : []));
+    machine.submit({ type: 'purge-queue', name: 'job', only: null });
+    machine.submit({ type: 'act-on-runs', name: 'job', action: 'retry', runs: [original], selector: '' });
+    machine.submit({ type: 'purge-queue', name: 'job', only: null });
+    assert.equal(machine.status(uid).finishedFirst, 1);
+
+    send({ runs: [restoredRun({ original })], knownRetries });
+
+    assert.equal(phases().at(-1), phase);
+  });
+
 test('a job that is disabled for its restore asks producers to retry', () => {
   const machine = new Machine();
   machine.put({ name: 'job', disabled: true, displayName: 'unfinished restore of 1-0@0' });
