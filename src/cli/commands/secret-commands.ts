@@ -74,10 +74,10 @@ function listText(reply: Reply<'secrets'>): string {
     cellText(secret.name),
     cellText(secret.modified_at),
     cellText(secret.by),
-    cellText(secret.used_by && describeUsers(secret.used_by)),
     secret.is_old_key === true ? 'earlier' : 'present',
+    cellText(secret.used_by && describeUsers(secret.used_by)),
   ]);
-  return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'JOBS', 'KEY'], rows, '');
+  return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'KEY', 'JOBS'], rows, '');
 }
 
 /** Strips the newline that `echo` or an editor adds to a single line. Multi-line values are kept intact. */

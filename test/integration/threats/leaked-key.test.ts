@@ -69,7 +69,7 @@ test('nobody can use a token, session, identity or webhook secret that was issue
   assert.match(out, /tokens: 1, join tokens: 2, agent identities: 1\n.*: literal\n.*: hook\n$/, error);
   assert.deepEqual(await statuses(), [401, 401, 404, 404]);
   assert.deepEqual((await cluster.call('GET', '/v1/join-tokens')).items, []);
-  assert.match((await cluster.cli('secret', 'list')).out, /^hook .* earlier$/m);
+  assert.match((await cluster.cli('secret', 'list')).out, /^hook .* earlier {2}/m);
   await writeFile(tokenFile, await cluster.createJoinToken(FLEET_TOKEN));
   await until('the agent is refused', async () => /ID has been revoked/.exec(agent.log()) ?? undefined, 90_000);
 
