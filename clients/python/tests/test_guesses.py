@@ -53,23 +53,18 @@ class GuessTest(unittest.TestCase):
         self.assertEqual(outcome.result, 2)
 
     def test_a_class_that_forwards_attributes_is_called_by_its_own_signature(self):
-        class Forwarding:
+        class WithContext:
             def __getattr__(self, name):
                 return getattr(double, name)
 
-            def __call__(self, *arguments):
-                return double(*arguments)
-
-        class WithContext(Forwarding):
             def __call__(self, number, context):
                 return double(number) + context.attempt
 
         for handler in (WithContext(), functools.partial(WithContext()), functools.wraps(double)(WithContext())):
             with self.assertNoLogs("carillon"):
                 self.assertEqual(run_handler(handler, 21).result, 43)
-        self.assertEqual(run_handler(Forwarding(), 21).result, 42)
 
-    def test_a_forwarding_decorator_is_offered_an_unwanted_context_only_once(self):
+    def test_a_forwarding_decorator_runs_once_for_each_attempt(self):
         counts = []
 
         @functools.wraps(double)
@@ -80,9 +75,43 @@ class GuessTest(unittest.TestCase):
         queue = FakeCluster().client().queue("double")
         queue.work(forward)
 
-        with self.assertLogs("carillon", "WARNING"):
+        with self.assertNoLogs("carillon"):
             self.assertEqual([queue.enqueue(number).result() for number in (1, 2)], [2, 4])
-        self.assertEqual(counts, [2, 1, 1])
+        self.assertEqual(counts, [1, 1])
+
+    def test_stacked_decorators_get_the_context_unless_all_of_them_forward_it(self):
+        def forwarding(function):
+            @functools.wraps(function)
+            def wrapper(*arguments, **options):
+                return function(*arguments, **options)
+
+            return wrapper
+
+        @functools.wraps(double)
+        def consuming(*arguments):
+            *arguments, context = arguments
+            return double(*arguments) + context.attempt
+
+        class Service:
+            @forwarding
+            def handle(self, number):
+                return double(number)
+
+        handlers = (forwarding(forwarding(double)), Service().handle, forwarding(consuming))
+        self.assertEqual([run_handler(handler, 21).result for handler in handlers], [42, 42, 43])
+
+    def test_a_decorator_that_forwards_indirectly_fails_instead_of_running_twice(self):
+        calls = []
+
+        @functools.wraps(double)
+        def forward(*arguments):
+            calls.append(arguments[0])
+            return functools.partial(double, *arguments)()
+
+        with self.assertLogs("carillon", "ERROR"):
+            outcome = run_handler(forward, 21)
+
+        self.assertEqual((outcome.state, calls), ("failed", [21]))
 
     def test_an_async_handler_may_omit_the_context_behind_a_forwarding_decorator(self):
         @functools.wraps(double)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import ast
 import inspect
 import logging
-import re
-import traceback
-from collections.abc import Awaitable, Callable
+import textwrap
+from collections.abc import Callable
 from functools import partial
 from types import FunctionType, MethodType
 from typing import Any, Protocol, TypeAlias, TypeVar
@@ -41,7 +41,9 @@ def with_context(function: Callable[..., R]) -> Callable[[Any, Context], R]:
     name = getattr(function, "__name__", type(function).__name__)
     is_proxy = hasattr(called, "__wrapped__") and type(called) not in (FunctionType, MethodType)
     if is_proxy or hasattr(called, "__signature__") or _is_variadic(own):
-        return _OpaqueDecorator(function) if _takes(wrapped, 1) and not _takes(wrapped, 2) else function
+        if _takes(wrapped, 1) and not _takes(wrapped, 2) and _forwards_arguments(function):
+            return lambda payload, _context: function(payload)
+        return function
     if _takes(own, 2):
         return function
     if _takes(own, 1):
@@ -60,48 +62,31 @@ def _called_function(function: Callable[..., Any]) -> Callable[..., Any]:
     return MethodType(call, function) if type(call) is FunctionType else function
 
 
-class _OpaqueDecorator:
-    """Calls a decorator with unknown parameters around a function that takes only the payload.
+def _forwards_arguments(function: Any) -> bool:
+    """Whether each decorator passes its positional arguments on unchanged, so that a call with the context would fail.
 
-    The decorator may use the context or forward it, and only a call shows which. If it forwards the context, Python
-    rejects the call before the function starts. The decorator is then called again, and gets no context from then on.
+    This reads the source, because a trial call would repeat the decorator's side effects. Returns False if in doubt.
     """
-
-    def __init__(self, function: Callable[..., Any]) -> None:
-        self._function = function
-        self._inner = inspect.unwrap(function.func if isinstance(function, partial) else function)
-        self._takes_context = True
-
-    def __call__(self, payload: Any, context: Context) -> Any:
-        if self._takes_context:
-            try:
-                result = self._function(payload, context)
-                return self._await(result, payload) if inspect.iscoroutine(result) else result
-            except TypeError as error:
-                if not self._is_rejected_call(error):
-                    raise
-            self._drop_context()
-        return self._function(payload)
-
-    async def _await(self, result: Awaitable[Any], payload: Any) -> Any:
-        try:
-            return await result
-        except TypeError as error:
-            if not self._is_rejected_call(error):
-                raise
-        self._drop_context()
-        return await self._function(payload)
-
-    def _drop_context(self) -> None:
-        self._takes_context = False
-        name = getattr(self._inner, "__name__", "")
-        logger.warning("the decorator of %s runs twice for this attempt: add the parameter context to avoid that", name)
-
-    def _is_rejected_call(self, error: TypeError) -> bool:
-        code, name = getattr(self._inner, "__code__", None), getattr(self._inner, "__qualname__", "")
-        if code is None or any(frame.f_code is code for frame, _ in traceback.walk_tb(error.__traceback__)):
-            return False
-        return re.match(rf"{re.escape(name)}\(\) takes .+ positional arguments? but ", str(error)) is not None
+    function = function.func if type(function) is partial else function
+    function = function.__func__ if type(function) is MethodType else function
+    try:
+        inner, variables = function.__wrapped__, inspect.getclosurevars(function)
+        definition = ast.parse(textwrap.dedent(inspect.getsource(function.__code__))).body[0]
+    except (AttributeError, IndexError, OSError, SyntaxError, TypeError, ValueError):
+        return False
+    if not isinstance(definition, (ast.FunctionDef, ast.AsyncFunctionDef)) or definition.args.vararg is None:
+        return False
+    rest = definition.args.vararg.arg
+    parameters = [parameter.arg for parameter in definition.args.posonlyargs + definition.args.args] + [f"*{rest}"]
+    names = {name for name, value in {**variables.globals, **variables.nonlocals}.items() if value is inner}
+    nodes = list(ast.walk(definition))
+    calls = [node for node in nodes if isinstance(node, ast.Call) and ast.unparse(node.func) in names]
+    return (
+        bool(calls)
+        and all([ast.unparse(argument) for argument in call.args] == parameters for call in calls)
+        and not any(isinstance(node, ast.Name) and node.id == rest and type(node.ctx) is ast.Store for node in nodes)
+        and (not hasattr(inner, "__wrapped__") or _forwards_arguments(inner))
+    )
 
 
 def _is_variadic(signature: inspect.Signature) -> bool:
