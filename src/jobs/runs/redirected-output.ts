@@ -6,9 +6,13 @@ import { splitWords } from '../options/split-words.ts';
 
 const PREFIX = ', output redirected to ';
 const NOTE = new RegExp(`^exit (?:status|code) \\d+(${PREFIX}.*?)(?:, not retried .*)?$`);
-const TOKEN = /#.*|[\d&]?>[>&|]?|\|\||[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`|\$\([^()]*\)|\\.|[^\s;&|()>])+/g;
+const TOKEN =
+  /#.*|[\d&]?>[>&|]?|\|\||\(\((?:[^()]|\([^()]*\))*\)\)|[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`|\$\(\((?:[^()]|\([^()]*\))*\)\)|\$\([^()]*\)|\\.|[^\s;&|()>])+/g;
 /** The first group is the operator with the rest of its line. */
 const HERE_DOCUMENT = /(<<-? ?['"\\]?(\w+)\b.*)\n(?:.*\n)*?\t*\2$/gm;
+/** With one of these, a command that is not the last can decide the exit status. */
+const KEEPS_STATUS = /(?:\bset\b|#!)[^;\n]{0,80} -[a-z]{0,9}e|errexit|\bERR\b|\$\?/;
+const END_OF_BRANCH = /^(?:fi|done|else|elif|esac|exit|return|[;)}])$/;
 const SCRIPT_CHARACTERS_MAX = 8_000;
 const TARGET_CHARACTERS_MAX = 120;
 const TARGETS_MAX = 2;
@@ -29,7 +33,8 @@ function targetsInShell(words: readonly string[]): readonly string[] {
   const at = words.findIndex((word) => /^-[a-z]{0,9}c$/.test(word));
   const isShell = at > 0 && words.slice(0, at).some((word) => /(?:^|\/)(?:[a-z]{0,2}sh|su|runuser|flock)$/.test(word));
   const script = words[at + 1] ?? '';
-  return isShell && script.length <= SCRIPT_CHARACTERS_MAX ? targetsInScript(script) : [];
+  if (!isShell || script.length > SCRIPT_CHARACTERS_MAX) return [];
+  return targetsInScript(script, KEEPS_STATUS.test(`set ${words.slice(1, at + 1).join(' ')}\n${script}`));
 }
 
 /** '' stands for the job's own output. */
@@ -38,7 +43,7 @@ interface Outputs {
   readonly stderr: string;
 }
 
-function targetsInScript(script: string): readonly string[] {
+function targetsInScript(script: string, keepsStatus: boolean): readonly string[] {
   const tokens = `${script.replaceAll('\\\n', '').replace(HERE_DOCUMENT, '$1')}\n`.match(TOKEN) ?? [];
   const targets: string[] = [];
   let inherited: Outputs = { stdout: '', stderr: '' };
@@ -50,13 +55,23 @@ function targetsInScript(script: string): readonly string[] {
     else if (/^[;&|()\n]/.test(token)) {
       // The discarded errors of a condition or an optional command do not explain a failure.
       const mayFail = /^(?:if|elif|while|until)$/.test(words[0] ?? '') || (token === '||' && /^(?:true|:)$/.test(next));
-      targets.push(mayFail && outputs.stderr === '/dev/null' ? '' : outputs.stderr, ...targetsInShell(words));
+      const isIgnored = !keepsStatus && /^[;\n]/.test(token) && isCommandAfter(tokens, at);
+      targets.push(
+        (mayFail || isIgnored) && outputs.stderr === '/dev/null' ? '' : outputs.stderr,
+        ...targetsInShell(words),
+      );
       if (token === '|' && previous === '1' && /(?:^|\/)(?:logger|systemd-cat|mailx?)$/.test(next)) targets.push(next);
       if (words.join() === 'exec') inherited = outputs;
       [outputs, words] = [inherited, []];
     } else if (!/^[\d&]?>/.test(previous)) words.push(splitWords(token)?.words[0] ?? token);
   }
   return targets.filter((target) => /^[^>(\n]/.test(target) && !target.startsWith('/dev/std'));
+}
+
+function isCommandAfter(tokens: readonly string[], at: number): boolean {
+  let next = at + 1;
+  while (tokens[next] === '\n' || tokens[next]?.startsWith('#')) next += 1;
+  return !END_OF_BRANCH.test(tokens[next] ?? 'exit');
 }
 
 function redirected({ stdout, stderr }: Outputs, operator: string, word: string): Outputs {

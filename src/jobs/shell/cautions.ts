@@ -6,11 +6,17 @@ import { findProgram, outputOf, type Pipeline, type Program } from './tree.ts';
 
 const OWN_LOCATION =
   /\b(?:dirname|readlink|realpath)(?: +-\S{1,20}){0,3} +"?\$\{?(?:0|BASH_SOURCE)|\$\{(?:0|BASH_SOURCE(?:\[0\])?)%\/|\b(?:__file__|__dirname|__DIR__|FindBin)\b/;
+/** An inner shell's `$0` is the argument after its script, which `xargs` appends. */
+const SCRIPT_WITH_ARGUMENT =
+  /(\bxargs\b[^\n;|&]{0,200}?)sh(?: +-\w{1,9}){1,4} +'[^']*'|sh(?: +-\w{1,9}){1,4} +'[^']*'(?= +[^\s\d;|&<>)#])/g;
 
 /** Finds what a script loses when it is pasted into a job. Applies to any interpreter. */
 export function pastedScriptCautions(command: string): readonly string[] {
   const cautions: string[] = [];
-  const lines = command.split('\n').map((line) => line.trim());
+  const lines = command
+    .replace(SCRIPT_WITH_ARGUMENT, '$1sh')
+    .split('\n')
+    .map((line) => line.trim());
   if (lines.some((line) => !line.startsWith('#') && OWN_LOCATION.test(line)))
     cautions.push("the script uses its own location, but a job's command has none: set cwd, or write the full path");
   const first = lines.find((line) => /^(?:[^#]|# ?! ?\/)/.test(line)) ?? '';

@@ -20,6 +20,15 @@ test('a failure without output says where the output is redirected', async () =>
     ['if ! false 2>task.log; then exit 1; fi', 'task.log'],
     ["cat >file <<'END'\npassword 2>text\nEND\nfalse", ''],
     ['false <<END 2>task.log\n2>text\nEND', 'task.log'],
+    ['true 2>/dev/null; false', ''],
+    ['set -eu; false 2>/dev/null; true', '/dev/null'],
+    ['#!/bin/sh -e\nfalse 2>/dev/null\ntrue', '/dev/null'],
+    ['false 2>/dev/null; code=$?; exit $code', '/dev/null'],
+    ['if true; then false 2>/dev/null; fi', '/dev/null'],
+    ['false 2>/dev/null\n\n# The end', '/dev/null'],
+    ['[ $((2>3)) = 1 ]', ''],
+    ['#!/bin/bash\n(( (1) * 2>3 ))', ''],
+    ['false 2>log-$((2>3))', 'log-$((2>3))'],
     ['echo cause; false 2>log', ''],
   ] as const) {
     const { reason } = await world.run(command, { cwd: world.directory });

@@ -262,3 +262,13 @@ test('the shell scripts of containers and Kubernetes Jobs get warnings, but no c
   assert.equal(adviceFor('container', { command: 'sh -ec "dump; prune"' }), undefined);
   assert.equal(adviceFor('kubernetes', { manifest: 'sh: [' }), undefined);
 });
+
+test("the $0 that an inner shell gets as an argument is not the script's location", () => {
+  for (const [command, isWarned] of [
+    [`xargs -n1 sh -c 'mkdir -p "$(dirname "$0")"' <list`, false],
+    [`find . -exec bash -ec '\ndirname $0\n' {} \\;`, false],
+    [`sh -c 'cd $(dirname $0)' 2>log`, true],
+    [`xargs sh -c 'echo $0' <$(dirname $0)/list`, true],
+  ] as const)
+    assert.equal(/its own location/.test(advise(command)?.warning ?? ''), isWarned, command);
+});
