@@ -74,7 +74,7 @@ test('Undo restores parents before their dependent jobs, renews a pause, and nev
   await saveJob('extract');
   await saveJob('load', { parent_job: 'extract' });
   await saveJob('reused');
-  await call('POST', 'jobs/extract/pause?reason=outage');
+  await call('POST', 'jobs/extract/pause?reason=outage&hold=true');
   const tab = await open('jobs');
   await deleteListed(tab);
   await tab.getByText('extract, load, reused were deleted.').waitFor();
@@ -82,11 +82,18 @@ test('Undo restores parents before their dependent jobs, renews a pause, and nev
   await tab.getByText('No jobs yet').waitFor();
   await assertUsable(tab);
   await saveJob('reused', { schedule: '@monthly' });
+  let beforePause: Record<string, unknown> = {};
+  await tab.route(/extract\/pause/, async (route) => {
+    beforePause = await call('GET', 'jobs/extract');
+    await route.continue();
+  });
 
   await press(tab, 'Undo');
 
   await tab.getByText('reused was not changed: a job with this name exists again').waitFor();
-  assert.match(JSON.stringify((await call('GET', 'jobs/extract'))['paused']), /outage/);
+  const { paused, disabled, on_pause: onPause = 'run' } = await call('GET', 'jobs/extract');
+  assert.match(JSON.stringify(paused), /outage/);
+  assert.deepEqual([beforePause['disabled'], beforePause['on_pause'], disabled, onPause], [true, 'hold', false, 'run']);
   assert.equal((await call('GET', 'jobs/load'))['parent_job'], 'extract');
   assert.equal((await call('GET', 'jobs/reused'))['schedule'], '@monthly');
 });

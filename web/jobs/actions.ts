@@ -82,33 +82,57 @@ async function remove(name: string, headers: Readonly<Record<string, string>>): 
   return DELETED;
 }
 
+export function restoreDeleted(name: string, version: number): Promise<string> {
+  return recreate(name, `/versions/${version}/restore`, { method: 'POST' }).then(() => RESTORED);
+}
+
+const RESTORED = 'was restored';
+
 /** Never replaces a job that has taken the name since. */
-export async function restoreDeleted(name: string, version: number): Promise<string> {
-  const path = `/v1/jobs/${encodeSegment(name)}/versions/${version}/restore`;
-  await fetchJson(path, { method: 'POST', headers: { 'If-None-Match': '*' } }).catch((error: unknown) => {
-    throw error instanceof ApiError && error.status === 412
-      ? new ApiError(412, 'a job with this name exists again')
-      : error;
-  });
+async function recreate(
+  name: string,
+  suffix: string,
+  request: { method: 'POST' | 'PUT'; body?: object },
+): Promise<Job> {
+  const path = `/v1/jobs/${encodeSegment(name)}${suffix}`;
+  const { body } = await fetchJson<Job>(path, { ...request, headers: { 'If-None-Match': '*' } }).catch(
+    (error: unknown) => {
+      throw error instanceof ApiError && error.status === 412
+        ? new ApiError(412, 'a job with this name exists again')
+        : error;
+    },
+  );
   noteRestored(name);
-  return 'was restored';
+  return body;
 }
 
 /** Also renews a job's own pause, which is not part of its definition. */
 export function undoDeletion(deleted: readonly Job[]): JobAction {
   return async (name) => {
     const path = `/v1/jobs/${encodeSegment(name)}`;
-    const { modified_index: index = 0, paused = null } = deleted.find((job) => job.name === name) ?? {};
+    const job = deleted.find((one) => one.name === name);
+    const { modified_index: index = 0, paused = null } = job ?? {};
     const { body: versions } = await fetchJson<readonly Version[]>(`${path}/versions?consistent=true`);
     const last = versions.find(({ version }) => version <= index);
     if (last === undefined) throw new ApiError(404, 'its definition is no longer retained');
-    const result = await restoreDeleted(name, last.version);
-    if (paused === null || paused.label !== undefined || !isPaused({ paused })) return result;
-    const pause = query({ reason: paused.reason, until: paused.until, hold: paused.hold ? 'true' : '' });
-    await post(name, `pause${pause}`).catch((error: unknown) =>
-      recordWarning(path, `it was restored, but could not be paused again: ${textOf(error)}`),
-    );
-    return result;
+    if (paused === null || paused.label !== undefined || !isPaused({ paused }))
+      return restoreDeleted(name, last.version);
+    // Only an existing job can be paused. Until then, a disabled copy starts no run that the pause would prevent.
+    const body = { ...job, paused: null, disabled: true, ...(paused.hold && { on_pause: 'hold' }) };
+    const copy = await recreate(name, '', { method: 'PUT', body });
+    recordWarning(path, null);
+    try {
+      await post(
+        name,
+        `pause${query({ reason: paused.reason, until: paused.until, hold: paused.hold ? 'true' : '' })}`,
+      );
+      const headers = { 'If-Match': `"${copy.modified_index}"` };
+      await fetchJson(`${path}/versions/${last.version}/restore`, { method: 'POST', headers });
+    } catch (error) {
+      const remedy = `pause it, and then restore version ${last.version}`;
+      recordWarning(path, `it was restored, but may be disabled instead of paused (${textOf(error)}): ${remedy}`);
+    }
+    return RESTORED;
   };
 }
 
