@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { levelOf } from '../../../src/base/features.ts';
+import { statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import { DAY_MS, DIAMOND, graph, HOUR_MS } from '../workflow-graph.ts';
 
 for (const [change, edits, state] of [
@@ -87,4 +88,23 @@ for (const [level, outcomes] of [
     });
 
     assert.deepEqual([step(ids[5] ?? '', 'd')?.state, step(ids[3] ?? '', 'd')?.isOwed], outcomes);
+  });
+
+for (const remedy of ['the missing parent runs', 'a newer run takes over', 'it is marked'])
+  test(`a join that has waited a week for an independent parent is owed until ${remedy}`, () => {
+    const { machine, uid, start, end, advance, submit, view, active } = graph({ x: '', y: '', d: 'x, y' });
+    const id = start('x');
+    const outcome = () => [view(id).state, statusRow(machine.state, uid('x')).owedJoins?.length ?? 0];
+    end('x');
+    advance(7 * DAY_MS);
+    assert.deepEqual(outcome(), ['incomplete', 1]);
+
+    const parent = remedy === 'the missing parent runs' ? 'y' : 'x';
+    if (remedy === 'it is marked') submit({ type: 'mark-step', workflow: id, step: 'd', as: 'skipped', reason: '' });
+    else {
+      start(parent);
+      end(parent);
+    }
+
+    assert.deepEqual([...outcome(), active('d').length], ['succeeded', 0, parent === 'y' ? 1 : 0]);
   });

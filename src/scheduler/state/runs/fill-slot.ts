@@ -11,7 +11,7 @@ import { hasEndedHere, type Outcome } from '../workflows/join.ts';
 import { blockedCycleIn, runsInSlot, storeSlot } from '../workflows/matching.ts';
 import { slotOfAncestor } from '../workflows/shared-ancestor.ts';
 import { type Step, stepRow } from '../workflows/steps.ts';
-import { endWithoutRun } from './owed-joins.ts';
+import { endWithoutRun, settleUnmatched } from './owed-joins.ts';
 import { type Deciding, startStep } from './start-step.ts';
 
 export const SUPERSEDED: Outcome = { state: 'skipped', reason: 'superseded' };
@@ -32,9 +32,8 @@ export function fillSlot(
   const { uid, job } = child;
   const stepIn = (other: string): Step =>
     other === id && isWaiting ? deciding.step : (stepRow(state, other, job.name) as Step);
-  const waiting = [...new Set(runsInSlot(state, uid, slot).flatMap(({ workflow }) => workflow ?? []))].filter(
-    (other) => stepRow(state, other, job.name)?.match === slot,
-  );
+  const earlier = [...new Set(runsInSlot(state, uid, slot).flatMap(({ workflow }) => workflow ?? []))];
+  const waiting = earlier.filter((other) => stepRow(state, other, job.name)?.match === slot);
   const isIn = (other: string): boolean => arrived.some(({ workflow }) => workflow === other);
   // A job never runs in a workflow run with a substitute for a parent that has ended there.
   const isIntact = (other: string): boolean =>
@@ -52,6 +51,8 @@ export function fillSlot(
     if (!isIn(other)) endWithoutRun(applying, other, child, stepIn(other), SUPERSEDED);
     else if (owner !== undefined) continueStep(applying, other, stepIn(other), { owner, arrived });
   }
+  for (const other of earlier)
+    if (isIn(other) ? owner !== undefined : slot === 'newest') settleUnmatched(applying, other, child, isIn(other));
   return owner !== undefined;
 }
 

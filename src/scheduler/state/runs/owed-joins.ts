@@ -7,6 +7,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow } from '../model/workflow-rows.ts';
+import { findWorkflow } from '../model/workflow-views.ts';
 import { cycleOf } from '../workflows/cycles.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { hasEndedHere, type Outcome, parentRunOf } from '../workflows/join.ts';
@@ -31,12 +32,10 @@ export function isJoinOwed(applying: ApplyContext, id: string, child: JobRow, st
   const isStranded = (): boolean => step.branch === undefined && isStrandedByEdit(applying, id, job.name);
   switch (step.reason) {
     case 'overlap':
+    case 'unmatched':
       return true;
     case 'upstream-skipped':
       return (job.afterMatch === 'date' || isCycle()) && !isSkipExplained(applying, id, step);
-    case 'unmatched':
-      // Only the slot of the newest runs outlasts the wait.
-      return (step.match !== 'newest' && isCycle()) || isStranded();
     case 'superseded':
     case 'removed':
     case undefined:
@@ -44,6 +43,14 @@ export function isJoinOwed(applying: ApplyContext, id: string, child: JobRow, st
     default:
       return false;
   }
+}
+
+/** A parent run outlasts its step's wait. Call when it leaves the slot, because it is paired or replaced. */
+export function settleUnmatched(applying: ApplyContext, id: string, child: JobRow, isPaired: boolean): void {
+  const stored = stepRow(applying.state, id, child.job.name);
+  if (!stored?.isOwed || stored.reason !== 'unmatched' || findWorkflow(applying.state, id) === undefined) return;
+  const { isOwed: _isOwed, ...step } = stored;
+  if (isPaired || !isJoinOwed(applying, id, child, { ...step, reason: 'superseded' })) putStep(applying, id, step);
 }
 
 /** A rerun of one step leaves its descendants skipped, and would otherwise make the workflow run succeed without them. */
