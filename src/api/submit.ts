@@ -14,6 +14,8 @@ import type { ApiContext, ApiRequest } from './request.ts';
 
 const REQUEST_ID_BYTES_MAX = 255;
 
+export const ALREADY_ACCEPTED = 'This request was already accepted: do not send it again with a new request ID';
+
 interface SubmitOptions {
   /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
@@ -66,7 +68,7 @@ export function expectResult<Type extends Result['type']>(result: Submitted, typ
 function errorOf(refusal: Refusal): RefusalError {
   const { code, message } = refusal;
   if (removedRunOf(refusal) === undefined) return new RefusalError(code, message);
-  const detail = `${message}. This request was already accepted: do not send it again with a new request ID`;
+  const detail = `${message}. ${ALREADY_ACCEPTED}`;
   return new RefusalError(code, detail, { reason: 'expired' });
 }
 

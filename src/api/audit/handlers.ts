@@ -152,7 +152,7 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   const { versions } = await versionsOf(context, request);
   const { job } = find(versions, request.id, request.name);
   const document = { ...writeDocument(job), defaults: job.defaults };
-  return putJob(context, { ...request, query: {}, body: Buffer.from(writeJson(document)) });
+  return putJob(context, { ...request, query: {}, dropsDescription: false, body: Buffer.from(writeJson(document)) });
 }
 
 async function versionsOf({ backend }: ApiContext, { name }: ApiRequest) {

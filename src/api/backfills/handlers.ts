@@ -6,6 +6,7 @@ import { fullJob } from '../../jobs/job.ts';
 import { KEPT_BACKFILLS_MAX } from '../../jobs/runs/backfill.ts';
 import { backfillRefusal } from '../../jobs/runs/backfill-rules.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { expiredWrite, wasAccepted } from '../expired-write.ts';
 import { type JsonOut, parseJson } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -81,6 +82,10 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
     { body, callerKey: request.requestId },
   );
   const { backfill } = expectResult(result, 'backfill');
+  // A backfill that was deleted with its job may never have run.
+  const isOfSameJob = backfill.startsWith(`${plan.view.uid}-`);
+  if (isOfSameJob && (await readAfterWrite(context.backend.backfills.get(backfill))) === undefined)
+    return expiredWrite(request, backfill);
   // Read after the write, so that one of two simultaneous requests sees the other.
   const overlaps = (await readAfterWrite(context.backend.backfills.overlaps(wanted))).filter(
     ({ id }) => id !== backfill,
@@ -91,6 +96,7 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
 
 async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   await context.backend.catchUp();
+  if (await isExpiredRepeat(context, request, 'resume-backfill')) return expiredWrite(request, request.id);
   const { row } = await readBackfill(context, request.id);
   const { id, cancelled } = row;
   const warnings = cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
@@ -111,9 +117,19 @@ async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise
 
 async function cancelBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   await context.backend.catchUp();
+  if (await isExpiredRepeat(context, request, 'cancel-backfill')) return expiredWrite(request, request.id);
   const { id } = (await readBackfill(context, request.id)).row;
   expectResult(await submit(context, request, { type: 'cancel-backfill', backfill: id }), 'backfill');
   return changed(context, id, 200);
+}
+
+async function isExpiredRepeat(
+  context: ApiContext,
+  request: ApiRequest,
+  type: 'resume-backfill' | 'cancel-backfill',
+): Promise<boolean> {
+  const isMissing = (await context.backend.backfills.get(request.id)) === undefined;
+  return isMissing && wasAccepted(context, request, { type, backfill: request.id });
 }
 
 async function changed(

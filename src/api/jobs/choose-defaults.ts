@@ -24,9 +24,7 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
   const fields = isJsonMap(given) ? withFieldNames(given) : undefined;
   const name = fields?.['name'] ?? request.name;
   if (fields === undefined || typeof name !== 'string') return { document: given, warnings: [] };
-  const lookup = lookups.get(request) ?? context.backend.jobs.lookup();
-  lookups.set(request, lookup);
-  const { job: stored, cluster, mayBeStale } = await lookup(name);
+  const { job: stored, cluster, mayBeStale } = await lookupOf(context, request)(name);
   const own = ownDefaults(fields);
   const assumed = mayBeStale && own === null ? { assumesDefaults: true as const } : {};
   // A request can arrive while the cluster is being formed from this server's settings.
@@ -51,6 +49,21 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
     ...unset.map((what) => `cannot set the default "${what}"`),
   ];
   return { document: { ...document, defaults: RELEASED_DEFAULTS }, warnings: [warnings.join('; ')] };
+}
+
+/** A caller that does not know `description` cannot mean to remove it. */
+export async function withKeptDescription(context: ApiContext, request: ApiRequest, given: Json): Promise<Json> {
+  if (request.dropsDescription !== true || !isJsonMap(given)) return given;
+  const { name = request.name, description } = withFieldNames(given);
+  if (typeof name !== 'string' || description !== undefined) return given;
+  const { job } = await lookupOf(context, request)(name);
+  return job?.description ? { ...given, description: job.description } : given;
+}
+
+function lookupOf(context: ApiContext, request: ApiRequest): JobLookup {
+  const lookup = lookups.get(request) ?? context.backend.jobs.lookup();
+  lookups.set(request, lookup);
+  return lookup;
 }
 
 export function ownDefaults({ defaults, warnings }: JsonMap): Json {

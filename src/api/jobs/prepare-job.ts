@@ -31,7 +31,7 @@ import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { checkCommand } from './check-command.ts';
-import { withJobDefaults } from './choose-defaults.ts';
+import { withJobDefaults, withKeptDescription } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
@@ -76,7 +76,7 @@ export async function prepareJob(
   const understood = hasForeignDefaults(fields) ? { ...fields, defaults: null } : document;
   const resolved = await withJobDefaults(context, request, understood);
   const { job: given, warnings } = readJobDocument(
-    resolved.document,
+    await withKeptDescription(context, request, resolved.document),
     checking,
     request.name === '' ? undefined : request.name,
   );

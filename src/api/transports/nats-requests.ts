@@ -173,6 +173,10 @@ function readNatsRequest(operation: Operation, { headers, data: body }: NatsRequ
       header(CALLER_HEADER)?.includes('@') === true &&
       header(UNTIL_HEADER) !== undefined &&
       (header('User-Agent') ?? header('Nats-Msg-Id')) === undefined,
+    dropsDescription:
+      header(CALLER_HEADER)?.includes('@') === true &&
+      header(UNTIL_HEADER) !== undefined &&
+      (header('User-Agent') ?? 'carillon-cli') === 'carillon-cli',
     query: {},
     body,
     name: '',

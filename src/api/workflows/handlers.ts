@@ -9,6 +9,7 @@ import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { objectionsTo } from '../../jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
+import { expiredWrite, wasAccepted } from '../expired-write.ts';
 import { startReview } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
@@ -110,12 +111,11 @@ async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<
   if (only !== undefined) await requireFeatureLevel(context, "'only'", levelOf('step-repairs'));
   const review = await startReview(context, request);
   const start = only === undefined ? definedFields({ from }) : ({ from: only, isAlone: true } as const);
-  const intentFor = async (workflow: string): Promise<Intent> => {
-    const intent = { type: 'retry-workflow', workflow, ...start, ...review.options } as const;
-    await context.backend.workflows.reviewRetry(intent, review);
-    return intent;
-  };
-  const response = await changeWorkflow(context, request, intentFor, only === undefined ? from : `only ${only}`);
+  const intentFor = (workflow: string) => ({ type: 'retry-workflow', workflow, ...start, ...review.options }) as const;
+  const body = only === undefined ? from : `only ${only}`;
+  const response = await changeWorkflow(context, request, intentFor, body, (workflow) =>
+    context.backend.workflows.reviewRetry(intentFor(workflow), review),
+  );
   return withWarnings(response, review.warnings);
 }
 
@@ -127,18 +127,17 @@ async function markStep(context: ApiContext, request: ApiRequest): Promise<ApiRe
     throw invalidField('step', step, 'the name of a job', step ? 'is not a job name' : 'is required');
   if (as === undefined) throw invalidField('as', '', query.as.allowed, 'is required');
   const mark = { step, as, reason };
-  const warnings = as === 'approved' ? [...(await approvalWarnings(context, request.id, step))] : [];
-  const intentFor = async (workflow: string): Promise<Intent> => {
+  const warnings: string[] = [];
+  const intentFor = (workflow: string): Intent => ({ type: 'mark-step', workflow, ...mark });
+  const response = await changeWorkflow(context, request, intentFor, JSON.stringify(mark), async (workflow) => {
+    if (as === 'approved') warnings.push(...(await approvalWarnings(context, workflow, step)));
     if ((as === 'succeeded' || as === 'skipped') && (await context.backend.workflows.repeatsJoin(workflow, step)))
       warnings.push(...surpriseWarnings('rejoined', [step]));
-    return { type: 'mark-step', workflow, ...mark };
-  };
-  const response = await changeWorkflow(context, request, intentFor, JSON.stringify(mark));
+  });
   return withWarnings(response, warnings);
 }
 
 async function approvalWarnings(context: ApiContext, id: string, job: string): Promise<readonly string[]> {
-  await context.backend.catchUp();
   const { steps } = await readWorkflow(context, id, { stepsMax: 1, onlyStep: job });
   // Only the latest rejection, because proxies limit the size of headers.
   return steps
@@ -150,12 +149,19 @@ async function approvalWarnings(context: ApiContext, id: string, job: string): P
 async function changeWorkflow(
   context: ApiContext,
   request: ApiRequest,
-  intentFor: (workflow: string) => Intent | Promise<Intent>,
+  intentFor: (workflow: string) => Intent,
   body = '',
+  review?: (workflow: string) => Promise<unknown>,
 ): Promise<ApiResponse> {
   await context.backend.catchUp();
-  const { id } = await readWorkflow(context, request.id, WITHOUT_STEPS);
-  const { steps, repeats } = expectResult(await submit(context, request, await intentFor(id), { body }), 'workflow');
+  const id = (await context.backend.workflows.get(request.id, WITHOUT_STEPS))?.id;
+  if (id === undefined) {
+    if (parseWorkflowId(request.id) !== undefined && (await wasAccepted(context, request, intentFor(request.id), body)))
+      return expiredWrite(request, request.id);
+    throw await unknownWorkflow(context, request.id);
+  }
+  await review?.(id);
+  const { steps, repeats } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
   const found = await readAfterWrite(readWorkflow(context, id, { stepsMax: CHANGE_STEPS_MAX }));
   const headers = warningHeader(repeatWarnings(`workflow run ${id}`, repeats));
   return { status: 200, headers, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };

@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acceptedEvent, startByEvents } from '../../../src/api/runs/start-by-event.ts';
 import { connect } from '../../../src/client/connect.ts';
+import { KEPT_BACKFILLS_MAX } from '../../../src/jobs/runs/backfill.ts';
 import { serve } from '../../cli/cli.ts';
 import { at } from '../http-transport.ts';
 import { BEARER, webhookFixture } from '../webhook-job.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
 
 const KEY = { 'idempotency-key': 'may' };
 
@@ -62,10 +64,11 @@ for (const count of [1, 2])
     assert.deepEqual(await publish(), runs);
   });
 
-test('a repeated single request reports its run as expired, and the client and the CLI return its ID', async (context) => {
+test('a repeated single request returns the ID of its removed run, as do the client and the CLI', async (context) => {
   const hook = setupJob();
   const { backend, url, cli } = await serve();
   Object.assign(backend, { submit: hook.backend.submit, jobs: hook.backend.jobs });
+  for (const { runs } of [backend, hook.backend]) runs.jobOfExpired = async () => 'deploy';
   const client = await connect(url);
   context.after(() => client.close());
   const id = await client.start('deploy', {}, { requestId: 'may' });
@@ -74,7 +77,51 @@ test('a repeated single request reports its run as expired, and the client and t
   const { status, json } = await hook.call('POST', '/v1/jobs/deploy/run', {}, KEY);
   const enqueued = await cli(['queue', 'enqueue', 'deploy', '--request-id', 'may']);
 
-  assert.deepEqual([status, at(json, 'reason')], [404, 'expired']);
+  assert.deepEqual([status, at(json, 'run.id')], [208, id]);
+  await assert.rejects(client.call('run', { name: 'deploy', requestId: 'may' }), { reason: 'expired' });
   assert.deepEqual([enqueued.code, enqueued.out], [0, `${id}\n`]);
   assert.equal(await client.start('deploy', {}, { requestId: 'may' }), id);
+});
+
+test('repeated writes succeed without effect after their run, workflow run or backfill was removed', async () => {
+  const { cluster, failing, call, ok, run } = await workflowFixture({
+    a: { schedule: '@yearly', keep_runs: 1, keep_results: 1 },
+    b: { after: 'a' },
+  });
+  const writes: [url: string, body: object | undefined][] = [];
+  const write = async (url: string, body?: object) => {
+    const { status, json, text } = await call('POST', url, body, KEY);
+    assert.ok(status === 200 || status === 202, text);
+    writes.push([url, body]);
+    await cluster.runFor(500);
+    return json;
+  };
+  const period = { from: '366d' };
+  failing.add('b');
+  const workflow = `/v1/workflows/${at(await write('/v1/jobs/a/run?wait=false'), 'run.workflow')}`;
+  await write(`${workflow}/retry`);
+  await write(`${workflow}/mark?step=b&as=succeeded`);
+  failing.clear();
+  const backfill = `/v1/backfills/${at(await write('/v1/jobs/a/backfills', period), 'id')}`;
+  await write(`${backfill}/cancel`);
+  await write(`${backfill}/resume`);
+  for (let count = 0; count < KEPT_BACKFILLS_MAX; count += 1) {
+    await ok('POST', '/v1/jobs/a/backfills', period);
+    await cluster.runFor(500);
+  }
+  await run('a');
+  const successes = async () => at(await ok('GET', '/v1/jobs/a'), 'success_count');
+  const before = await successes();
+
+  for (const [url, body] of writes) {
+    const { status, json } = await call('POST', url, body, KEY);
+    const ofOlderCli = await call('POST', url, body, { ...KEY, 'user-agent': 'carillon-cli' });
+
+    assert.deepEqual([status, at(json, 'repeated')], [208, true], url);
+    assert.deepEqual([ofOlderCli.status, at(ofOlderCli.json, 'reason')], [404, 'expired'], url);
+  }
+  for (const url of [`${workflow}/retry`, `${backfill}/resume`])
+    assert.equal((await call('POST', url, undefined, { 'idempotency-key': 'june' })).status, 404);
+  await cluster.runFor(500);
+  assert.equal(await successes(), before);
 });

@@ -96,8 +96,8 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/** Servers omit some job fields for older CLI versions, which send `carillon` or no user agent. */
-const USER_AGENT = 'carillon-cli';
+/** Servers adapt to older CLI versions, which send `carillon-cli`, `carillon` or no user agent. */
+const USER_AGENT = 'carillon-cli/2';
 
 /** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
 export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
