@@ -5,7 +5,7 @@ import { formatNumber, table } from '../markdown.ts';
 import { median } from '../median.ts';
 import { allProcesses } from '../processes.ts';
 import { nodeMebibytes } from './node-memory.ts';
-import { comparison, type Part, SIDES, type Side, type Study } from './part.ts';
+import { comparison, listBySide, type Part, SIDES, type Side, type Study } from './part.ts';
 import { PRICES } from './prices.ts';
 
 /** Totals for all nodes. */
@@ -51,15 +51,17 @@ export const costs: Part<Costs> = {
         : [{ side, clusters: all.length, usages: LOADS.map((load) => ({ load, ...mediansOf(all, load) })) }];
     });
     const summary = writeSummary(sides);
-    const price = (label: string, load: LoadName, priceOf: (usage: Usage) => number) =>
-      comparison(label, sides, ({ usages }) =>
-        usages.flatMap((usage) => (usage.load === load ? formatPrice(priceOf(usage)) : [])).join(),
-      );
-    const comparisons = [
-      price('Monthly cost of an idle cluster', 'nothing to do', (usage) => HOURS_PER_MONTH * pricePerHour(usage)),
-    ];
+    const bars = sides.flatMap(({ side, usages }) =>
+      usages
+        .filter(({ load }) => load === 'nothing to do')
+        .map((usage) => HOURS_PER_MONTH * pricePerHour(usage))
+        .map((value) => ({ side, value, label: formatPrice(value) })),
+    );
+    const comparisons = [comparison('Monthly cost of an idle cluster', bars, ({ label }) => label)];
+    const sentence = `At cloud prices, the CPU and memory that an idle cluster uses in a month cost ${listBySide(bars)}.`;
+    const answers = [{ sentence, title: ['Monthly cost when idle', '(lower is better)'], bars }];
     const overview = sides.length === 0 ? '' : writeOverview(sides);
-    return Promise.resolve({ comparisons, summary, overview, text: writeDetails(sides), plots: new Map() });
+    return Promise.resolve({ answers, comparisons, summary, overview, text: writeDetails(sides), plots: new Map() });
   },
 };
 
@@ -140,7 +142,7 @@ function writeOverview(sides: readonly SideUsage[]): string {
   return `## Cost
 
 At cloud prices for the CPU and memory actually used, a million runs on a busy cluster cost ${prices.join(' and ')}.
-On a lightly loaded cluster memory makes the difference, and Dkron is cheaper. Real bills are higher, because clouds charge for
+On a lightly loaded cluster memory makes the difference. Real bills are higher, because clouds charge for
 reserved resources.`;
 }
 

@@ -50,7 +50,28 @@ export function comparison<Metrics extends { readonly side: Side }>(
   return { label, values: Object.fromEntries(sides.map((metrics) => [metrics.side, value(metrics)])) };
 }
 
+/** One sentence of the report's opening, and its panel in the opening picture. */
+export interface Answer {
+  /** It states figures and names no winner, so that it is true for any results. */
+  readonly sentence: string;
+  /** The lines of the panel's title. */
+  readonly title: readonly string[];
+  readonly bars: readonly Bar[];
+}
+
+export interface Bar {
+  readonly side: Side;
+  readonly value: number;
+  readonly label: string;
+}
+
+/** For example, "1 s on Carillon and 2 s on Dkron". */
+export function listBySide(figures: readonly Pick<Bar, 'side' | 'label'>[]): string {
+  return figures.map(({ side, label }) => `${label} on ${side}`).join(' and ');
+}
+
 export interface Chapter {
+  readonly answers?: readonly Answer[];
   readonly comparisons?: readonly Comparison[];
   /** The main finding, shown below the heading of `text`. */
   readonly summary: string;

@@ -1,7 +1,7 @@
 /** Renders the report's plots as deterministic SVG that is readable on light and dark pages. */
 import { parse, resetSVGDefIds, View } from 'vega';
 import { type Config, compile, type TopLevelSpec } from 'vega-lite';
-import { SIDES, type Side } from './part.ts';
+import { type Answer, SIDES, type Side } from './part.ts';
 
 export type { TopLevelSpec } from 'vega-lite';
 
@@ -45,6 +45,28 @@ export function barsBySide(
       { mark: 'bar', encoding: { color: BY_SIDE } },
       { mark: { type: 'text', dy: -8, fontSize: 12, color: TEXT_COLOR }, encoding: { text: { field: 'label' } } },
     ],
+  };
+}
+
+/** Small bar charts side by side. Each has its own scale, which starts at zero. */
+export function answerPanels(answers: readonly Answer[], heading: string): TopLevelSpec {
+  return {
+    title: heading,
+    spacing: 40,
+    hconcat: answers.map(({ title, bars }) => ({
+      title: { text: [...title], anchor: 'middle', fontSize: 12, fontWeight: 'normal' },
+      width: 170,
+      height: 170,
+      data: { values: [...bars] },
+      encoding: {
+        x: { field: 'side', type: 'nominal', title: null, axis: { labelAngle: 0 } },
+        y: { field: 'value', type: 'quantitative', axis: null, scale: { nice: false } },
+      },
+      layer: [
+        { mark: 'bar', encoding: { color: { ...BY_SIDE, legend: null } } },
+        { mark: { type: 'text', dy: -8, fontSize: 12, color: TEXT_COLOR }, encoding: { text: { field: 'label' } } },
+      ],
+    })),
   };
 }
 

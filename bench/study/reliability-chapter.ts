@@ -2,7 +2,7 @@
 import { formatNumber, percent, table } from '../markdown.ts';
 import { median } from '../median.ts';
 import { DOWN_MS, type Outage } from './outage.ts';
-import { type Chapter, comparison, SIDES, type Side } from './part.ts';
+import { type Answer, type Chapter, comparison, listBySide, SIDES, type Side } from './part.ts';
 import { BY_SIDE, barsBySide, errorBars, plot, type TopLevelSpec } from './plot.ts';
 
 export interface Reliability {
@@ -24,6 +24,7 @@ export async function writeReliability(measured: readonly SizeResults[]): Promis
   const recommendations = SIDES.flatMap((side) => writeRecommendation(points.filter((point) => point.side === side)));
   const threeServers = points.filter(({ servers }) => servers === 3);
   return {
+    answers: answersOf(points),
     comparisons: [
       comparison('Failover: median time to the first run after the leader is killed', threeServers, ({ runMs }) =>
         formatSeconds(runMs.middle),
@@ -149,6 +150,34 @@ recorded as missed, and those that neither ran nor were recorded.
 with \`kill -9\` and restarted with its data ${formatSeconds(DOWN_MS)} later. Each row covers up to ${Math.max(0, ...points.map(({ kills }) => kills))} kills. During the outage, clients keep
 sending new jobs and runs to the other servers, and the first success is timed. Every Dkron node is given the addresses of all
 others; without them, a single server takes half a minute to find its agents.`;
+}
+
+function answersOf(points: readonly Point[]): Answer[] {
+  const threeServers = points.filter(({ servers }) => servers === 3);
+  const rates = threeServers.map(({ side, perSecond: { middle } }) => ({
+    side,
+    value: middle,
+    label: formatNumber(middle),
+  }));
+  const shares = shareBars(points).filter(({ group }) => group === formatServers(3));
+  const ofOneServer =
+    shares.length === rates.length
+      ? `, or ${shares.map(({ label }) => label).join(' and ')} of what a single server does`
+      : '';
+  const losses = threeServers.map(({ side, lost }) => ({ side, label: lost === 0 ? 'none' : formatNumber(lost) }));
+  const outages = outageBars(threeServers);
+  return [
+    {
+      sentence: `When the leader of three servers is killed, jobs run again after ${listBySide(outages)}, and of the runs scheduled meanwhile, an average failover loses ${listBySide(losses)}.`,
+      title: ['Failover time', '(lower is better)'],
+      bars: outages,
+    },
+    {
+      sentence: `A newly started cluster of that size completes ${listBySide(rates.map(({ side, label }) => ({ side, label: `${label} runs per second` })))}${ofOneServer}.`,
+      title: ['Runs per second', '(higher is better)'],
+      bars: rates,
+    },
+  ];
 }
 
 function writeOverview(points: readonly Point[]): string {

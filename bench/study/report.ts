@@ -6,7 +6,8 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { projectRoot } from '../../test/helpers/project-root.ts';
 import { table } from '../markdown.ts';
-import { type Chapter, type Part, SIDES } from './part.ts';
+import { type Answer, type Chapter, type Part, SIDES } from './part.ts';
+import { answerPanels, plot } from './plot.ts';
 import { readResults, type StoredResult } from './results.ts';
 
 export async function writeReport(parts: readonly Part[]): Promise<void> {
@@ -30,8 +31,14 @@ export async function writeReport(parts: readonly Part[]): Promise<void> {
   const singleRepetition = isRepeated
     ? ''
     : '\n- Each cluster configuration was measured once (`--repetitions 1`), so small differences may be chance.';
+  const heading = `Carillon ${listDistinct(all.map(({ version }) => version))} and Dkron, each with three servers and two agents`;
+  await writeFile(join(plots, 'answer.svg'), await plot(answerPanels(answersOf(chapters), heading)));
   await writeFile(join(bench, 'REPORT.md'), reportOf(chapters, all, singleRepetition));
   await writeFile(join(bench, 'study', 'results', 'README.md'), detailsOf(chapters, all, singleRepetition));
+}
+
+function answersOf(chapters: readonly Chapter[]): Answer[] {
+  return chapters.flatMap(({ answers = [] }) => answers).filter(({ bars }) => bars.length > 0);
 }
 
 function reportOf(chapters: readonly Chapter[], results: readonly StoredResult[], singleRepetition: string): string {
@@ -39,15 +46,18 @@ function reportOf(chapters: readonly Chapter[], results: readonly StoredResult[]
     .flatMap(({ comparisons = [] }) => comparisons)
     .map(({ label, values }) => [label, ...SIDES.map((side) => values[side] ?? '')]);
   return joinParagraphs([
-    `# What availability costs: Carillon and Dkron side by side
+    '# What availability costs: Carillon and Dkron side by side',
+    answersOf(chapters)
+      .map(({ sentence }) => sentence)
+      .join('\n'),
+    `![Failover time, throughput and idle cost of Carillon and Dkron](study/plots/answer.svg)
+
+## The study
+
+**The figures are from Carillon ${listDistinct(results.map(({ version }) => version))}**, unless a section states another version.
 
 Carillon and Dkron are both distributed job schedulers: servers agree through Raft on what is due, and agents run the jobs.
-This report compares them under the same workloads, each with three servers and two agents on a two-core machine. Carillon
-has higher throughput and fails over faster. Dkron needs less memory in normal operation, is cheaper when idle, and has the better
-median latency under overload.
-
-The rows above failover quote [the current benchmarks](#throughput-and-latency). **All other figures are from a separate study of
-Carillon ${listDistinct(results.map(({ version }) => version))}**, with [its own setup](#method).`,
+The study compares them under the same workloads, each with three servers and two agents on [one machine](#method).`,
     table(['', ...SIDES], rows).join('\n'),
     ...chapters.map(({ overview = '' }) => overview),
     `## Method

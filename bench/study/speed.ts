@@ -1,9 +1,6 @@
 /** The chapter on speed. It quotes the stored results of the `dkron` benchmark. */
-import { LATENESS } from '../dkron/labels.ts';
-import type { Measure } from '../figure.ts';
-import { formatNumber } from '../markdown.ts';
-import { measured, originOf, type Result, type Results, readResults } from '../publish/results.ts';
-import { type Chapter, type Comparison, comparison, type Part, SIDES } from './part.ts';
+import { measured, originOf, type Results, readResults } from '../publish/results.ts';
+import { type Chapter, type Part, SIDES } from './part.ts';
 
 export const speed: Part = {
   name: 'speed',
@@ -11,32 +8,18 @@ export const speed: Part = {
   write: async () => writeSpeed(readResults()),
 };
 
-function row(title: string, result: Result, label: string, measure: Measure): Comparison {
-  const sides = SIDES.map((side) => ({ side, text: formatNumber(measured(result, `${side}, ${label}`, measure)) }));
-  return comparison(title, sides, ({ text }) => (measure === 'perSecond' ? `**${text}**` : `${text} ms`));
-}
-
-function writeSpeed({ dkron, lateness }: Results): Chapter {
+function writeSpeed({ dkron }: Results): Chapter {
   if (dkron === undefined) throw new Error('bench/results/dkron.json is missing');
   const { warmUpSeconds, rounds } = dkron.scale;
   const [ours = 0, theirs = 0] = SIDES.map((side) => measured(dkron, `${side}, 32 clients`, 'perSecond'));
   const summary = `After warm-up, Carillon completes ${(ours / theirs).toFixed(1)} times as many manual runs as Dkron.`;
   return {
-    comparisons: [
-      ...[LATENESS.first, LATENESS.last].flatMap((label) =>
-        lateness === undefined
-          ? []
-          : row(`Scheduled for the same second: lateness of ${label}`, lateness, label, 'latenessMs'),
-      ),
-      row('Manual runs of a shell job per second, 32 clients', dkron, '32 clients', 'perSecond'),
-      row('Median latency from request to result, 1 client', dkron, '1 client', 'p50Ms'),
-    ],
     summary,
     overview: `## Throughput and latency
 
 ${summary} Each client runs a job that prints one line, waits for the result, and repeats.
-The figures are medians of ${rounds} alternating rounds of [the \`dkron\` benchmark](README.md#compared-with-dkron), from
-${originOf(dkron)}.
+This figure is from ${rounds} alternating rounds of a separate benchmark, with ${originOf(dkron)}.
+[Its tables](README.md#compared-with-dkron) also show latency and the lateness of scheduled runs.
 
 Both clusters were warmed up for ${warmUpSeconds} seconds before the manual runs. Carillon relies on the Node.js JIT compiler, so a newly started cluster is slower.`,
     text: `## Speed after warm-up

@@ -10,6 +10,10 @@ import { RESULT_NAMES, type Result, readResults, SUPPLEMENTS } from '../../bench
 import type { Section } from '../../bench/report.ts';
 import { Rounds } from '../../bench/rounds.ts';
 import { dueLabel } from '../../bench/schedules/due-at-once.ts';
+import { costs } from '../../bench/study/costs.ts';
+import type { Part } from '../../bench/study/part.ts';
+import { reliability } from '../../bench/study/reliability.ts';
+import { readResults as readStudyResults } from '../../bench/study/results.ts';
 import { speed } from '../../bench/study/speed.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
@@ -44,10 +48,29 @@ test('the READMEs contain every generated passage, as the stored results give it
   for (const path of PAGES) assert.equal(read(path), fillPage(read(path), results), outdated(path));
 });
 
-test("the report's headline quotes the stored results", async () => {
-  const { comparisons = [], overview = '' } = await speed.write(new Map());
-  const rows = comparisons.map(({ label, values }) => `| ${label} | ${values.Carillon} | ${values.Dkron} |`);
-  for (const text of [overview, ...rows]) assert.ok(read('bench/REPORT.md').includes(text), outdated('REPORT.md'));
+test('the report quotes the stored benchmark, but repeats none of its rows', async () => {
+  const { overview = assert.fail() } = await speed.write(new Map());
+  const report = read('bench/REPORT.md');
+  assert.ok(report.includes(overview), outdated('REPORT.md'));
+  for (const [figures] of report.replaceAll('**', '').matchAll(/\| \d.*\|$/gm))
+    assert.ok(!read('bench/README.md').includes(`${figures} `), figures);
+});
+
+test('the report opens with three sentences and a picture from the stored study, and states its version', async () => {
+  const report = read('bench/REPORT.md');
+  const sentences: string[] = [];
+  for (const part of [reliability, costs] as readonly Part[]) {
+    const stored = (await readStudyResults(part.name)).filter(({ error }) => error === undefined);
+    const { answers = [] } = await part.write(new Map(stored.map(({ key, result }) => [key, result])));
+    sentences.push(...answers.map(({ sentence }) => sentence));
+    assert.match(report, new RegExp(`The figures are from Carillon .*${stored[0]?.version}`));
+    for (const { label } of answers.flatMap(({ bars }) => bars))
+      assert.ok(read('bench/study/plots/answer.svg').includes(`>${label}<`), outdated('answer.svg'));
+  }
+  const [, opening, picture = ''] = report.split('\n\n');
+  assert.equal(sentences.length, 3);
+  assert.equal(opening, sentences.join('\n'), outdated('REPORT.md'));
+  assert.match(picture, /^!\[.*answer\.svg\)$/);
 });
 
 test('each chart shows the figures of its table', () => {
