@@ -8,8 +8,12 @@ export const QUIET_MS = 2_000;
 const TRIES_MAX = 3;
 
 /** Returns the scheduled time once everything is saved. */
-export async function saveAhead(allowedMs: number, save: (dueMs: number) => Promise<unknown>): Promise<number> {
-  const dueMs = 1_000 * Math.ceil((Date.now() + allowedMs + QUIET_MS) / 1_000);
+export async function saveAhead(
+  allowedMs: number,
+  save: (dueMs: number) => Promise<unknown>,
+  startMs = Date.now(),
+): Promise<number> {
+  const dueMs = 1_000 * Math.ceil((startMs + allowedMs + QUIET_MS) / 1_000);
   await save(dueMs);
   const excessMs = Date.now() + QUIET_MS - dueMs;
   if (excessMs > 0) throw new DueTooEarly(`saving the burst took ${excessMs} ms too long`);

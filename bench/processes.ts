@@ -135,7 +135,7 @@ function sumOf(path: string, pattern: RegExp): number {
   return [...readFileSync(path, 'utf8').matchAll(pattern)].reduce((sum, [, value]) => sum + Number(value), 0);
 }
 
-function readProcessInfo(pid: number): ProcessInfo | undefined {
+export function readProcessInfo(pid: number): ProcessInfo | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The command name in parentheses may itself contain parentheses.

@@ -15,6 +15,8 @@ export interface Bursts {
   readonly jobs: number;
   /** When each burst is due, in seconds after the first. The schedule repeats every minute. */
   readonly seconds: readonly number[];
+  /** Waits until saving may start, and returns that time. Systems that get the same time have simultaneous bursts. */
+  readonly untilStart?: () => Promise<number>;
 }
 
 export interface Start {
@@ -43,20 +45,24 @@ const WARM_UP_PASSES = 25;
  */
 export async function measureBursts(
   system: SystemUnderTest,
-  { executor, jobs, seconds }: Bursts,
+  { executor, jobs, seconds, untilStart }: Bursts,
   slack: number,
   whileIdle?: (endMs: number) => Promise<void>,
 ): Promise<Lateness[]> {
   const sink = await (executor === 'http' ? openHttpSink() : openFileSink());
   try {
     await sink.warmUp?.();
-    const firstDueMs = await saveAhead(slack * (SAVE_MS + SAVE_MS_PER_JOB * jobs), (dueMs) => {
-      const schedule = `${[...new Set(seconds.map((second) => (dueMs / 1_000 + second) % 60))]} * * * * *`;
-      const common = { schedule, tags: { my_role: 'web:1' }, executor };
-      return callEach(system, jobs, (connection, job) =>
-        putJob(connection, { name: nameOf(job), ...common, executor_config: sink.configOf(job) }),
-      );
-    });
+    const firstDueMs = await saveAhead(
+      slack * (SAVE_MS + SAVE_MS_PER_JOB * jobs),
+      (dueMs) => {
+        const schedule = `${[...new Set(seconds.map((second) => (dueMs / 1_000 + second) % 60))]} * * * * *`;
+        const common = { schedule, tags: { my_role: 'web:1' }, executor };
+        return callEach(system, jobs, (connection, job) =>
+          putJob(connection, { name: nameOf(job), ...common, executor_config: sink.configOf(job) }),
+        );
+      },
+      await untilStart?.(),
+    );
     const dueTimes = seconds.map((second) => firstDueMs + 1_000 * second);
     const lastDueMs = Math.max(...dueTimes);
     if (whileIdle !== undefined) {

@@ -1,4 +1,5 @@
-/** The loads of the release comparison. Each does a fixed amount of work on a fresh node. */
+/** The loads of the release comparison. Each does a fixed amount of work on a fresh node, in step with the other build. */
+import { getPriority, setPriority } from 'node:os';
 import { pathToFileURL } from 'node:url';
 import type * as library from '../../src/client/connect.ts';
 import type { Baseline } from '../baseline.ts';
@@ -9,32 +10,38 @@ import { callJson, type HttpConnection } from '../http-client.ts';
 import { INDEXED_LIST, ZONE_VERSION_MS } from '../jobs/restart.ts';
 import { median } from '../median.ts';
 import { orderItems } from '../payloads/order.ts';
-import { treeCpuMs } from '../processes.ts';
+import { processTree, treeCpuMs } from '../processes.ts';
 import { type Payload, payloadOf } from '../queues/queue.ts';
 import { expectSuccess } from '../run-and-wait.ts';
 import { type Bursts, deleteJobs, measureBursts } from '../same-second.ts';
 import { dailyAt } from '../schedules/schedulers.ts';
-import { readTimes } from '../study/thread-time.ts';
+import { threadsOf } from '../study/thread-time.ts';
+import type { Barrier } from './in-step.ts';
+import { pinToHalf } from './pin.ts';
 
 export interface Trial {
   readonly node: NodeProcess;
   readonly build: Baseline;
   readonly count: number;
+  /** Waits for the other build. Both must call it equally often. */
+  readonly barrier: Barrier;
+  /** 0 for one build and 1 for the other. */
+  readonly position: number;
+  /** See `repeatIfVoid`. */
+  readonly slack: number;
 }
 
 export interface Load {
   readonly count: number;
   readonly unit: string;
   readonly flags?: readonly string[];
-  /** The builds do not compete for the CPU, so they run at once and see the same noise. */
-  readonly isSimultaneous?: true;
   /** Runs once, on the release. Every trial then starts from a copy of that node's data. */
-  readonly fill?: (trial: Trial) => Promise<void>;
+  readonly fill?: (node: NodeProcess, count: number) => Promise<void>;
   readonly isLateness?: true;
   /** It takes minutes, so it runs only if `--loads` lists it. */
   readonly isOptional?: true;
-  /** Returns the total CPU time or lateness in ms. For `slack`, see `repeatIfVoid`. */
-  readonly run: (trial: Trial, slack: number) => Promise<number>;
+  /** Returns the total CPU time or lateness in ms. */
+  readonly run: (trial: Trial) => Promise<number>;
 }
 
 export const LOADS: Readonly<Record<string, Load>> = {
@@ -47,24 +54,29 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}) },
   'queued-10kB': { count: 1_000, unit: 'run', run: (trial) => queuedRuns(trial, { items: orderItems(10_000) }) },
-  idle: { count: 10, unit: 'second', isSimultaneous: true, run: idle },
+  idle: { count: 10, unit: 'second', run: idle },
   'idle-shell': {
-    ...{ count: 10, unit: 'second', isSimultaneous: true, isOptional: true },
-    fill: ({ node }) => saveList(node, 10_000, cronJob),
+    count: 10,
+    unit: 'second',
+    isOptional: true,
+    fill: (node) => saveList(node, 10_000, cronJob),
     run: idle,
   },
   'idle-jobs': {
-    ...{ count: 100, unit: 'second', isSimultaneous: true, isOptional: true },
-    fill: (trial) => storeJobs({ ...trial, count: 10_000 }),
+    count: 100,
+    unit: 'second',
+    isOptional: true,
+    fill: (node) => storeJobs(node, 10_000),
     run: idleWithReceiver,
   },
 };
 
 const SAME_SECOND: Bursts = { executor: 'http', jobs: 100, seconds: [0, 1, 2, 3, 4] };
+const OWN_PRIORITY = getPriority();
 const CLIENTS = 32;
 const BURST_SLOTS = 256;
 const ITEMS_PER_CALL = 500;
-const WARM_UP_SHARE = 0.25;
+const STEPS = 4;
 const WAIT_MS_MAX = 60_000;
 const QUIET_WINDOW_MS = 200;
 const QUIET_CPU_MS_MAX = 10;
@@ -73,18 +85,19 @@ const IDLE_SETTLE_MS = 11_000;
 const MARGIN_MS = 200;
 const HALF_DAY_MS = 43_200_000;
 
-async function storeJobs({ node, count }: Trial): Promise<void> {
+async function storeJobs(node: NodeProcess, count: number): Promise<void> {
   await pause(ZONE_VERSION_MS);
   const { schedule } = dailyAt(Date.now() + HALF_DAY_MS, 'UTC');
   await saveList(node, count, (number) => echoJob(`job-${number}`, schedule));
 }
 
-async function startUp({ node, count }: Trial): Promise<number> {
+async function startUp(trial: Trial): Promise<number> {
+  const { node, count } = trial;
   const response = await fetch(`${node.urls[0]}${INDEXED_LIST}`);
   await response.arrayBuffer();
   const listed = Number(response.headers.get('X-Total-Count'));
   if (listed !== count) throw new Error(`${listed} of ${count} jobs are listed`);
-  return settledCpuMs(node);
+  return settledCpuMs(trial);
 }
 
 function save(trial: Trial): Promise<number> {
@@ -98,17 +111,20 @@ function saveEach(trial: Trial, job: (number: number) => BenchJob): Promise<numb
   );
 }
 
-async function jobBurst({ node, count }: Trial): Promise<number> {
+async function jobBurst(trial: Trial): Promise<number> {
+  const { node, count } = trial;
   // Start the function host.
   await saveList(node, 1, () => noopJob('first'));
   await withConnections(node, 1, (connections) => share(connections, 1, (one) => expectSuccess(one, 'first')));
-  await untilDue(({ schedule }) => saveList(node, count, (number) => noopJob(`job-${number}`, schedule)));
-  return cpuMsOf(node, () =>
+  await untilDue(trial, ({ schedule }) => saveList(node, count, (number) => noopJob(`job-${number}`, schedule)));
+  return cpuMsOf(trial, () =>
     until('all jobs have succeeded', async () => {
       // A scrape costs CPU time too, so wait for the burst to end.
-      await settledCpuMs(node);
+      await pause(MARGIN_MS);
+      await settledCpuMs(trial);
       const metrics = await (await fetch(`${node.urls[0]}/metrics`)).text();
-      return Number(/^carillon_runs_total{.*outcome="succe.*} (\d+)/m.exec(metrics)?.[1]) === count + 1;
+      const succeeded = Number(/^carillon_runs_total{.*outcome="succe.*} (\d+)/m.exec(metrics)?.[1]);
+      return isTrueForBoth(trial, succeeded === count + 1);
     }),
   );
 }
@@ -117,19 +133,29 @@ function scheduleBurst(trial: Trial): Promise<number> {
   return withQueue(trial, async (queue) => {
     const handled = new Set<number>();
     queue.work(({ customer }) => void handled.add(customer), { slots: BURST_SLOTS });
-    await untilDue(async (timing) => {
+    await untilDue(trial, async (timing) => {
       for (const part of partsOf(trial.count))
         await queue.scheduleMany(part.map((number) => ({ key: `c-${number}`, payload: payloadOf(number), ...timing })));
     });
-    return cpuMsOf(trial.node, () => until('all schedules have run', () => handled.size === trial.count));
+    return cpuMsOf(trial, () => until('all schedules have run', () => handled.size === trial.count));
   });
 }
 
-async function sameSecond({ node, count }: Trial, slack: number): Promise<number> {
+async function sameSecond({ node, count, barrier, position, slack }: Trial): Promise<number> {
+  // On shared cores, the slower build would delay the faster one, which would hide half of their difference.
+  pinToHalf(node.pid, position);
+  const bursts = { ...SAME_SECOND, untilStart: () => barrier(Date.now()) };
+  // A node may raise its priority. Two of them would then starve this process, which records the start times.
+  setPriority(Math.min(OWN_PRIORITY, getPriority(node.pid)));
   let totalMs = 0;
-  for (let series = 0; series < count; series += 1) {
-    totalMs += median((await measureBursts(node, SAME_SECOND, slack)).map(({ last }) => last));
-    await deleteJobs(node, SAME_SECOND);
+  try {
+    for (let series = 0; series < count; series += 1) {
+      totalMs += median((await measureBursts(node, bursts, slack)).map(({ last }) => last));
+      await barrier();
+      await deleteJobs(node, SAME_SECOND);
+    }
+  } finally {
+    setPriority(OWN_PRIORITY);
   }
   return totalMs;
 }
@@ -156,12 +182,13 @@ function queuedRuns(trial: Trial, content: Pick<Payload, 'items'>): Promise<numb
 }
 
 /** Reads the scheduler's statistics, because an idle node uses only a few clock ticks. */
-async function idle({ node, count }: Trial): Promise<number> {
-  const busyMs = (): number => {
-    const { machine: _machine, ...threads } = readTimes(node.processes, []);
-    return Object.values(threads).reduce((sum, time) => sum + time.busyMs, 0);
-  };
+async function idle({ node, count, barrier }: Trial): Promise<number> {
+  const busyMs = (): number =>
+    processTree(node.pid)
+      .flatMap(({ pid }) => threadsOf(pid))
+      .reduce((sum, { time }) => sum + time.busyMs, 0);
   await pause(IDLE_SETTLE_MS);
+  await barrier();
   const beforeMs = busyMs();
   await pause(1_000 * count);
   return busyMs() - beforeMs;
@@ -173,42 +200,60 @@ async function idleWithReceiver(trial: Trial): Promise<number> {
   const request = { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ type: 'slack', url }) };
   const response = await fetch(`${url}/v1/receivers/ops`, { method: 'PUT', ...request });
   if (!response.ok) throw new Error(await response.text());
-  await settledCpuMs(trial.node);
+  await settledCpuMs(trial);
   return idle(trial);
 }
 
 /** Saves twice: the first time shows how far ahead the scheduled time must be. Returns just before that time. */
-async function untilDue(saveAll: (timing: ReturnType<typeof dailyAt>) => Promise<void>): Promise<void> {
-  const startMs = Date.now();
+async function untilDue(
+  { barrier, slack }: Trial,
+  saveAll: (timing: ReturnType<typeof dailyAt>) => Promise<void>,
+): Promise<void> {
+  const startMs = await barrier(Date.now());
   await saveAll(dailyAt(startMs + HALF_DAY_MS, 'UTC'));
-  const tookMs = Date.now() - startMs;
-  const dueMs = 1_000 * Math.ceil((Date.now() + 1.25 * tookMs + 2 * MARGIN_MS) / 1_000);
+  const savedMs = await barrier(Date.now());
+  const dueMs = 1_000 * Math.ceil((savedMs + 1.25 * slack * (savedMs - startMs) + 2 * MARGIN_MS) / 1_000);
   await saveAll(dailyAt(dueMs, 'UTC'));
-  await pause(Math.max(0, dueMs - MARGIN_MS / 2 - Date.now()));
-  if (Date.now() >= dueMs) throw new DueTooEarly('the burst fell due before the measurement started');
+  await pause(Math.max(0, dueMs - MARGIN_MS - Date.now()));
+  if ((await barrier(Date.now())) >= dueMs - MARGIN_MS / 2)
+    throw new DueTooEarly('the burst fell due before the measurement started');
 }
 
-async function warmCpuMs({ node, count }: Trial, work: (count: number) => Promise<void>): Promise<number> {
-  await work(Math.ceil(WARM_UP_SHARE * count));
-  return cpuMsOf(node, () => work(count));
+/** The work is split into steps, so that neither build gets far ahead. An additional first step is the warm-up. */
+async function warmCpuMs(trial: Trial, work: (count: number) => Promise<void>): Promise<number> {
+  const step = async (): Promise<void> => {
+    await trial.barrier();
+    await work(trial.count / STEPS);
+  };
+  await step();
+  // Compilation that the warm-up has triggered must not spill into the measurement.
+  await settledCpuMs(trial);
+  return cpuMsOf(trial, async () => {
+    for (let done = 0; done < STEPS; done += 1) await step();
+  });
 }
 
-async function cpuMsOf(node: NodeProcess, work: () => Promise<void>): Promise<number> {
-  const beforeMs = treeCpuMs(node.pid);
+async function cpuMsOf(trial: Trial, work: () => Promise<void>): Promise<number> {
+  const beforeMs = treeCpuMs(trial.node.pid);
   await work();
-  return (await settledCpuMs(node)) - beforeMs;
+  return (await settledCpuMs(trial)) - beforeMs;
 }
 
-/** Returns the total CPU time once the node is idle, so that deferred work counts too. */
-async function settledCpuMs({ pid }: NodeProcess): Promise<number> {
-  let cpuMs = treeCpuMs(pid);
-  await until('the node is idle', async () => {
+/** Returns the total CPU time once both nodes are idle, so that deferred work counts too. */
+async function settledCpuMs(trial: Trial): Promise<number> {
+  await trial.barrier();
+  let cpuMs = treeCpuMs(trial.node.pid);
+  await until('both nodes are idle', async () => {
     const beforeMs = cpuMs;
     await pause(QUIET_WINDOW_MS);
-    cpuMs = treeCpuMs(pid);
-    return cpuMs - beforeMs <= QUIET_CPU_MS_MAX;
+    cpuMs = treeCpuMs(trial.node.pid);
+    return isTrueForBoth(trial, cpuMs - beforeMs <= QUIET_CPU_MS_MAX);
   });
   return cpuMs;
+}
+
+async function isTrueForBoth({ barrier }: Trial, isTrue: boolean): Promise<boolean> {
+  return (await barrier(isTrue ? 0 : 1)) === 0;
 }
 
 async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {

@@ -7,14 +7,15 @@ import { exitWithUsageError, readArguments } from '../../test/helpers/arguments.
 import { LATEST_RELEASE, releasedBuild } from '../../test/helpers/released-build.ts';
 import { type Baseline, baselineIn } from '../baseline.ts';
 import { ChildGroup } from '../child-group.ts';
-import { repeatIfVoid } from '../due-time.ts';
+import { DueTooEarly, repeatIfVoid } from '../due-time.ts';
 import { formatNumber, table } from '../markdown.ts';
 import { median } from '../median.ts';
 import { carillon, startNode } from '../node.ts';
 import { peakResidentBytes } from '../processes.ts';
 import { createProgress } from '../progress.ts';
 import { compare, type LoadResult } from './compare.ts';
-import { LOADS, type Load } from './loads.ts';
+import { inStep } from './in-step.ts';
+import { LOADS, type Load, type Trial } from './loads.ts';
 import { type Cost, RESOURCES, type Resource, type Round, ratios, regressions } from './verdict.ts';
 
 const USAGE = `npm run bench:release -- [--loads NAME,…] [--rounds N] [--scale N] [--minutes N] [--baseline COMMIT|DIR]; loads: ${Object.keys(LOADS).join(', ')}`;
@@ -40,7 +41,7 @@ const { values } = readArguments('bench:release', USAGE, {
 });
 const loads = values.loads?.split(',') ?? Object.keys(LOADS).filter((load) => !LOADS[load]?.isOptional);
 for (const load of loads) if (!Object.hasOwn(LOADS, load)) fail(`unknown load: ${load}`);
-const [rounds, scale, minutes] = [integer('rounds', 3), integer('scale', 1), integer('minutes', 9)];
+const [roundsMin, scale, minutes] = [integer('rounds', 1), integer('scale', 1), integer('minutes', 9)];
 if ('CARILLON_BENCH_PROGRAM' in process.env !== 'CARILLON_BENCH_BASELINE_PROGRAM' in process.env)
   fail('set both CARILLON_BENCH_PROGRAM and CARILLON_BENCH_BASELINE_PROGRAM, or neither');
 // Exit handlers kill the child processes.
@@ -56,17 +57,16 @@ const scratch = await ChildGroup.open();
 for (const load of loads) await prepare(load);
 const results = await compare({
   loads,
-  rounds,
+  rounds: roundsMin,
   budgetMs: 60_000 * minutes,
   elapsedMs: () => performance.now(),
-  isSimultaneous: (load) => LOADS[load]?.isSimultaneous === true,
   isLateness,
   measure,
 });
 await scratch.close();
 progress.done();
-console.log(table(HEAD, results.flatMap(rowsOf)).join('\n'));
-process.exit(results.some(({ load, passes }) => regressions(passes, isLateness(load)).length > 0) ? 1 : 0);
+console.log(table(HEAD, results.map(rowOf)).join('\n'));
+process.exit(results.some(({ load, rounds }) => regressions(rounds, isLateness(load)).length > 0) ? 1 : 0);
 
 function isLateness(load: string): boolean {
   return LOADS[load]?.isLateness === true;
@@ -77,43 +77,61 @@ async function prepare(load: string): Promise<void> {
   if (fill === undefined) return;
   progress.step(`${load}: filling a data directory`);
   const node = await startNode({ program: builds.release.program, directory: join(scratch.directory, load) });
-  await fill({ node, build: builds.release, count: scale * count }).finally(() => node.close());
+  await fill(node, scale * count).finally(() => node.close());
 }
 
-function measure(load: string, side: keyof Round): Promise<Cost> {
+async function measure(load: string, round: number): Promise<Round> {
+  // One process must be spawned first, so neither build always gets that position.
+  const sides = round % 2 === 0 ? (['release', 'current'] as const) : (['current', 'release'] as const);
+  const costs = await repeatIfVoid((slack) =>
+    inStep(
+      sides.map(
+        (side, position) => (barrier) =>
+          measureSide(load, side, { barrier, position, slack }).catch((cause: unknown) => {
+            throw cause instanceof DueTooEarly ? cause : new Error(`${load}, ${side}`, { cause });
+          }),
+      ),
+    ),
+  );
+  return { release: costs[sides.indexOf('release')] as Cost, current: costs[sides.indexOf('current')] as Cost };
+}
+
+async function measureSide(
+  load: string,
+  side: keyof Round,
+  step: Pick<Trial, 'barrier' | 'position' | 'slack'>,
+): Promise<Cost> {
   const { run, count, flags = [] } = LOADS[load] as Load;
   const [filled, directory] = [join(scratch.directory, load), join(scratch.directory, side)];
-  return repeatIfVoid(async (slack) => {
-    if (existsSync(filled)) await cp(filled, directory, { recursive: true });
-    const node = await startNode({ program: builds[side].program, directory, args: flags });
-    try {
-      const timeMs = (await run({ node, build: builds[side], count: scale * count }, slack)) / (scale * count);
-      const megabytes = peakResidentBytes(node.pid) / 1e6;
-      progress.step(`${load}, ${side}: ${formatNumber(timeMs)} ms, ${formatNumber(megabytes)} MB`);
-      return { timeMs, megabytes };
-    } finally {
-      await node.close();
-      await rm(directory, { recursive: true, force: true, maxRetries: 5 });
-    }
-  }).catch((cause: unknown) => {
-    throw new Error(`${load}, ${side}`, { cause });
-  });
+  if (existsSync(filled)) await cp(filled, directory, { recursive: true });
+  await step.barrier();
+  const node = await startNode({ program: builds[side].program, directory, args: flags });
+  try {
+    await step.barrier();
+    const timeMs = (await run({ ...step, node, build: builds[side], count: scale * count })) / (scale * count);
+    await step.barrier();
+    const megabytes = peakResidentBytes(node.pid) / 1e6;
+    progress.step(`${load}, ${side}: ${formatNumber(timeMs)} ms, ${formatNumber(megabytes)} MB`);
+    return { timeMs, megabytes };
+  } finally {
+    await node.close();
+    await rm(directory, { recursive: true, force: true, maxRetries: 5 });
+  }
 }
 
-function rowsOf({ load, passes }: LoadResult): string[][] {
-  const worse = regressions(passes, isLateness(load)).map((resource) => RESOURCE_NAMES[resource]);
-  const verdict = worse.length === 0 ? 'passed' : `FAILED: ${worse.join(', ')}`;
-  return passes.map((pass, at) => [
+function rowOf({ load, rounds }: LoadResult): string[] {
+  const worse = regressions(rounds, isLateness(load)).map((resource) => RESOURCE_NAMES[resource]);
+  return [
     `${load}, ${isLateness(load) ? 'lateness' : 'CPU'} per ${LOADS[load]?.unit}`,
-    ...RESOURCES.flatMap((resource) => cellsOf(pass, resource)),
-    String(pass.length),
-    at === passes.length - 1 ? verdict : 'repeated',
-  ]);
+    ...RESOURCES.flatMap((resource) => cellsOf(rounds, resource)),
+    String(rounds.length),
+    worse.length === 0 ? 'passed' : `FAILED: ${worse.join(', ')}`,
+  ];
 }
 
-function cellsOf(pass: readonly Round[], resource: Resource): string[] {
-  const cost = (side: keyof Round): string => formatNumber(median(pass.map((round) => round[side][resource])));
-  const all = ratios(pass, resource);
+function cellsOf(rounds: readonly Round[], resource: Resource): string[] {
+  const cost = (side: keyof Round): string => formatNumber(median(rounds.map((round) => round[side][resource])));
+  const all = ratios(rounds, resource);
   const [middle, low, high] = [median(all), Math.min(...all), Math.max(...all)].map((ratio) => ratio.toFixed(2));
   return [`${cost('release')} → ${cost('current')}`, `${middle} (${low}–${high})`];
 }

@@ -57,7 +57,7 @@ const ZERO_TIME: Time = { busyMs: 0, queuedMs: 0 };
 
 const isHost = ({ command }: ProcessInfo) => command.includes('/shell-host.worker.js');
 
-function threadsOf(pid: number): readonly { readonly tid: number; readonly time: Time }[] {
+export function threadsOf(pid: number): readonly { readonly tid: number; readonly time: Time }[] {
   try {
     return readdirSync(`/proc/${pid}/task`).map((tid) => {
       const [busyNs, queuedNs] = readFileSync(`/proc/${pid}/task/${tid}/schedstat`, 'utf8').split(' ').map(Number);
