@@ -19,6 +19,8 @@ export interface CommandResult {
 }
 
 export interface CommandOptions {
+  /** Whether stdout is a terminal. */
+  readonly isTerminal?: boolean;
   /** The whole environment, apart from `PATH` and `HOME`. */
   readonly env?: NodeJS.ProcessEnv;
   /** Standard input. */
@@ -41,14 +43,14 @@ export async function runInProcess(args: readonly string[], options: CommandOpti
 
 async function run(
   args: readonly string[],
-  { env, input = '', skipsPauses = false }: CommandOptions,
+  { env, isTerminal, input = '', skipsPauses = false }: CommandOptions,
 ): Promise<CommandResult> {
   const [stdout, stderr] = [new Output(), new Output()];
   const { exitCode } = process;
   const restores = [
     replaceEnvironment({ PATH: process.env['PATH'], HOME: process.env['HOME'], ...env }),
     replaceProperty(process, 'argv', [process.execPath, 'carillon', ...args]),
-    replaceProperty(process, 'stdout', stdout),
+    replaceProperty(process, 'stdout', Object.assign(stdout, { isTTY: isTerminal })),
     replaceProperty(process, 'stderr', stderr),
     replaceFunction(process, 'exit', (code: number) => {
       process.exitCode = code;

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { warningsOf } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import { type ClientReply, type Problem, parseReply, throwIfError } from '../../client/client.ts';
 import type { AnswerOf } from '../../client/typed-call.ts';
 import { cellText, clientGroup, sessionAction } from './common/session.ts';
@@ -22,7 +23,12 @@ export function healthCommand(): Command {
       });
     // A 503 from an unhealthy node is a valid response here.
     const { isHealthy, lines, warnings = [] } = read(reply.status === 503 ? reply : throwIfError(reply, client));
-    print(isJson ? `${reply.text}\n` : lines);
+    // Scripts compare the output with `healthy`, so only a terminal gets another verdict.
+    const isQualified = process.stdout.isTTY && warnings.length > 0;
+    const text = isQualified
+      ? lines.replace(/^healthy/, `ready, but with ${pluralize(warnings.length, 'warning')}`)
+      : lines;
+    print(isJson ? `${reply.text}\n` : text);
     if (!isJson) for (const warning of warnings) warn(warning);
     return isHealthy ? 0 : UNHEALTHY;
   });

@@ -3,6 +3,7 @@ import { after, test } from 'node:test';
 import { openStartupServer } from '../../../src/startup/startup-server.ts';
 import { FakeBackend, fakeContext } from '../../api/fake-backend.ts';
 import { freePort } from '../../helpers/free-port.ts';
+import { startWebReceiver } from '../../helpers/web-receiver.ts';
 import { carillon } from '../cli.ts';
 
 test('a server is unhealthy while its cluster is forming, and reports what it waits for', async () => {
@@ -37,4 +38,15 @@ test('if the HTTP port is closed, `health` explains that agents need --http-addr
     /nothing listens there.*\nif this is an agent: .* --http-addr.* carillon cluster members --url /,
   );
   assert.doesNotMatch(byNats.error, /agent/);
+});
+
+test('with warnings, `health` does not tell people that all is well, while scripts still read "healthy"', async (t) => {
+  const node = await startWebReceiver(() => [200, '[+] problems ok: failed backups\nready\n']);
+  t.after(() => node.close());
+
+  const forPeople = await carillon(['health', '--url', node.url], { isTerminal: true });
+  const forScripts = await carillon(['health', '--url', node.url]);
+
+  assert.deepEqual([forPeople.code, forPeople.out], [0, 'ready, but with 1 warning\n']);
+  assert.deepEqual(forScripts, { code: 0, out: 'healthy\n', error: 'warning: problems: failed backups\n' });
 });
