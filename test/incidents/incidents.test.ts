@@ -352,3 +352,12 @@ test('the end of a problem says so if disabling the job has only hidden it', asy
 
   assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is disabled)');
 });
+
+test('doctor does not check the settings of the built-in job of exec', async () => {
+  const scene = await Scene.start({ receivers: {} });
+  await scene.ok('POST /v1/exec', { command: 'true' });
+
+  const diagnosis = await scene.ok('GET /v1/doctor');
+
+  assert.doesNotMatch(JSON.stringify(diagnosis), /_exec/);
+});

@@ -2,6 +2,7 @@
 
 import { levelOf } from '../../base/features.ts';
 import { isQueue, type Job } from '../../jobs/job.ts';
+import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { CLUSTER_PROBLEMS, unreportedJobProblems } from '../../messages/coverage.ts';
 import { matchingSubscriptions, type NotificationSubscription } from '../../messages/subscriptions.ts';
@@ -97,7 +98,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
   for (let start = 0; start < Math.min(total, JOBS_MAX); start += PAGE) {
     const page = await context.backend.jobs.list({ ...ALL_JOBS, start, end: start + PAGE });
     total = page.total;
-    const enabled = page.items.filter(({ job }) => !job.disabled);
+    const enabled = page.items.filter(({ job }) => !job.disabled && job.name !== EXEC_JOB_NAME);
     const risks = await context.backend.jobs.defaultRisks(enabled);
     for (const { job, queueSchedules } of enabled) {
       const { name, tags, executor } = job;
