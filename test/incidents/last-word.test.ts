@@ -84,3 +84,23 @@ test('a further receiver gets the open incidents that it subscribes to, and nobo
     ['ops problem unattended-backlog', 'late problem unattended-backlog'],
   );
 });
+
+test('from level 16, a successful run is no recovery while the source of the job is broken', async () => {
+  for (const level of [15, 16]) {
+    const scene = await Scene.start({ level, receivers: { ops: ALL, runs: { on: 'failed,recovered' } } });
+    const report = (natsProblem: string | null) =>
+      scene.submit({ type: 'note-deliveries', jobs: [{ name: 'work', deliveries: [], natsProblem }] });
+    await scene.job({ nats_stream: 'ORDERS' });
+    await report('stream not found');
+    await scene.passUntil(5, () => scene.heard().length > 0);
+
+    await runOnce(scene, 'fails');
+    await runOnce(scene, 'succeeds');
+    await report(null);
+    await scene.pass(6);
+
+    const recovery = level === 15 ? ['recovered'] : [];
+    assert.deepEqual(scene.heard(), ['problem broken-source', 'failed', ...recovery, 'resolved broken-source']);
+    assert.deepEqual(scene.heard('runs'), ['failed', 'recovered']);
+  }
+});

@@ -33,6 +33,8 @@ const OF_RUNS: Kinds = [
   'missed-deadline',
   'growing-backlog',
 ];
+/** They stop a job's work, although single runs may succeed. */
+const BLOCKAGES: Kinds = ['broken-source', 'full-queue', 'snoozed-runs'];
 /** A problem is no new incident while one of these is ongoing. */
 const EXPLANATIONS: Readonly<Partial<Record<AttentionKind, Kinds>>> = {
   'failing-attempts': ['failed-run', 'unretried-failures'],
@@ -83,11 +85,15 @@ export function effectOfEvent(told: NotificationState, event: RunEvent, runs: Ru
 }
 
 /** The open problems that a success does not end, since it says nothing about the job's other runs. */
-export function lastingProblems(told: NotificationState, { running, waiting }: RunCounts): Kinds {
+function lastingProblems(told: NotificationState, { running, waiting }: RunCounts): Kinds {
   return OF_RUNS.filter(
     (kind) =>
       isOpen(told, kind) && ((kind === 'slow-run' && running > 0) || (kind === 'growing-backlog' && waiting > 0)),
   );
+}
+
+export function outlastsSuccess(told: NotificationState, runs: RunCounts): boolean {
+  return lastingProblems(told, runs).length > 0 || BLOCKAGES.some((kind) => isOpen(told, kind));
 }
 
 export function hasOngoingProblem(told: NotificationState): boolean {

@@ -17,7 +17,7 @@ import type { NotificationState, NotifiedEvent } from '../model/notification-row
 import type { JobRow } from '../model/rows.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { addCheck } from './checks.ts';
-import { effectOfEvent, hasOngoingProblem, lastingProblems, QUIET_MS, withoutIncidents } from './incidents.ts';
+import { effectOfEvent, hasOngoingProblem, outlastsSuccess, QUIET_MS, withoutIncidents } from './incidents.ts';
 import { queueNotification } from './notification-queue.ts';
 
 type NewEvent = Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>;
@@ -75,7 +75,7 @@ function trackIncident(state: State, { uid, job }: JobRow, event: NewEvent): New
   const [told, runs] = [notificationStateOf(state, uid), runCounts(statusRow(state, uid))];
   const { impliedBy, ...change } = effectOfEvent(told, event, runs);
   if (change.incidents !== undefined) patchNotificationState(state, uid, change);
-  if (event.happening === 'recovered' && hasFeature(state, 'last-word') && lastingProblems(told, runs).length > 0)
+  if (event.happening === 'recovered' && hasFeature(state, 'last-word') && outlastsSuccess(told, runs))
     return { ...event, impliedBy: 'resolved' };
   // A job that sets its own limit asks to hear of each run that exceeds it.
   const isRequested = event.happening === 'slow' && job.notify?.slowerThanMs !== undefined;
