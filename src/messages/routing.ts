@@ -1,4 +1,5 @@
 /** Selects the recipients of a notification from the server's rules and the job's `notify` field. */
+import { sha256Hex } from '../base/hash.ts';
 import { findEmailAddresses } from '../jobs/fields/notify.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
 import { CLUSTER_EVENT_NAMES, type ClusterEvent, isClusterEvent } from './cluster-events.ts';
@@ -28,6 +29,8 @@ export interface ReceiverDefaults {
   readonly readers: Audience;
   /** The default event types, for rules without `on`. */
   readonly happenings: readonly Happening[];
+  /** See `destinationOf`. */
+  readonly destination?: string;
 }
 
 export interface Rules {
@@ -49,6 +52,11 @@ export function recipientsOf(rules: Rules, message: Routed): readonly string[] {
     return to === OWNER ? findEmailAddresses(job.ownerEmail) : [to];
   });
   return [...new Set(names)].filter((name) => message.onlyTo?.includes(name) ?? true);
+}
+
+/** A fingerprint of a receiver's options. It is stored unencrypted, so it is too short to identify a password. */
+export function destinationOf(options: Readonly<Record<string, unknown>>): string {
+  return sha256Hex(JSON.stringify(Object.entries(options).sort())).slice(0, 4);
 }
 
 /** A rule's labels and `owner` concern only jobs. */

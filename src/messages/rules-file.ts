@@ -15,7 +15,7 @@ import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
 import { CLUSTER_EVENT_NAMES, isClusterEvent } from './cluster-events.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
-import { RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
+import { destinationOf, RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
 import type { Receiver } from './sender.ts';
 import { OWNER, withIncludedEvents } from './subscriptions.ts';
 
@@ -57,7 +57,8 @@ function openReceiver(name: string, given: Json, path: string, errors: Validatio
   }
   const texts = Object.entries(options).map(([option, value]) => [option, textOf(value)]);
   const opened = kind.open(Object.fromEntries(texts), path);
-  if (typeof opened === 'function') return { send: opened, readers: kind.readers, happenings: kind.happenings };
+  if (typeof opened === 'function')
+    return { send: opened, readers: kind.readers, happenings: kind.happenings, destination: destinationOf(options) };
   errors.push(...opened.map((error) => ({ ...error, value: undefined })));
   return undefined;
 }

@@ -102,16 +102,25 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
     return recipientsOf(this.#config, message);
   }
 
-  async send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]> {
+  /** A report about the quorum needs `openIncidents`: the number of each recipient's other incidents. */
+  async send(
+    message: JobNotification,
+    only: readonly string[] | null,
+    openIncidents?: ReadonlyMap<string, number>,
+  ): Promise<readonly Undelivered[]> {
     const { cluster, mayBeRepeated } = message;
     if (cluster?.problem.kind !== 'no-quorum') return this.#deliver(message, only ?? this.recipients(message));
     const pending = (names: readonly string[]): readonly string[] =>
       names.filter((name) => only?.includes(name) ?? true);
+    const subscribers = pending(clusterRecipients(this.#config, 'incident'));
+    const othersOf = (name: string): number => openIncidents?.get(name) ?? 0;
     const failures = await Promise.all([
       this.#deliver(message, pending(this.recipients(message))),
-      this.#deliver(
-        incidentNotification(quorumReport(cluster), mayBeRepeated),
-        pending(clusterRecipients(this.#config, 'incident')),
+      ...[...new Set(subscribers.map(othersOf))].map((others) =>
+        this.#deliver(
+          incidentNotification(quorumReport(cluster, others), mayBeRepeated),
+          subscribers.filter((name) => othersOf(name) === others),
+        ),
       ),
     ]);
     return failures.flat();

@@ -8,7 +8,7 @@ import { EMAIL, mailServerOf } from './receivers/email.ts';
 import { HEARTBEAT } from './receivers/heartbeat.ts';
 import type { Opened } from './receivers/receiver.ts';
 import { SLACK, WEBHOOK } from './receivers/receivers.ts';
-import type { Rule, RuleEvent } from './routing.ts';
+import { destinationOf, type Rule, type RuleEvent } from './routing.ts';
 import type { NotificationConfig, Receiver } from './sender.ts';
 
 /** None of these types has an option that refers to a file, an environment variable or a program. */
@@ -90,6 +90,7 @@ function receiverOf({ type, on, getsIncidents, getsReports, isHeartbeat, options
   return {
     readers,
     happenings: getsReports ? ['incident'] : happenings,
+    ...(options && { destination: destinationOf(options) }),
     send: typeof opened === 'function' ? opened : () => Promise.reject(new Error(why)),
   };
 }

@@ -2,12 +2,14 @@
 
 import { levelIssues } from '../api/cluster/level-issues.ts';
 import { clusterStatus } from '../api/cluster/membership-handlers.ts';
+import { countToldIncidents } from '../api/incidents/incident-reporter.ts';
 import { startHeartbeat } from '../api/notifications/heartbeat.ts';
 import type { BriefReport } from '../api/problems/find-problems.ts';
 import { ProblemWatch, type ProblemWatchOptions } from '../api/problems/problem-watch.ts';
 import { QuorumWatch, type QuorumWatchOptions } from '../api/problems/quorum-watch.ts';
 import { startWatches } from '../api/problems/start-watches.ts';
 import type { ApiContext } from '../api/request.ts';
+import type { DiskReader } from '../api/state/disk-reader.ts';
 import { levelOf } from '../base/features.ts';
 import type { Log } from '../base/telemetry.ts';
 import { isConfigured } from '../messages/receiver-outcomes.ts';
@@ -17,9 +19,10 @@ import type { NodeBackups } from './node-backups.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
 interface NodeProblemsOptions
-  extends Pick<ProblemWatchOptions, 'reader' | 'current' | 'archive'>,
+  extends Pick<ProblemWatchOptions, 'current' | 'archive'>,
     Pick<QuorumWatchOptions, 'self' | 'disk'> {
   readonly context: ApiContext;
+  readonly reader: DiskReader;
   readonly sender: NotificationSender;
   readonly member: SurveyMember | undefined;
   readonly backups: NodeBackups | undefined;
@@ -56,6 +59,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const survey = openServerSurvey(member, self.node, report, 'problems');
   const quorum = new QuorumWatch({
     ...{ ...options, clock, survey },
+    openIncidents: () => countToldIncidents(reader),
     checks: async () => (await backend.health()).checks,
     members: async () => (await backend.cluster.servers()).known.map(({ node }) => node),
   });

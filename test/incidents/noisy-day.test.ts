@@ -17,22 +17,21 @@ const ROUND_MS = 10_000;
 const ERRORS = ['invalid address', 'mailbox full', 'unknown template', 'no subject', 'bad encoding', 'too large'];
 const STRAY: ErrorOf = (random) => chance(random, 0.01) && pick(random, ERRORS);
 
-const NOISES: readonly (readonly [title: string, intervalMs: number, errorOf: ErrorOf, max?: number])[] = [
+const NOISES: readonly (readonly [title: string, intervalMs: number, errorOf: ErrorOf])[] = [
   ["1 % of a busy queue's runs fail with varied errors", 1_000, STRAY],
   ["1 % of a minutely job's runs fail with varied errors", MINUTE_MS, STRAY],
   ['every other run fails', MINUTE_MS, (_random, run) => run % 2 === 0 && 'flap'],
-  // By chance, such a job can recover, have stray failures, and then fail most of its runs. Each of these is news.
-  ['half of the runs fail at random', MINUTE_MS, (random) => chance(random, 0.5) && 'flap', 4],
+  ['half of the runs fail at random', MINUTE_MS, (random) => chance(random, 0.5) && 'flap'],
   ['a job fails for ten minutes out of twenty', MINUTE_MS, (_random, run) => run % 20 < 10 && 'flap'],
   ['every run fails with an error of its own', MINUTE_MS, (_random, run) => `error ${run}`],
 ];
 
-for (const [title, intervalMs, errorOf, max = 3] of NOISES)
-  test(`people get at most ${max} messages a day if ${title}`, () => {
+for (const [title, intervalMs, errorOf] of NOISES)
+  test(`people get at most 3 messages a day if ${title}`, () => {
     for (let seed = 0; seed < 3; seed += 1) {
       const messages = messagesOfTwoDays(seededRandom(100 * SEED + seed), intervalMs, errorOf);
 
-      for (const day of messages) assert.ok(day.length >= 1 && day.length <= max, `seed ${seed}: ${day.join('\n')}`);
+      for (const day of messages) assert.ok(day.length >= 1 && day.length <= 3, `seed ${seed}: ${day.join('\n')}`);
     }
   });
 

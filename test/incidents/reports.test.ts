@@ -79,10 +79,10 @@ test('a minutely job that flaps is never reported as resolved', async () => {
     for (const share of [0.25, 0.75]) await scene.skip(share * MINUTE_MS);
   }
 
-  assert.deepEqual(told(scene), ['opened work', 'opened work']);
+  assert.deepEqual(told(scene), ['opened work']);
   assert.deepEqual(
     scene.open().map(({ kind }) => kind),
-    ['failed-run', 'stray-failures'],
+    ['failed-run'],
   );
 });
 

@@ -9,7 +9,7 @@ import { DiskReader } from '../../src/api/state/disk-reader.ts';
 import type { JobNotification, Notifier } from '../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import { recipientsOf } from '../../src/messages/routing.ts';
-import { withStoredReceivers } from '../../src/messages/stored-receivers.ts';
+import { type StoredReceiver, withStoredReceivers } from '../../src/messages/stored-receivers.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { at, type Reply } from '../api/http-transport.ts';
 import { type ClusterOptions, VirtualCluster } from '../api/virtual-cluster.ts';
@@ -37,6 +37,8 @@ export class Scene {
   readonly activities = new Set<() => Promise<unknown>>();
   readonly sent: { readonly to: string; readonly message: JobNotification }[] = [];
   readonly #sender = createSender({}).sender;
+  readonly #settings = this.#sender.post;
+  readonly #stored = new Map<string, StoredReceiver>();
   #watched: { readonly backend: ServerBackend; readonly watch: AttentionWatch } | undefined;
   #headers: Record<string, string> = {};
   #serial = 0;
@@ -82,7 +84,8 @@ export class Scene {
   addReceiver(name: string, fields: object = {}) {
     const body = Buffer.from(JSON.stringify({ type: 'slack', url: 'http://127.0.0.1/', ...fields }));
     const { route, options } = readReceiver(body);
-    this.#sender.renew(withStoredReceivers(this.#sender.post, [{ ...route, name, options }]));
+    this.#stored.set(name, { ...route, name, options });
+    this.#sender.renew(withStoredReceivers(this.#settings, [...this.#stored.values()]));
   }
 
   /** The event types that a receiver has got, each with its kind of problem. */

@@ -106,3 +106,24 @@ test('a shared check stays down while an incident is open, and a notice is not s
     ['/cluster-main-error-1f', '/all/fail', '/all'],
   );
 });
+
+test('a returned quorum leaves a shared check down while its receiver has another incident', async (t) => {
+  const hook = await startWebReceiver();
+  t.after(() => hook.close());
+  const check = (name: string) => ({ type: 'healthchecks', url: `${hook.url}/${name}` });
+  const receivers = { shop: check('shop'), bank: check('bank') };
+  const { sender } = createSender({}, { receivers, rules: [{ on: 'incident', to: ['shop', 'bank'] }] });
+  const problem = { id: 'q', kind: 'no-quorum', subject: '', text: 'no quorum', sinceMs: 0 } as const;
+  const recovery = clusterNotification({ happening: 'cluster-recovered', problem, advice: '', atMs: 1 }, false);
+
+  await sender.send(recovery, null, new Map([['shop', 1]]));
+
+  assert.deepEqual(hook.requests.map(({ path }) => path).sort(), ['/bank', '/shop/fail']);
+});
+
+test('the report of a restore says which incidents to close, and does not read as a recovery', () => {
+  const text = slackText(sampleReport([{ kind: 'restore', change: 'resolved', jobs: 0, names: [] }]));
+
+  assert.match(text, /^\*Cluster main was restored at 03:05 .*close them yourself/s);
+  assert.doesNotMatch(text, /recovered|resolved/i);
+});

@@ -77,12 +77,15 @@ export class IncidentReporter {
       const [known = new Map<string, IncidentRow>(), nowMs] = [stored.get(name), clock.now()];
       const members = membersOf(earlier.get(name), known, alerts.get(name) ?? []);
       this.#members.set(name, members);
-      const isRemoved = !rules.receivers.has(name) && !name.includes('@') && !alerts.has(name);
+      const isRemoved =
+        !alerts.has(name) && (name.includes('@') ? rules.ownersOn.length === 0 : !rules.receivers.has(name));
       const plan = isRemoved
         ? { tracked: new Map(), due: [], open: 0 }
         : planReports({
             nowMs,
             readers,
+            destination: rules.receivers.get(name)?.destination,
+            restoredMs: meta.restored?.untilMs,
             known,
             members,
             alerts: alerts.get(name) ?? [],
@@ -120,6 +123,15 @@ export class IncidentReporter {
       return condition && `${incident.jobs === 1 ? 'the job is' : 'some of the jobs are'} ${condition}`;
     };
   }
+}
+
+/** By recipient: the number of incidents of which it has heard, and whose end it has not been sent. */
+export async function countToldIncidents(reader: DiskReader): Promise<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>();
+  await reader.each('incident', ({ recipient, tracked: { toldMs, isResolved, unsent } }) => {
+    if (toldMs !== null && (!isResolved || unsent !== null)) counts.set(recipient, (counts.get(recipient) ?? 0) + 1);
+  });
+  return counts;
 }
 
 function membersOf(

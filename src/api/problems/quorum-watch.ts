@@ -7,8 +7,8 @@ import type { Log } from '../../base/telemetry.ts';
 import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
 import type { Survey } from '../../cluster/nats/nats-survey.ts';
 import { type ClusterNews, PROBLEM_KINDS, quietMs, REPEAT_MS } from '../../messages/cluster-events.ts';
-import type { Notifier } from '../../messages/notification.ts';
 import { clusterNotification } from '../../messages/render.ts';
+import type { NotificationSender } from '../../messages/sender.ts';
 import type { Disk } from '../../store/disk.ts';
 import { whyNoLeader } from '../cluster/state-checks.ts';
 import { NO_LEADER_ADVICE } from '../doctor/survival-rules.ts';
@@ -21,7 +21,9 @@ export interface QuorumWatchOptions {
   /** The IDs of the cluster's servers. */
   readonly members: () => Promise<readonly string[]>;
   readonly survey: Survey;
-  readonly sender: Pick<Notifier, 'send'>;
+  readonly sender: Pick<NotificationSender, 'send'>;
+  /** The number of each recipient's open incidents. */
+  readonly openIncidents: () => Promise<ReadonlyMap<string, number>>;
   readonly disk: Pick<Disk, 'readFile' | 'replaceFile'>;
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
@@ -114,11 +116,13 @@ export class QuorumWatch {
   }
 
   async #send(latest: Latest): Promise<void> {
-    const { sender, clock, log } = this.#options;
+    const { sender, clock, log, openIncidents } = this.#options;
+    // If the state is unreadable, a recovery waits for the next round. The loss of quorum must not depend on it.
+    const open = latest.news.happening === 'cluster-recovered' ? await openIncidents() : undefined;
     const mayBeRepeated = latest === this.#latest;
     if (!mayBeRepeated) await this.#save(latest);
     this.#retryAtMs = clock.monotonic() + MINUTE_MS;
-    const failures = await sender.send(clusterNotification(latest.news, mayBeRepeated), latest.unreached);
+    const failures = await sender.send(clusterNotification(latest.news, mayBeRepeated), latest.unreached, open);
     for (const { receiver, error } of failures)
       log.warn('a notification about the quorum was not delivered', { receiver, error });
     await this.#save({ ...latest, unreached: failures.flatMap(({ receiver, isFinal }) => (isFinal ? [] : receiver)) });

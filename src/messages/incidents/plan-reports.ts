@@ -2,12 +2,11 @@
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
 import type { Audience } from '../subscriptions.ts';
 import { type Alert, groupAlerts, STRAY_FAILURES } from './alerts.ts';
-import { CHANGES_MAX, type Incident, type IncidentChange, type IncidentReport } from './report.ts';
+import { type Circumstances, catchUp } from './catch-up.ts';
+import { CHANGES_MAX, type Incident, type IncidentChange, type IncidentReport, RESTORE } from './report.ts';
 import { currentIncident, elapsedMs, type TrackedIncident, trackIncident } from './track-incident.ts';
 
-export interface Situation {
-  readonly nowMs: number;
-  readonly readers: Audience;
+export interface Situation extends Circumstances {
   readonly alerts: readonly Alert[];
   /** By key. */
   readonly known: ReadonlyMap<string, { readonly tracked: TrackedIncident }>;
@@ -30,12 +29,12 @@ const GATHER_MS = 4_000;
 /** Between two messages to people. */
 const GAP_MS = 20_000;
 const UPDATE_MS = { first: MINUTE_MS, factor: 5, max: HOUR_MS };
-/** Long enough to share a message with the end of the incident that the first failure opened. */
-const STRAYS_WAIT_MS = 10 * MINUTE_MS;
+/** How long the start or end of a job's stray failures waits to share another message, by what the recipient knows of the job. */
+const STRAYS_WAIT_MS = { failing: DAY_MS, recovered: HOUR_MS, troubled: 10 * MINUTE_MS };
 const URGENCY: readonly IncidentChange['change'][] = ['opened', 'updated', 'resolved', 'repeated'];
 
 export function planReports(situation: Situation): Plan {
-  const { nowMs, readers, known } = situation;
+  const { nowMs, readers, known, destination } = situation;
   // While cluster time is ahead of the clock, a past problem would look new in every round.
   const groups = groupAlerts(situation.alerts.filter(({ lastMs = 0 }) => lastMs <= nowMs));
   const tracked = new Map<string, TrackedIncident>();
@@ -43,6 +42,7 @@ export function planReports(situation: Situation): Plan {
     const next = trackIncident(known.get(key)?.tracked, groups.get(key) ?? [], nowMs);
     if (next !== undefined) tracked.set(key, next);
   }
+  catchUp(tracked, situation);
   const all = [...tracked.values()];
   const open = all.filter(({ isResolved }) => !isResolved);
   const due = dueIncidents(all, readers, nowMs);
@@ -51,7 +51,7 @@ export function planReports(situation: Situation): Plan {
     const { unsent, goneMs } = one;
     const change = unsent === 'escalated' ? 'updated' : (unsent ?? 'repeated');
     const incident = refreshed(one, currentIncident(groups.get(one.incident.key) ?? []));
-    const caveat = change === 'resolved' && caveatOf(incident, situation, troubles);
+    const caveat = change === 'resolved' && incident.kind !== RESTORE && caveatOf(incident, situation, troubles);
     return {
       change: {
         ...incident,
@@ -59,7 +59,14 @@ export function planReports(situation: Situation): Plan {
         ...(change === 'resolved' && { endedMs: goneMs ?? nowMs }),
         ...(caveat && { caveat }),
       },
-      told: { ...one, incident, unsent: null, toldMs: nowMs, updates: one.updates + Number(unsent === 'updated') },
+      told: {
+        ...one,
+        incident,
+        unsent: null,
+        toldMs: nowMs,
+        updates: one.updates + Number(unsent === 'updated'),
+        ...(destination && { destination }),
+      },
     };
   });
   return { tracked, due: planned.sort((left, right) => byUrgency(left.change, right.change)), open: open.length };
@@ -88,24 +95,36 @@ function dueIncidents(all: readonly TrackedIncident[], readers: Audience, nowMs:
   const audible = all.filter(({ isAcknowledged, isResolved, unsent }) =>
     isResolved ? unsent !== null : !isAcknowledged,
   );
-  const reported = new Set(
-    all.flatMap(({ incident, isResolved, toldMs }) => (isResolved || toldMs === null ? [] : incident.names)),
-  );
-  const due = audible.filter((one) => isDue(one, reported, nowMs));
+  const waitsMs = strayWaitsMs(all, readers);
+  const due = audible.filter((one) => isDue(one, waitsMs, nowMs));
   if (readers === 'programs' || due.length === 0) return due;
   if (all.some(({ toldMs }) => toldMs !== null && elapsedMs(toldMs, nowMs) < GAP_MS)) return [];
   const isDaily = due.some(({ unsent }) => unsent === null);
   return audible.filter(({ unsent }) => unsent !== null || isDaily);
 }
 
-function isDue(tracked: TrackedIncident, reported: ReadonlySet<string>, nowMs: number): boolean {
+/** By job. A program gets each change separately, so a long wait would save it nothing. */
+function strayWaitsMs(all: readonly TrackedIncident[], readers: Audience): ReadonlyMap<string, number> {
+  const { failing, recovered, troubled } = STRAYS_WAIT_MS;
+  const waitsMs = new Map<string, number>();
+  for (const { incident, isResolved } of all.filter(({ toldMs }) => toldMs !== null)) {
+    const [openMs, endedMs] =
+      readers === 'people' && incident.kind === 'failed-run' ? [failing, recovered] : [troubled, GATHER_MS];
+    for (const name of incident.names)
+      waitsMs.set(name, Math.max(waitsMs.get(name) ?? 0, isResolved ? endedMs : openMs));
+  }
+  return waitsMs;
+}
+
+function isDue(tracked: TrackedIncident, waitsMs: ReadonlyMap<string, number>, nowMs: number): boolean {
   const { incident, unsent, toldMs, changedMs, goneMs, updates } = tracked;
   const [silentMs, isStray] = [elapsedMs(toldMs ?? nowMs, nowMs), incident.kind === STRAY_FAILURES];
   if (unsent === null) return silentMs >= DAY_MS && goneMs === null;
   if (unsent === 'updated')
     return silentMs >= Math.min(isStray ? DAY_MS : UPDATE_MS.max, UPDATE_MS.first * UPDATE_MS.factor ** updates);
-  const canWait = isStray && unsent === 'opened' && incident.names.every((name) => reported.has(name));
-  return elapsedMs(changedMs, nowMs) >= (canWait ? STRAYS_WAIT_MS : GATHER_MS);
+  const waitedMs = elapsedMs(changedMs, nowMs);
+  if (isStray) return incident.names.some((name) => waitedMs >= (waitsMs.get(name) ?? GATHER_MS));
+  return waitedMs >= GATHER_MS;
 }
 
 /** A reminder lists today's victims. Other changes also list those that have recovered since. */
@@ -157,6 +176,8 @@ function otherTrouble({ names, jobs }: Incident, troubles: ReadonlyMap<string, b
 /** Among equals, the cluster's problems come first, then the largest incidents, then the newest. Stray failures come last. */
 function byUrgency(left: IncidentChange, right: IncidentChange): number {
   return (
+    // A restore explains the other changes.
+    Number(right.kind === RESTORE) - Number(left.kind === RESTORE) ||
     URGENCY.indexOf(left.change) - URGENCY.indexOf(right.change) ||
     Number(left.kind === STRAY_FAILURES) - Number(right.kind === STRAY_FAILURES) ||
     Number(left.jobs > 0) - Number(right.jobs > 0) ||

@@ -2,8 +2,8 @@
 import { type ClusterNews, problemKey } from '../cluster-events.ts';
 import type { IncidentChange, IncidentReport } from './report.ts';
 
-/** The sender knows of no other incident, so `open` counts only this one. */
-export function quorumReport({ happening, problem, advice, atMs }: ClusterNews): IncidentReport {
+/** `others` is the number of the recipient's other open incidents. */
+export function quorumReport({ happening, problem, advice, atMs }: ClusterNews, others: number): IncidentReport {
   const isOpen = happening === 'cluster-problem';
   const change: IncidentChange = {
     ...{ key: problemKey(problem), kind: problem.kind, sinceMs: problem.sinceMs, summary: problem.text },
@@ -11,5 +11,5 @@ export function quorumReport({ happening, problem, advice, atMs }: ClusterNews):
     ...(isOpen ? { change: 'opened', advice } : { change: 'resolved', endedMs: atMs }),
   };
   const id = `incident-${change.change}-${problem.id}`;
-  return { id, atMs, changes: [change], omitted: { open: 0, resolved: 0 }, open: Number(isOpen) };
+  return { id, atMs, changes: [change], omitted: { open: 0, resolved: 0 }, open: others + Number(isOpen) };
 }

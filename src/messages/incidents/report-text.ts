@@ -6,7 +6,7 @@ import { UTC } from '../../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../../jobs/values/field-types.ts';
 import { DUPLICATE_NOTE, oneLine, plainLines, truncate } from '../plain-text.ts';
 import { linkTo, type RenderContext } from '../template-variables.ts';
-import { type IncidentChange, type IncidentReport, NAMES_MAX } from './report.ts';
+import { type IncidentChange, type IncidentReport, NAMES_MAX, RESTORE } from './report.ts';
 
 export interface ChangeText {
   readonly change: IncidentChange;
@@ -26,6 +26,8 @@ export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
 }
 
 const LINE_CHARACTERS_MAX = 400;
+const RESTORE_DETAIL =
+  'Open incidents are reported again, unless they are acknowledged. Other incidents that opened after the backup get no further message: check their jobs, and close them yourself.';
 const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ' } as const;
 
 export function describeReport(report: IncidentReport, mayBeRepeated: boolean, sender: RenderContext): ReportText {
@@ -34,6 +36,10 @@ export function describeReport(report: IncidentReport, mayBeRepeated: boolean, s
   const changes = report.changes.map((change): ChangeText => {
     const since = formatSince(change, atMs, sender);
     const link = linkOf(change, sender.publicUrl);
+    if (change.kind === RESTORE) {
+      const title = line(`Cluster ${sender.cluster} was restored at ${since}`);
+      return { change, link, title, detail: RESTORE_DETAIL, command: '', description: '' };
+    }
     if (change.change === 'resolved') {
       const lasted = roundDuration(
         1_000 * Math.max(1, Math.round(((change.endedMs ?? atMs) - change.sinceMs) / 1_000)),

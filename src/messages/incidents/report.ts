@@ -2,7 +2,10 @@
 import type { AttentionKind } from '../../jobs/attention.ts';
 import type { ProblemKind } from '../cluster-events.ts';
 
-export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures';
+export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures' | typeof RESTORE;
+
+/** A restore is reported as an incident that has already ended, so that it opens no page. */
+export const RESTORE = 'restore';
 
 /** The problems with one cause, as far as one recipient may see them. */
 export interface Incident {

@@ -15,6 +15,8 @@ export interface TrackedIncident {
   readonly changedMs: number;
   /** Null if the recipient has never heard of it. */
   readonly toldMs: number | null;
+  /** The fingerprint of the receiver's options at `toldMs`. */
+  readonly destination?: string;
   /** The number of updates sent so far. */
   readonly updates: number;
   readonly isAcknowledged: boolean;
@@ -60,6 +62,14 @@ export function trackIncident(
 /** The incident as the recipient may be told of it now. */
 export function currentIncident(alerts: readonly Alert[]): Incident | undefined {
   return incidentOf(alerts.filter(({ state }) => state === 'active' || state === 'past'));
+}
+
+/** An incident that is over, and whose end the recipient lacks. */
+export function unsentEnd(incident: Incident, goneMs: number, nowMs: number): TrackedIncident {
+  return {
+    ...{ incident, goneMs, unsent: 'resolved', changedMs: nowMs, toldMs: incident.sinceMs },
+    ...{ updates: 0, relapses: 0, isAcknowledged: false, isResolved: true },
+  };
 }
 
 /** A clock that was set back must not postpone anything indefinitely. */

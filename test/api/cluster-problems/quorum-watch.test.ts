@@ -27,8 +27,10 @@ class World {
             { report: { quorum: standing }, aheadMs: 0, errorMs: 0 },
           ]),
         ),
+      openIncidents: async () => new Map([['ops', 1]]),
       sender: {
-        send: async ({ cluster }, only) => {
+        send: async ({ cluster }, only, open) => {
+          assert.equal(open?.get('ops'), cluster?.happening === 'cluster-recovered' ? 1 : undefined);
           this.#sent.push(`${node} ${cluster?.happening} to ${only ?? 'all'}`);
           return this.isReceiverDown ? [{ receiver: 'ops', error: 'is down' }] : [];
         },

@@ -8,6 +8,7 @@
  */
 
 import { MINUTE_MS } from '../../../base/time-units.ts';
+import { unsentEnd } from '../../../messages/incidents/track-incident.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
@@ -62,6 +63,7 @@ function settle(applying: ApplyContext, row: MessageRow, result: Settle['settled
   const { key, undelivered: unreached, retryMs } = result;
   const refused = (unreached ?? []).filter(({ isFinal }) => isFinal);
   if (refused.length > 0) abandon(applying, { ...row, tries: row.tries + 1, undelivered: refused });
+  for (const { receiver } of refused) keepUnsentEnds(applying, row, receiver);
   const undelivered = unreached?.filter((failure) => !refused.includes(failure));
   if (undelivered?.length === 0) return null;
   const isTried = undelivered?.every(({ isUntried }) => isUntried) !== true;
@@ -75,6 +77,19 @@ function settle(applying: ApplyContext, row: MessageRow, result: Settle['settled
     return enqueue(state, loggedMs + backoffMs, tried);
   abandon(applying, tried);
   return null;
+}
+
+/**
+ * Open incidents are repeated daily, but an end is sent only once, so the ends in an abandoned report become due again.
+ * If the incident still has a row, it has come back, or the refusal was immediate and permanent.
+ */
+function keepUnsentEnds({ state, index, loggedMs }: ApplyContext, { about }: MessageRow, recipient: string): void {
+  if (about.type !== 'incident') return;
+  for (const { change, endedMs = loggedMs, ...incident } of about.report.changes) {
+    const key = keys.incident(recipient, incident.key);
+    if (change === 'resolved' && !state.has(key))
+      state.put(key, { type: 'incident', recipient, revision: index, tracked: unsentEnd(incident, endedMs, loggedMs) });
+  }
 }
 
 /** Marks the channels as possibly reached, after an attempt with an unknown result. */

@@ -1,0 +1,36 @@
+/** Makes incidents due again for a recipient whose last word may differ from what the cluster has stored. */
+import { HOUR_MS } from '../../base/time-units.ts';
+import type { Audience } from '../subscriptions.ts';
+import { RESTORE } from './report.ts';
+import { type TrackedIncident, unsentEnd } from './track-incident.ts';
+
+export interface Circumstances {
+  readonly nowMs: number;
+  readonly readers: Audience;
+  /** The fingerprint of the receiver's options. */
+  readonly destination?: string | undefined;
+  /** When the cluster was restored. It does not know what was sent between its backup and this time. */
+  readonly restoredMs?: number | undefined;
+}
+
+export function catchUp(tracked: Map<string, TrackedIncident>, circumstances: Circumstances): void {
+  const { nowMs, readers, destination, restoredMs } = circumstances;
+  // The restore's own row stays for a day, so it is reported only once.
+  const isRestored = restoredMs !== undefined && restoredMs <= nowMs && nowMs - restoredMs < HOUR_MS;
+  for (const [key, one] of tracked) {
+    if (one.toldMs === null || (one.unsent !== null && one.unsent !== 'updated')) continue;
+    const isFromBackup = isRestored && one.toldMs < restoredMs;
+    const isMoved = destination !== undefined && one.destination !== destination;
+    if (one.goneMs === null && (isFromBackup || isMoved))
+      tracked.set(key, { ...one, unsent: 'repeated', changedMs: nowMs });
+    // The incident may have come back after the backup, and opened a page.
+    else if (one.isResolved && isFromBackup && readers === 'programs')
+      tracked.set(key, { ...one, unsent: 'resolved', changedMs: nowMs });
+  }
+  if (!isRestored || tracked.get(RESTORE)?.incident.sinceMs === restoredMs) return;
+  const restore = { key: RESTORE, kind: RESTORE, sinceMs: restoredMs, summary: 'the cluster was restored' } as const;
+  tracked.set(
+    RESTORE,
+    unsentEnd({ ...restore, cause: '', jobs: 0, names: [], count: 0, zone: 'UTC' }, restoredMs, nowMs),
+  );
+}
