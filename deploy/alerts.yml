@@ -689,6 +689,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.subject $labels.cluster_name }}: failed backups"
+          summary: "{{ or $labels.subject $labels.cluster_name }}: failed or deleted backups"
           description: "Fix the cause. The leader keeps trying. See `carillon doctor`."
           runbook: docs/backup.md#scheduled-backups

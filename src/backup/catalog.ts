@@ -2,6 +2,7 @@
  * Finds out which scheduled backups belong to this cluster. File names contain only the cluster's name, which a restored or
  * emptied cluster shares, so the UUID in each file's head decides.
  */
+import { messageOf } from '../base/errors.ts';
 import type { FormerCluster } from '../scheduler/state/model/meta-fields.ts';
 import type { BackupHead } from './backup-format.ts';
 import { type BackupStore, readBackupName, type StoredFile } from './backup-store.ts';
@@ -18,6 +19,7 @@ export interface StoredBackup extends StoredFile {
   readonly atMs: number;
   /** Undefined if it cannot be read. */
   readonly head?: BackupHead | undefined;
+  readonly readError?: string;
 }
 
 /** The backups under the cluster's name, newest first. */
@@ -62,8 +64,8 @@ export class BackupCatalog {
       const taken = readBackupName(name);
       if (taken?.cluster !== cluster) continue;
       const known = this.#known.get(name);
-      const head = (known?.bytes === bytes ? known.head : undefined) ?? (await readStoredHead(this.#store, name));
-      backups.push({ name, bytes, atMs: taken.atMs, head });
+      const read = known?.bytes === bytes && known.head !== undefined ? known : await tryReadHead(this.#store, name);
+      backups.push({ ...read, name, bytes, atMs: taken.atMs });
     }
     this.#known = new Map(backups.map((backup) => [backup.name, backup]));
     backups.sort((left, right) => right.atMs - left.atMs);
@@ -85,11 +87,15 @@ export class BackupCatalog {
 
 /** Reads only the start of the file. Returns undefined if that fails. */
 export async function readStoredHead(store: BackupStore, name: string): Promise<BackupHead | undefined> {
+  return (await tryReadHead(store, name)).head;
+}
+
+async function tryReadHead(store: BackupStore, name: string): Promise<Pick<StoredBackup, 'head' | 'readError'>> {
   try {
     for await (const [first] of readBackup(store.read(name, HEAD_CHUNK_BYTES)))
-      return first?.type === 'head' ? first.head : undefined;
-  } catch {
-    // Callers report the file as having an unknown owner, and `backup show` gives the reason.
+      if (first?.type === 'head') return { head: first.head };
+    return {};
+  } catch (error) {
+    return { readError: `${name}: ${messageOf(error)}` };
   }
-  return undefined;
 }

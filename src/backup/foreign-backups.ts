@@ -41,7 +41,15 @@ export function judgeForeignBackups({ own, others }: BackupListing, history: Own
       text: `this cluster started empty, but backup-dir has backups of an earlier cluster of the same name (${newest.head?.uuid})`,
       advice: `If data was lost, run carillon restore, which explains how to keep any new work too: with backup-dir and --timeline if carillon backup list shows a timeline of that cluster, or else with ${newest.name}. If not, ${REMOVAL}.`,
     };
-  const uuids = [...new Set(others.map(({ head }) => head?.uuid ?? 'unreadable'))];
+  const unreadable = others.filter(({ head }) => head === undefined);
+  if (unreadable.length > 0)
+    return {
+      isProblem: false,
+      text: `backup-dir has ${pluralize(unreadable.length, 'backup')} that cannot be read, and may be this cluster's (${unreadable[0]?.readError})`,
+      advice:
+        "Allow the servers' user to read the files. Move a file away only if carillon backup show finds it damaged.",
+    };
+  const uuids = [...new Set(others.map(({ head }) => head?.uuid))];
   return {
     isProblem: false,
     text: `backup-dir has ${pluralize(others.length, 'backup')} that this cluster does not own and never deletes (${uuids.slice(0, 3).join(', ')}${uuids.length > 3 ? ', …' : ''})`,

@@ -11,6 +11,7 @@ import { messageOf } from '../base/errors.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
 import { type BackupStore, backupName, NameTakenError } from './backup-store.ts';
 import type { BackupCatalog, StoredBackup } from './catalog.ts';
+import { DeletionCheck } from './deletions.ts';
 import { verifyStored } from './verify-stored.ts';
 
 export interface ScheduleOptions {
@@ -33,9 +34,12 @@ export interface ScheduleOptions {
   readonly onOutcome?: (failure: string | null | undefined) => void;
   /** Gets the reason why old backups could not be removed, or null once they are. */
   readonly onRemoval?: (failure: string | null) => void;
+  /** Gets a description of the backups that something else has deleted. */
+  readonly onLoss?: (files: string) => void;
 }
 
 const POLL_MS = 5_000;
+const DELETION_CHECK_MS = 60_000;
 const RETRY_MS = 5 * 60_000;
 /** The timeout for a whole backup. While its snapshot is open, the disk keeps the old version of every changed row. */
 const BACKUP_TIMEOUT_MS = 6 * 3_600_000;
@@ -74,6 +78,8 @@ export class BackupSchedule {
   #dueMs: number | null = null;
   #retryAtMs = 0;
   #removalRetryAtMs = Infinity;
+  readonly #deletions = new DeletionCheck();
+  #listedMs = 0;
   #collisions = 0;
   #hasNotified = false;
   #isWorking = false;
@@ -91,13 +97,23 @@ export class BackupSchedule {
       this.#newest = undefined;
       this.#dueMs = null;
       this.#retryAtMs = 0;
+      this.#deletions.expected = [];
       this.#options.onOutcome?.(undefined);
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
       await this.#attempt().catch((error: unknown) => this.#fail(error));
     } else if (!this.#isDue() && !this.#isWorking && clock.now() >= this.#removalRetryAtMs) {
       await this.#removeOld();
+    } else if (!this.#isDue() && !this.#isWorking && clock.monotonic() >= this.#listedMs + DELETION_CHECK_MS) {
+      await this.#checkDeletions();
     }
     this.#publishMetrics();
+  }
+
+  /** Never rejects. It does not delay the next attempt, which reports a store that fails or hangs. */
+  async #checkDeletions(): Promise<void> {
+    this.#listedMs = Infinity;
+    await this.#list().catch(() => {});
+    this.#listedMs = this.#options.clock.monotonic();
   }
 
   #isDue(): boolean {
@@ -131,6 +147,7 @@ export class BackupSchedule {
     const backups = await this.#list();
     this.#newest =
       backups.find(({ name }) => name === this.#newest?.name) ?? (await this.#findVerified(backups, signal));
+    this.#expect(backups);
     if (!this.#isDue()) return;
     const nowMs = clock.now();
     // This interval's unverified backup is verified again, so that retries do not fill the store.
@@ -142,10 +159,18 @@ export class BackupSchedule {
     if (!stored.some((own) => own.name === name)) throw new NameTakenError(name);
     this.#collisions = 0;
     this.#newest = backup;
+    this.#expect(stored);
     this.#dueMs = null;
     this.#hasNotified = false;
     log.info(`backup ${name} is in ${store.place}`, { bytes, ms: clock.now() - nowMs });
     await this.#removeOld(stored);
+  }
+
+  /** Omits the backups that this schedule may delete: unverified and old ones. */
+  #expect(backups: readonly StoredBackup[]): void {
+    const { keep, isLeader } = this.#options;
+    const { atMs: verifiedMs = 0 } = this.#newest ?? {};
+    if (isLeader()) this.#deletions.expected = backups.slice(0, keep).filter(({ atMs }) => atMs <= verifiedMs);
   }
 
   async #findVerified(backups: readonly StoredBackup[], signal: AbortSignal): Promise<StoredBackup | undefined> {
@@ -206,10 +231,17 @@ export class BackupSchedule {
     }
   }
 
-  /** Lists this cluster's backups, newest first. Ignores those dated in the future by a skewed clock. */
+  /** Lists this cluster's backups, newest first, and reports missing ones. Ignores those dated in the future by a skewed clock. */
   async #list(): Promise<readonly StoredBackup[]> {
-    const { catalog, clock } = this.#options;
-    return (await catalog.list()).own.filter(({ atMs }) => atMs <= clock.now());
+    const { catalog, clock, onLoss } = this.#options;
+    const listing = await catalog.list();
+    const loss = this.#deletions.findLoss(listing, clock.now());
+    if (loss !== undefined) {
+      onLoss?.(loss);
+      // The next poll finds the newest remaining backup, and takes another if that one is too old.
+      if (!listing.own.some(({ name }) => name === this.#newest?.name)) [this.#newest, this.#dueMs] = [undefined, null];
+    }
+    return listing.own.filter(({ atMs }) => atMs <= clock.now());
   }
 
   /** Only the leader exports these metrics, so that each series appears once. */

@@ -17,7 +17,7 @@ export function openFolderStore(path: string, root = resolve(path)): TreeStore {
     for (const name of (await readdir(folder).catch(ignoring('ENOENT'))) ?? []) {
       if (!name.startsWith(prefix)) continue;
       // Another server may be deleting old backups.
-      const found = await stat(join(folder, name)).catch(() => undefined);
+      const found = await stat(join(folder, name)).catch(ignoring('ENOENT', 'ESTALE', 'ELOOP'));
       if (found !== undefined) files.push({ name, bytes: found.size });
     }
     return files;

@@ -37,6 +37,7 @@ export function createArchiver({
     keep: settings.backupKeep,
     keepMs: settings.backupLogKeepMs,
     store: backups.store,
+    onLoss: (files) => backups.loss.record(files),
     scheduled: () => backups.catalog.list(),
     formerUuids: () => reader.get(keys.meta)?.formerClusters?.map(({ uuid }) => uuid) ?? [],
     leadingTerm() {

@@ -6,6 +6,7 @@ import type { ServerBackend } from '../api/server-backend.ts';
 import { readSpans } from '../backup/archive/span.ts';
 import type { TreeStore } from '../backup/backup-store.ts';
 import { BackupCatalog, type BackupListing, type BackupOwner } from '../backup/catalog.ts';
+import { RecentLoss } from '../backup/deletions.ts';
 import { type ForeignBackups, judgeForeignBackups } from '../backup/foreign-backups.ts';
 import { limitedStore } from '../backup/limited-store.ts';
 import { RestoreGate } from '../backup/restore-gate.ts';
@@ -27,7 +28,7 @@ interface NodeBackupsOptions extends Pick<ScheduleOptions, 'isLeader' | 'clock' 
   readonly formerUuids: readonly string[];
 }
 
-export type BackupFindings = Pick<BackupReport, 'ageMs' | 'foreign'>;
+export type BackupFindings = Pick<BackupReport, 'ageMs' | 'foreign' | 'readError' | 'failure'>;
 
 const WATCH_MS_MAX = 5 * 60_000;
 /** The leader's clock may be slightly ahead. */
@@ -37,6 +38,8 @@ export class NodeBackups {
   readonly store: TreeStore;
   readonly catalog: BackupCatalog;
   readonly status: () => Promise<BackupStatus>;
+  readonly loss: RecentLoss;
+  #failure: string | null = null;
   #listed: { readonly listing: BackupListing; readonly nowMs: number } | undefined;
   readonly #options: NodeBackupsOptions;
   readonly #startedMs: number;
@@ -52,6 +55,7 @@ export class NodeBackups {
       );
     };
     this.#options = options;
+    this.loss = new RecentLoss(options);
     const store = openStore(settings.backupDir);
     this.store = settings.backupContinuous && !isS3(settings.backupDir) ? limitedStore(store) : store;
     this.catalog = new BackupCatalog(this.store, { cluster: settings.cluster, uuid, formerClusters });
@@ -67,6 +71,11 @@ export class NodeBackups {
     const { cluster, backupEveryMs: everyMs, backupKeep: keep } = settings;
     const endSchedule = startBackupSchedule({
       ...{ ...this.#options, ...reporting, cluster, everyMs, keep, store: this.store, catalog: this.catalog },
+      onLoss: (files) => this.loss.record(files),
+      onOutcome: (failure) => {
+        this.#failure = failure ?? null;
+        reporting.onOutcome?.(failure);
+      },
       hadJobs: () => this.#hadJobs(),
       take: async () => packBackup(await backend.backup({ isJobsOnly: false, hasOutputs: false })),
     });
@@ -87,7 +96,7 @@ export class NodeBackups {
 
   /** Lists the location, and logs a problem when it appears. */
   async inspect(): Promise<BackupFindings> {
-    const { clock, log } = this.#options;
+    const { clock, log, isLeader } = this.#options;
     const listing = await this.catalog.list();
     const nowMs = clock.now();
     // A server that joins an existing cluster starts without jobs too.
@@ -97,7 +106,13 @@ export class NodeBackups {
     const { foreign } = this;
     if (foreign?.isProblem === true && foreign.text !== before?.text) log.warn(`${foreign.text}. ${foreign.advice}`);
     const newest = listing.own.find(({ atMs }) => atMs <= nowMs + SKEW_MS_MAX);
-    return { ageMs: newest === undefined ? 'none' : Math.max(0, nowMs - newest.atMs), ...(foreign && { foreign }) };
+    const { readError } = listing.others.find(({ atMs }) => atMs > (newest?.atMs ?? 0)) ?? {};
+    return {
+      ageMs: newest === undefined ? 'none' : Math.max(0, nowMs - newest.atMs),
+      ...(foreign && { foreign }),
+      ...(readError !== undefined && { readError }),
+      ...(isLeader() && { failure: this.#failure }),
+    };
   }
 
   /** Undefined until the location has been listed. It follows the current state, so a restore ends the alarm at once. */

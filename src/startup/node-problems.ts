@@ -72,6 +72,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
       const status = options.archive();
       return status && { ...status, maintenance: removalFailure ?? status.maintenance };
     },
+    backupLoss: () => options.backups?.loss.text,
     backupFailure: () => backupFailure,
     foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),
   });

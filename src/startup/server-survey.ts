@@ -49,7 +49,12 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     PROBE_MS,
   );
   const probeBackups = boundedProbe<BackupFindings | undefined>(
-    async () => options.backups?.inspect().catch(logged('backup-dir cannot be read', { ageMs: 'unreadable' })),
+    async () =>
+      options.backups
+        ?.inspect()
+        .catch((error: unknown) =>
+          logged('backup-dir cannot be read', { ageMs: 'unreadable', readError: messageOf(error) })(error),
+        ),
     { ageMs: 'timeout' },
     PROBE_MS,
   );

@@ -47,7 +47,7 @@ test('a recovered cluster inherits backups, unless the old cluster continued bey
   assert.deepEqual(await owners(), ['copy', 'heir']);
 });
 
-test('a file with an unknown owner is kept, and reported as a leftover', async (t) => {
+test('a file with an unknown owner is kept, and reported as unreadable', async (t) => {
   const { clock, folder, start, owners } = await setup(t);
   await writeFile(join(folder, backupName('dev', clock.now())), 'damaged');
   clock.advance(5_000);
@@ -56,7 +56,21 @@ test('a file with an unknown owner is kept, and reported as a leftover', async (
   await live.poll();
 
   assert.deepEqual(await owners(), [undefined, 'live']);
-  assert.match(await live.judge({ startedEmpty: true }), /^warning: .*1 backup .*\(unreadable\)/);
+  assert.match(
+    await live.judge({ startedEmpty: true }),
+    /^warning: .*1 backup that cannot be read.*not a Carillon backup/,
+  );
+});
+
+test('a permission error is reported with its cause, and without advice to delete the backup', async (t) => {
+  const { store, start } = await setup(t);
+  await start('live').poll();
+  t.mock.method(store, 'read', () => assert.fail('EACCES: permission denied'));
+
+  const verdict = await start('live').judge();
+
+  assert.match(verdict, /cannot be read.*EACCES/);
+  assert.doesNotMatch(verdict, /delete|does not own/);
 });
 
 test('another writer and an empty start are problems for a limited time, and not after a restore', async (t) => {
@@ -98,11 +112,11 @@ async function setup(t: TestContext) {
     );
     const judge = async (changes: Partial<OwnHistory> = {}): Promise<string> => {
       const found = judgeForeignBackups(await catalog.list(), { ...history, nowMs: clock.now(), ...changes });
-      return found === null ? 'none' : `${found.isProblem ? 'problem' : 'warning'}: ${found.text}`;
+      return found === null ? 'none' : `${found.isProblem ? 'problem' : 'warning'}: ${found.text}. ${found.advice}`;
     };
     return { poll: () => schedule.poll(), judge };
   };
   const owners = async () =>
     Promise.all((await readdir(folder)).sort().map(async (name) => (await readStoredHead(store, name))?.uuid));
-  return { clock, folder, start, owners };
+  return { clock, folder, store, start, owners };
 }

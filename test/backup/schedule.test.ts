@@ -25,6 +25,48 @@ async function pack(rows: readonly BackupRow[]): Promise<Buffer> {
 }
 
 describe('scheduled backups', () => {
+  test('a deleted newest backup is reported and taken again, each time', async () => {
+    const { clock, files, poll, losses } = setup(Date.UTC(2026, 0, 5));
+    await poll();
+
+    for (const count of [1, 2]) {
+      files.clear();
+      clock.advance(60_000);
+      await poll();
+      await poll();
+
+      assert.deepEqual([files.size, losses.length], [1, count]);
+    }
+    assert.equal(losses[0], `1 scheduled backup, up to ${NEWER}`);
+  });
+
+  test('a rule that keeps deleting old backups is reported once, and again if it takes much newer ones', async () => {
+    const { clock, files, poll, losses } = setup(Date.UTC(2026, 0, 5));
+    const keepOnly = async (count: number): Promise<void> => {
+      for (const name of [...files.keys()].slice(0, -count)) files.delete(name);
+      clock.advance(6 * HOUR_MS);
+      await poll();
+    };
+
+    for (let round = 0; round < 12; round += 1) await keepOnly(6);
+    assert.equal(losses.length, 1);
+    await keepOnly(1);
+
+    assert.equal(losses.length, 2);
+  });
+
+  test('neither retention nor an outage of the store is reported as a deletion', async (t) => {
+    const { clock, poll, losses, store } = setup(Date.UTC(2026, 0, 5), { keep: 2 });
+
+    for (let hour = 0; hour < 24; hour += 1) {
+      if (hour === 3) t.mock.method(store, 'list', () => Promise.reject(new Error('EIO')), { times: 1 });
+      await poll();
+      clock.advance(HOUR_MS);
+    }
+
+    assert.deepEqual(losses, []);
+  });
+
   test('a failed removal of old backups is reported, and retried after five minutes', async (t) => {
     const { clock, files, poll, store, removals } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
     files.set(OLDER, BACKUP.length);
@@ -248,6 +290,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
   const clock = new VirtualClock(startMs);
   const files = new Map<string, number>();
   const notifications: string[] = [];
+  const losses: string[] = [];
   const removals: (string | null)[] = [];
   const metrics = new Map<string, readonly Sample[]>();
   let failure: Error | null = null;
@@ -292,6 +335,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
         isLeader: () => isLeader,
         hadJobs: () => hadJobs,
         metrics: { replace: (name, samples) => void metrics.set(name, samples) },
+        onLoss: (text) => void losses.push(text),
         onRemoval: (text) => void removals.push(text),
         notify: (text) => void notifications.push(text),
       },
@@ -305,7 +349,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
     };
   };
   return {
-    ...{ clock, files, notifications, store, removals },
+    ...{ clock, files, notifications, store, removals, losses },
     ...createServer(true),
     addFollower: () => createServer(false),
     stallUploads: () => {

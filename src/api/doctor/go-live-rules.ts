@@ -109,9 +109,11 @@ function checkBackups(facts: Facts): readonly Result[] {
   const recent = scheduled.filter(
     ({ ageMs, everyMs }) => typeof ageMs === 'number' && ageMs <= everyMs + BACKUP_LATE_MS_MAX,
   );
-  const lacking = scheduled.filter(
-    (server) => !recent.includes(server) && !where('unreadable', 'timeout').includes(server),
-  );
+  const others = scheduled.filter((server) => !recent.includes(server) && server.ageMs !== 'timeout');
+  const unreadable = others.filter(({ ageMs, readError }) => ageMs === 'unreadable' || readError !== undefined);
+  const lacking = others.filter((server) => !unreadable.includes(server));
+  const leader = scheduled.find(({ failure }) => failure !== undefined);
+  const readError = unreadable[0]?.readError;
   const share = 'Set backup-dir on all servers to the same S3 location, or to a directory that they all mount.';
   const describeLack = (names: string): Result => {
     if (recent.length > 0)
@@ -121,9 +123,14 @@ function checkBackups(facts: Facts): readonly Result[] {
         'no backup is taken until the cluster has had a job',
         'Create a job, and run carillon doctor again.',
       );
+    const lack = `there is no recent backup in the backup-dir of ${names}`;
+    if (leader?.failure)
+      return failed(`${lack}: ${leader.failure}`, 'Fix the cause. The leader tries again every five minutes.');
+    if (leader?.ageMs === 'none')
+      return unknown('the leader has yet to finish a backup', 'Run carillon doctor again in a minute.');
     return failed(
-      `there is no recent backup in the backup-dir of ${names}`,
-      "The leader's log has the cause, unless the first backup is still running.",
+      lack,
+      'A backup may still be running. Check that the leader can write to backup-dir, and run carillon doctor again.',
     );
   };
   const reported = scheduled.flatMap(({ foreign }) => foreign ?? []);
@@ -136,8 +143,13 @@ function checkBackups(facts: Facts): readonly Result[] {
     ...(new Set(scheduled.map(({ location }) => location)).size > 1
       ? [failed('backup-dir differs between the servers', share)]
       : []),
-    ...about(where('unreadable'), (names) =>
-      failed(`backup-dir cannot be read on ${names}`, 'The log of that server has the error.'),
+    ...about(unreadable, (names) =>
+      readError === undefined
+        ? failed(`backup-dir cannot be read on ${names}`, 'The log of that server has the error.')
+        : failed(
+            `backup-dir cannot be read on ${names}: ${readError}`,
+            "Fix that error. The servers' user must be able to read and write backup-dir and its files.",
+          ),
     ),
     ...about(where('timeout'), (names) =>
       unknown(

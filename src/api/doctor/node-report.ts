@@ -52,6 +52,10 @@ export interface BackupReport {
   /** The age of the cluster's newest backup that this server sees there, or why there is no such age. */
   readonly ageMs: number | 'none' | 'unreadable' | 'timeout';
   readonly foreign?: ForeignBackups;
+  /** Why the location or its newest file cannot be read. */
+  readonly readError?: string;
+  /** Why the latest scheduled backup failed, or null if it has not. Only the leader reports this. */
+  readonly failure?: string | null;
 }
 
 /** Returns undefined for an invalid report. Agents are not trusted, and without a cluster key anyone on NATS can send one. */
@@ -67,7 +71,7 @@ export function readNodeReport(value: unknown, isServer: boolean): NodeReport | 
 
 function isServerReport(value: unknown): boolean {
   const { requiresToken, syncMs, notifications, backups } = fieldsOf(value);
-  const { location, everyMs, ageMs, foreign } = fieldsOf(backups);
+  const { location, everyMs, ageMs, foreign, readError, failure } = fieldsOf(backups);
   const { text, advice } = fieldsOf(foreign);
   const isAge = Number.isFinite(ageMs) || ageMs === 'none' || ageMs === 'unreadable' || ageMs === 'timeout';
   return (
@@ -75,6 +79,7 @@ function isServerReport(value: unknown): boolean {
     (syncMs === null || Number.isFinite(syncMs)) &&
     (notifications === null || typeof notifications === 'string') &&
     (foreign === undefined || (typeof text === 'string' && typeof advice === 'string')) &&
+    [readError, failure].every((error) => typeof (error ?? '') === 'string') &&
     (backups === null || (typeof location === 'string' && Number.isFinite(everyMs) && isAge))
   );
 }

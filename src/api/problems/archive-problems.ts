@@ -35,7 +35,10 @@ export function* archiveFindings({ archive, servers }: ArchiveFacts): Generator<
   const behind = reports.filter(({ end }) => typeof end === 'string');
   // While the leader lags, a shared archive is behind too.
   if (lag === null && behind.length > 0)
-    yield finding('unshared-archive', `backup-dir is not shared: on ${namesOf(behind)}, the archive ${behind[0]?.end}`);
+    yield finding(
+      'unshared-archive',
+      `backup-dir is not shared or not accessible: on ${namesOf(behind)}, the archive ${behind[0]?.end}`,
+    );
   if (damaged)
     yield finding(
       'damaged-archive',

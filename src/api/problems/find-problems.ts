@@ -43,6 +43,8 @@ export interface WatchedFacts {
   readonly shortage: ClusterShortage | undefined;
   /** How far logged time is ahead of this server's clock. */
   readonly loggedAheadMs: number;
+  /** Describes the backups that something else has recently deleted. */
+  readonly backupLoss?: string | undefined;
   /** Null if the latest scheduled backup is good or none is scheduled; undefined until this leader knows. */
   readonly backupFailure: string | null | undefined;
   /** Undefined until this leader knows. */
@@ -75,6 +77,7 @@ function* clusterFindings({
   servers,
   shortage,
   loggedAheadMs,
+  backupLoss,
   backupFailure,
   foreignBackups,
 }: WatchedFacts): Generator<Finding> {
@@ -88,6 +91,11 @@ function* clusterFindings({
     yield { kind: 'stalled-clock', subject: '', text: detail, advice: advice ?? '' };
   if (foreignBackups?.isProblem === true)
     yield { kind: 'foreign-backups', subject: '', text: foreignBackups.text, advice: foreignBackups.advice };
+  if (backupLoss !== undefined) {
+    const advice =
+      'Find what deleted them, and put back any copies. The leader replaces the newest backup, and carillon backup list shows what can still be restored. This problem ends after an hour.';
+    yield { kind: 'failed-backup', subject: 'deleted', text: backupLoss, advice };
+  }
   if (typeof backupFailure === 'string')
     yield {
       kind: 'failed-backup',

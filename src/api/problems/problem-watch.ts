@@ -33,6 +33,7 @@ export interface ProblemWatchOptions {
   readonly hasReceiver: (name: string) => boolean;
   readonly foreignBackups: () => WatchedFacts['foreignBackups'];
   readonly archive: () => WatchedFacts['archive'];
+  readonly backupLoss: () => WatchedFacts['backupLoss'];
   readonly backupFailure: () => WatchedFacts['backupFailure'];
 }
 
@@ -118,6 +119,7 @@ export class ProblemWatch {
       // An older leader fails on an episode whose kind it does not know.
       foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
       archive: this.#options.archive(),
+      backupLoss: this.#options.backupLoss(),
       backupFailure: backupFailure(),
       mayBeInUse: (token) => mayBeInUse(reader, token, clock.now()),
     };

@@ -17,6 +17,8 @@ export interface ShipperOptions {
   readonly exportLog: (after: number) => Promise<ExportAnswer>;
   /** Resolves once this server has applied everything that any leader has committed. */
   readonly catchUp: () => Promise<unknown>;
+  /** Gets a description of the segments that something else has deleted. */
+  readonly onLoss?: (files: string) => void;
   readonly log: Log;
 }
 
@@ -176,7 +178,10 @@ export class Shipper {
     for (const folder of new Set([...[...this.#uploaded.keys()].slice(0, 1), ...this.#unchecked])) {
       this.#unchecked.delete(folder);
       const expected = neededIn(folder);
-      const stored = new Set((await this.timeline.segments(folder)).map(({ last, bytes }) => `${last} ${bytes}`));
+      const files = await this.timeline.segments(folder);
+      const listed = new Set(files.map(({ last }) => last));
+      if (expected.some(({ last }) => !listed.has(last))) this.#options.onLoss?.('recent segments of the archive');
+      const stored = new Set(files.map(({ last, bytes }) => `${last} ${bytes}`));
       const lost = expected.findLast(({ last, bytes }) => !stored.has(`${last} ${bytes}`));
       if (lost !== undefined) this.recordGap(lost.last, 'a segment of the archive has vanished or changed');
       const needed = neededIn(folder);

@@ -139,8 +139,8 @@ const KINDS = {
     feature: 'stoppage-kinds',
   },
   'failed-backup': {
-    title: 'failed backups',
-    meaning: 'the latest scheduled backup has failed',
+    title: 'failed or deleted backups',
+    meaning: 'the latest scheduled backup has failed, or something else has deleted backups (subject `deleted`)',
     remedy: 'Fix the cause. The leader keeps trying.',
     command: 'doctor',
     section: 'backup#scheduled-backups',

@@ -18,6 +18,7 @@ class World {
   readonly machine = new Machine();
   readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
   readonly current = new CurrentProblems(this.machine.clock);
+  backupLoss: string | undefined;
   backupFailure: string | null | undefined = null;
   archive: WatchedFacts['archive'] = null;
   foreignBackups: WatchedFacts['foreignBackups'] = null;
@@ -80,6 +81,7 @@ class World {
       hasReceiver: (name) => this.receivers.has(name),
       archive: () => this.archive,
       foreignBackups: () => this.foreignBackups,
+      backupLoss: () => this.backupLoss,
       backupFailure: () => this.backupFailure,
     });
   }
@@ -125,6 +127,16 @@ test('a lagging archive is a problem until a leader knows that it has caught up'
   world.archive = { lag: null };
 
   assert.deepEqual(await world.pass(60), ['-archive-lag']);
+});
+
+test('deleted backups are a problem although the latest backup is good', async () => {
+  const world = new World();
+  world.backupLoss = '2 scheduled backups';
+  assert.deepEqual(await world.pass(60), ['+failed-backup deleted']);
+
+  world.backupLoss = undefined;
+
+  assert.deepEqual(await world.pass(60), ['-failed-backup deleted']);
 });
 
 test('each fault of the archive is a problem of its own, which outlasts a failover', async () => {

@@ -95,6 +95,24 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
   ],
   [
     'backups',
+    'reports a permission error instead of an unshared directory',
+    factsOf({ s2: backups({ ageMs: 'none', readError: 'EACCES' }) }),
+    /^failed: backup-dir cannot be read on s2: EACCES$/,
+  ],
+  [
+    'backups',
+    'is inconclusive until the first backup has finished',
+    factsOf({ ...onAllServers(backups({ ageMs: 'none' })), s2: backups({ ageMs: 'none', failure: null }) }),
+    /^unknown: the leader has yet to finish a backup$/,
+  ],
+  [
+    'backups',
+    'shows why the first backup has failed',
+    factsOf({ ...onAllServers(backups({ ageMs: 'none' })), s2: backups({ ageMs: 'none', failure: 'ENOSPC' }) }),
+    /^failed: there is no recent backup .*: ENOSPC$/,
+  ],
+  [
+    'backups',
     'fails if a server has no backup schedule',
     factsOf({ s3: { server: { backups: null } } }),
     /^failed: no backups are scheduled on s3$/,

@@ -32,6 +32,7 @@ export class ArchivedCluster {
   readonly cluster = new VirtualCluster(1);
   readonly folder: string;
   readonly store: TreeStore;
+  readonly losses: string[] = [];
   readonly warnings: string[] = [];
   readonly replaying: ReplayOptions = {
     openStorage: async () => new MemoryDatabase({ label: 'replay', clock: new SystemClock() }).open(),
@@ -80,6 +81,7 @@ export class ArchivedCluster {
           this.lagSeconds = sample?.value;
         },
       },
+      onLoss: (text) => void this.losses.push(text),
       hadJobs: () => true,
       reportedDamage: () => [],
       formerUuids: () => [],

@@ -44,6 +44,7 @@ for (const [fault, damage] of [
     await archived.tick(REVIEW_TICKS);
 
     assert.deepEqual(await archived.replayed(), last);
+    assert.equal(archived.losses.length, fault === 'vanishes' ? 1 : 0);
   });
 
 for (const [kind, file] of [
