@@ -5,7 +5,7 @@ import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { Barrier } from './barrier.ts';
-import { DRIVERS, IS_RELEASE } from './driver-programs.ts';
+import { DRIVERS } from './driver-programs.ts';
 import { ScenarioContext, type Scenarios } from './scenario-context.ts';
 import { APPLICATION_SCENARIOS } from './scenarios/application.ts';
 import { BACKPRESSURE_SCENARIOS } from './scenarios/backpressure.ts';
@@ -40,7 +40,7 @@ let contextCount = 0;
 describe('client libraries', { concurrency: true }, () => {
   suite(
     'on a faulty network',
-    { ...NETWORK_SCENARIOS, ...skipForReleasedLibraries(RECOVERY_SCENARIOS), ...REQUEST_STREAM_SCENARIOS },
+    { ...NETWORK_SCENARIOS, ...RECOVERY_SCENARIOS, ...REQUEST_STREAM_SCENARIOS },
     4,
     oneNode,
   );
@@ -49,9 +49,10 @@ describe('client libraries', { concurrency: true }, () => {
       'on one node',
       {
         ...PRODUCER_SCENARIOS,
-        ...skipForReleasedLibraries(BACKPRESSURE_SCENARIOS),
-        ...skipForReleasedLibraries(SELECTION_SCENARIOS),
-        ...skipForReleasedLibraries({ ...QUEUE_METHOD_SCENARIOS, ...REFUSAL_SCENARIOS }),
+        ...BACKPRESSURE_SCENARIOS,
+        ...SELECTION_SCENARIOS,
+        ...QUEUE_METHOD_SCENARIOS,
+        ...REFUSAL_SCENARIOS,
         ...HANDLER_SCENARIOS,
         ...RUN_OPTION_SCENARIOS,
         ...WORKER_SCENARIOS,
@@ -64,11 +65,6 @@ describe('client libraries', { concurrency: true }, () => {
     suite('on three servers', CLUSTER_SCENARIOS, 1, threeServers);
   });
 });
-
-/** Scenarios for features that the libraries of the latest release lack. */
-function skipForReleasedLibraries(scenarios: Scenarios): Scenarios {
-  return IS_RELEASE ? {} : scenarios;
-}
 
 function suite<Servers>(
   title: string,

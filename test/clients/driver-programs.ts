@@ -21,8 +21,7 @@ const ROOT =
     : await releasedBuild(LIBRARIES_FROM === 'release' ? undefined : LIBRARIES_FROM);
 const SOURCES = join(ROOT, 'test/clients/drivers');
 
-/** Marks the scenarios that need newer libraries than those of the latest release. */
-export const IS_RELEASE = LIBRARIES_FROM !== undefined;
+export const LIBRARY_VERSION: string = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')).version;
 
 export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
   typescript: async () => ({

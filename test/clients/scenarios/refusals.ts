@@ -1,5 +1,6 @@
 /** One set of valid and invalid calls, for a server and for the fake of each library. */
 import assert from 'node:assert/strict';
+import { LIBRARY_VERSION } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 type Call = readonly [op: string, fields: object];
@@ -19,8 +20,6 @@ const accepted = (queue: string): readonly Call[] => [
   schedule('@every 14d from 2090-01-04T09:00', { inherit: true, catch_up: 'ALL' }),
   ...[
     ' @Daily',
-    'daily',
-    'Weekdays at 9am New York time',
     '@every 2 weeks',
     '@at 2090-01-31 09:30',
     'CRON_TZ=Europe/Berlin 59 23 31 DEC 7',
@@ -30,6 +29,9 @@ const accepted = (queue: string): readonly Call[] => [
     '0 8 * * * # morning\n0 20 * * *',
   ].map((text) => schedule(text)),
 ];
+
+/** The fakes of 0.15.0 refuse these, as that version's server does. */
+const IN_WORDS: readonly Call[] = [schedule('daily'), schedule('Weekdays at 9am New York time')];
 
 const REFUSED: readonly Call[] = [
   ...['emailQueue', 'a.b', 'a'.repeat(256)].map((queue): Call => ['queue', { queue }]),
@@ -64,9 +66,10 @@ export const REFUSAL_SCENARIOS: Scenarios = {
     const wrong: string[] = [];
 
     for (const [name, driver] of Object.entries({ server: context.driver(), fake: context.driverWithFake() })) {
-      for (const call of [...accepted(queue), ...REFUSED]) {
+      const refused = name === 'fake' && LIBRARY_VERSION === '0.15.0' ? [...REFUSED, ...IN_WORDS] : REFUSED;
+      for (const call of [...accepted(queue), ...IN_WORDS, ...REFUSED]) {
         const { error } = await driver.try(call[0], { queue, ...call[1] });
-        if (error?.code !== (REFUSED.includes(call) ? 'invalid' : undefined))
+        if (error?.code !== (refused.includes(call) ? 'invalid' : undefined))
           wrong.push(`${name}: ${JSON.stringify(call).slice(0, 150)}: ${JSON.stringify(error) ?? 'accepted'}`);
       }
       assert.deepEqual(await driver.call('schedules', { queue, prefix: 'unsaved' }), []);
