@@ -75,6 +75,7 @@ export const LONG = {
     'integration/upgrade-format-nats',
     'integration/upgrade-format-rolling',
     'integration/upgrade-hold',
+    'integration/upgrade-incidents',
     'integration/upgrade-to-encryption',
   ],
   damage: ['integration/seeded-damage'],

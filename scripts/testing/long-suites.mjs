@@ -54,6 +54,7 @@ const RELEASE = {
   upgrade: {
     about: 'the upgrade from the latest release, rollbacks, encryption, and the switch to data format 2',
     items: filesOf('upgrade', 'integration/upgrade-').map((file) => test(file)),
+    debian: ['libfaketime'],
   },
   system: { about: 'examples and operator scenarios', items: testsOf('system'), debian: SYSTEM_TOOLS },
   page: { about: 'the web UI in Chromium', items: testsOf('page'), debian: ['chromium'] },
