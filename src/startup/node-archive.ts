@@ -35,6 +35,7 @@ export function createArchiver({
     cluster: settings.cluster,
     uuid: node.self.clusterUuid,
     keep: settings.backupKeep,
+    everyMs: settings.backupEveryMs,
     keepMs: settings.backupLogKeepMs,
     store: backups.store,
     onLoss: (files) => backups.loss.record(files),

@@ -10,6 +10,8 @@ export interface RetentionOptions {
   readonly store: TreeStore;
   /** The number of scheduled backups to keep. */
   readonly keep: number;
+  /** The interval between scheduled backups. */
+  readonly everyMs: number;
   /** Shortens the retention; null if only the scheduled backups limit it. */
   readonly keepMs: number | null;
   /** The clusters from which this one was recovered. */
@@ -27,7 +29,7 @@ interface Contents {
 }
 
 export async function applyRetention(
-  { store, keep, keepMs, formerUuids, clock }: RetentionOptions,
+  { store, keep, everyMs, keepMs, formerUuids, clock }: RetentionOptions,
   { timeline, bases, checks, scheduled, onFloor }: Contents,
   signal: AbortSignal,
 ): Promise<void> {
@@ -37,7 +39,9 @@ export async function applyRetention(
   const newest = [...scheduled.own, ...unreadable].sort((left, right) => right.atMs - left.atMs).slice(0, keep);
   const times = [...scheduled.own, ...newest].map(({ head, atMs }) => head?.loggedMs ?? atMs);
   const oldestMs = times.length === 0 ? 0 : Math.min(...times);
-  const fromMs = Math.max(oldestMs, clock.now() - (keepMs ?? Infinity));
+  // If scheduled backups are missing, the archive's own base backups still cover their period.
+  const coveredMs = Math.max(oldestMs - (keep - newest.length) * everyMs, bases[0]?.loggedMs ?? 0);
+  const fromMs = Math.max(Math.min(oldestMs, coveredMs), clock.now() - (keepMs ?? Infinity));
   const floor = await checks.lastIntact(bases.filter(({ loggedMs }) => loggedMs <= fromMs));
   if (floor === undefined) return;
   onFloor(floor.index);

@@ -74,7 +74,7 @@ export class ArchivedCluster {
     const owner = { cluster: 'test', uuid: CLUSTER_UUID };
     const catalog = new BackupCatalog(store, { ...owner, formerClusters: () => [] });
     return new Archiver({
-      ...{ ...owner, store, log: silentLog, keep: 14, keepMs: null },
+      ...{ ...owner, store, log: silentLog, keep: 14, everyMs: 0, keepMs: null },
       clock: Object.assign(new SystemClock(), { now: () => cluster.nowMs, monotonic: () => this.#elapsedMs }),
       metrics: {
         replace: (_name, [sample]) => {

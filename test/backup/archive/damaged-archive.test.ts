@@ -78,6 +78,22 @@ test('retention keeps what precedes a damaged base backup that is no longer the 
   assert.deepEqual(await archived.replayed({ untilMs: between.loggedMs }), between);
 });
 
+test('a backup shortens the history only once backup-keep backups exist', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  archived.archiver = archived.newArchiver({ keep: 2, everyMs: 3_600_000 });
+  const early = await archived.ship();
+  await archived.ship();
+
+  await archived.takeScheduled();
+  await archived.tick(REVIEW_TICKS);
+  assert.deepEqual(await archived.replayed({ untilMs: early.loggedMs }), early);
+  await archived.ship();
+  await archived.takeScheduled();
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(archived.files('base'), []);
+});
+
 test('a vanished segment is noticed while the newest base backup cannot be read', SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
   await archived.ship();
