@@ -4,6 +4,7 @@ import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/job.ts';
 import { readUntil } from '../../jobs/pause.ts';
@@ -102,8 +103,10 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
 
 async function revokeToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
+  const connections = context.access.tokens.connectionsOf(name);
   await setToken(context, request, { name, value: null }, '');
-  return listTokens(context);
+  const warning = `token '${name}' was in use by at least ${pluralize(connections, 'connection')}. Workers that use it abort their attempts and stop: restart them with a new token`;
+  return { ...(await listTokens(context)), headers: warningHeader(connections > 0 ? [warning] : []) };
 }
 
 type TokenChange = Omit<Extract<RecordChange, { readonly kind: 'token' }>, 'kind'>;

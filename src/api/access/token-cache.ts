@@ -71,6 +71,11 @@ export class TokenCache {
     return used;
   }
 
+  /** The number of streams and waiting requests that the token has open on this server. */
+  connectionsOf(name: string): number {
+    return [...this.#watched.values()].filter((hash) => this.#byHash.get(hash)?.name === name).length;
+  }
+
   /** Calls `onRevoked` when this server learns that the token is gone. Returns a function that stops watching. */
   watch(hash: string, onRevoked: () => void): () => void {
     this.#watched.set(onRevoked, hash);

@@ -98,6 +98,19 @@ test('a waiting worker is deregistered when its token is revoked, so that no run
   );
 });
 
+test('revoking a token warns only if it is in use', async () => {
+  const server = await waitingServer();
+  await server.call('POST', '/v1/tokens/other', { role: 'viewer' });
+  const { reply } = await server.wait('POST', '/v1/work', WORK_REQUEST);
+
+  const unused = await server.call('DELETE', '/v1/tokens/other');
+  const used = await server.call('DELETE', '/v1/tokens/box');
+  await reply;
+
+  assert.equal(unused.headers['carillon-warning'], undefined);
+  assert.match(String(used.headers['carillon-warning']), /token 'box' was in use by at least 1 connection/);
+});
+
 test('a waiting worker is not disturbed when another token is revoked', async () => {
   const server = await waitingServer();
   await server.call('POST', '/v1/tokens/other', { role: 'viewer' });
