@@ -1,6 +1,7 @@
 # As prometheus.yml, by HTTPS.
 global:
   scrape_interval: 15s
+  evaluation_interval: 15s
 
 rule_files:
   - alerts.yml

@@ -1,6 +1,7 @@
 # For the compose.yaml in the root of the repository.
 global:
   scrape_interval: 15s
+  evaluation_interval: 15s
 
 rule_files:
   - alerts.yml

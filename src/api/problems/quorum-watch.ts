@@ -75,10 +75,12 @@ export class QuorumWatch {
     const lastedMs = this.#see(why === undefined || isRemoved ? 'led' : 'lost');
     const latest = this.#latest;
     if (this.standing === 'lost' && lastedMs >= PROBLEM_KINDS['no-quorum'].afterMs && (await this.#isSender()))
-      return this.#send(this.#newEpisode(why ?? ''));
+      return this.#send(this.#newEpisode(why ?? '', lastedMs));
     if (latest === undefined) return;
     const { news, repeats, unreached } = latest;
-    if (this.standing === 'reported' && this.#seen.standing === 'led' && lastedMs >= quietMs(repeats)) {
+    if (this.standing === 'reported' && this.#seen.standing === 'led') {
+      // An undelivered report is not retried meanwhile, since it would look like a new outage.
+      if (lastedMs < quietMs(repeats)) return;
       const recovery: ClusterNews = { ...news, happening: 'cluster-recovered', advice: '', atMs: clock.now() };
       return this.#send({ news: recovery, repeats, unreached: null });
     }
@@ -103,11 +105,17 @@ export class QuorumWatch {
     });
   }
 
-  #newEpisode(why: string): Latest {
+  #newEpisode(why: string, lastedMs: number): Latest {
     const { self, clock } = this.#options;
     const [atMs, last] = [clock.now(), this.#latest];
     const text = `${self.name} finds no quorum, without which no job starts (${why})`;
-    const problem = { id: `no-quorum-${atMs}`, kind: 'no-quorum', subject: '', text, sinceMs: atMs } as const;
+    const problem = {
+      id: `no-quorum-${atMs}`,
+      kind: 'no-quorum',
+      subject: '',
+      text,
+      sinceMs: atMs - Math.round(lastedMs),
+    } as const;
     return {
       news: { happening: 'cluster-problem', problem, advice: NO_LEADER_ADVICE, atMs },
       repeats: last !== undefined && atMs - last.news.atMs < REPEAT_MS ? last.repeats + 1 : 0,

@@ -10,6 +10,7 @@ import { VirtualClock } from '../../base/virtual-clock.ts';
 class World {
   readonly clock = new VirtualClock(0);
   readonly files = new Map<string, Uint8Array>();
+  sinceMs: number | undefined;
   hasLeader = false;
   isReceiverDown = false;
   readonly #watches = new Map<string, QuorumWatch>();
@@ -31,6 +32,7 @@ class World {
       sender: {
         send: async ({ cluster }, only, open) => {
           assert.equal(open?.get('ops'), cluster?.happening === 'cluster-recovered' ? 1 : undefined);
+          this.sinceMs = cluster?.problem.sinceMs;
           this.#sent.push(`${node} ${cluster?.happening} to ${only ?? 'all'}`);
           return this.isReceiverDown ? [{ receiver: 'ops', error: 'is down' }] : [];
         },
@@ -75,6 +77,16 @@ test('a lost quorum is retried for the receivers that lack it, and a damaged fil
   world.isReceiverDown = false;
 
   assert.deepEqual(await world.pass(300), ['s1 cluster-problem to ops']);
+});
+
+test('an outage that is over is not announced late, and its recovery has the time at which it was first seen', async () => {
+  const world = new World().start('s1');
+  world.isReceiverDown = true;
+  await world.pass(120);
+
+  Object.assign(world, { isReceiverDown: false, hasLeader: true });
+
+  assert.deepEqual([await world.pass(300), world.sinceMs], [['s1 cluster-recovered to all'], ROUND_MS]);
 });
 
 test('no recovery is sent after a time without subscribers', async () => {
