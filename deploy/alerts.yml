@@ -170,7 +170,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          description: "With one of three servers down, another failure stops the cluster. Restart the node."
+          description: "Restart the node. If it is an agent, the jobs that need it cannot run. If it is one of three servers, another failure stops the cluster."
           runbook: docs/disaster-recovery.md#recovery-scenarios
 
       - alert: CarillonNodeUnnamed
@@ -510,7 +510,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job_name }}: runs without a worker or node"
-          description: "Start a worker, or a node with the job's tags and executor. See `carillon run failures`."
+          description: "For a worker job, start a worker, or check its log for a refused token. For other jobs, check the tags, and start an agent that matches them. See `carillon run failures`."
           runbook: docs/on-call.md#a-queue-is-behind
 
       - alert: CarillonProblemFullQueue
@@ -582,6 +582,16 @@ groups:
           summary: "{{ $labels.job_name }}: skipped steps in backfills"
           description: "Retry the incomplete workflow runs. See `carillon run failures`."
           runbook: docs/reference/workflows.md#backfills
+
+      - alert: CarillonProblemPausedBacklog
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="paused-backlog"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: paused jobs with waiting runs"
+          description: "Resume the job. If the pause is still needed, give it an end time with --until, or acknowledge the problem. See `carillon run failures`."
+          runbook: docs/on-call.md#hold-a-queue-during-an-outage
 
       - alert: CarillonProblemPendingApproval
         expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="pending-approval"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)

@@ -47,14 +47,16 @@ function alertName(kind) {
   return `CarillonProblem${kind.replace(/(?:^|-)(.)/g, (_, letter) => letter.toUpperCase())}`;
 }
 
-function alertRule([kind, { title, remedy, section, severity = 'warning' }]) {
+function alertRule([kind, { title, remedy, section, afterMs, severity = 'warning' }]) {
   const [metric, label, name] =
     kind in JOB_PROBLEM_KINDS
       ? ['carillon_job_attention', 'job_name', '$labels.job_name']
       : ['carillon_cluster_problem', 'subject', 'or $labels.subject $labels.cluster_name'];
+  // The metric of a cluster problem already includes its hold time.
+  const minutes = kind in JOB_PROBLEM_KINDS ? Math.max(1, Math.ceil(afterMs / 60_000)) : 1;
   return `      - alert: ${alertName(kind)}
         expr: max by (job, cluster_name, ${label}) (${metric}{kind="${kind}"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
-        for: 1m
+        for: ${minutes}m
         labels:
           severity: ${severity}
         annotations:

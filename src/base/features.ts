@@ -28,7 +28,7 @@ export const FEATURES = {
   'incident-reports': [16, 'The event type `incident`, and heartbeat URLs'],
   'stoppage-kinds': [
     16,
-    'Lost agents, refusing receivers, full or snoozing queues and archive faults are recorded as problems',
+    'Lost agents, refusing receivers, full, paused or snoozing queues and archive faults are recorded as problems',
   ],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
   'job-descriptions': [16, 'The job field `description`'],

@@ -25,6 +25,11 @@ test('alerts use only metrics and labels that nodes export', async () => {
   assert.deepEqual(expressions.flatMap(unknownNames), []);
 });
 
+test('the shipped configurations evaluate alerts more often than the default of once a minute', async () => {
+  for (const file of ['prometheus.yml', 'prometheus.tls.yml', 'cluster/prometheus.yml'])
+    assert.match(await readFile(join(projectRoot(), 'deploy', file), 'utf8'), /evaluation_interval: 15s/, file);
+});
+
 test('each alert fires only in its own test case', async () => {
   const { directory, run } = await setup();
   await copyFile(ALERTS, join(directory, 'alerts.yml'));
@@ -59,16 +64,16 @@ test("a failure before a node's first scrape raises its alert, and an old failur
 });
 
 test('every kind of problem fires exactly one shipped alert', async () => {
-  const held = (metric: string, labels = '', value = 1) => ({ [seriesOf('s1', metric, labels)]: `${value}x7` });
+  const held = (metric: string, labels = '', value = 1) => ({ [seriesOf('s1', metric, labels)]: `${value}x17` });
   const expiry = (kind: string) => ({
-    ...held('carillon_expiry_timestamp_seconds', `kind="${kind}"`, 900),
+    ...held('carillon_expiry_timestamp_seconds', `kind="${kind}"`, 1_500),
     ...held('carillon_expiry_warning_timestamp_seconds', `kind="${kind}"`),
   });
   // The alerts of these kinds use more specific metrics.
   const ownSeries: Readonly<Record<string, Case['series']>> = {
     quarantined: held('carillon_quarantined_jobs'),
     'server-down': held('carillon_node_up', 'kind="server"', 0),
-    'no-quorum': { [seriesOf('s3', 'carillon_raft_leader')]: '0x7' },
+    'no-quorum': { [seriesOf('s3', 'carillon_raft_leader')]: '0x17' },
     'broken-link': held('carillon_link_broken'),
     'token-expiry': expiry('token'),
     expiry: expiry('http-certificate'),
@@ -76,8 +81,8 @@ test('every kind of problem fires exactly one shipped alert', async () => {
     damage: held('carillon_damaged'),
   };
   const healthy = {
-    [seriesOf('s3', 'carillon_cluster_info', 'cluster_name="prod", kind="server"')]: '1x7',
-    [seriesOf('s3', 'carillon_raft_leader')]: '1x7',
+    [seriesOf('s3', 'carillon_cluster_info', 'cluster_name="prod", kind="server"')]: '1x17',
+    [seriesOf('s3', 'carillon_raft_leader')]: '1x17',
   };
   const cases = [...PROBLEM_TABLE].map(([kind, { alert = 'CarillonProblem.+' }]) => {
     const metric = kind in JOB_PROBLEM_KINDS ? 'carillon_job_attention' : 'carillon_cluster_problem';
@@ -90,7 +95,7 @@ test('every kind of problem fires exactly one shipped alert', async () => {
     };
   });
 
-  await check([{ name: 'no problem', query: 'count(ALERTS)', series: healthy }, ...cases], 6);
+  await check([{ name: 'no problem', query: 'count(ALERTS)', series: healthy }, ...cases], 16);
 });
 
 test('a leader change neither duplicates nor hides an alert', async () => {

@@ -1,7 +1,7 @@
 /** The overview's row for a cause that several jobs share. */
 import type { ReactNode } from 'react';
 import type { AttentionCause } from '../../src/api/problems/schemas.ts';
-import { definitionOf } from '../../src/jobs/problems/problems.ts';
+import { definitionOf, remedyOfCause } from '../../src/jobs/problems/problems.ts';
 import { ManualLink } from '../components/manual-link.tsx';
 import { StatusIcon } from '../components/status-icon.tsx';
 import { capitalize, count } from '../format/text.ts';
@@ -37,7 +37,7 @@ export function CauseRow({ shared, isSelected, onToggle }: CauseRowProps): React
             <code className="last-line" title={cause}>
               {cause}
             </code>
-            <p>{remedy}</p>
+            <p>{remedyOfCause(kind, shared.key) ?? remedy}</p>
           </div>
           <div className="act">
             <ManualLink problem={kind}>Help</ManualLink>

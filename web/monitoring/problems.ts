@@ -66,6 +66,7 @@ export function repairPath({
       return `/workflows/grid/${encodeURIComponent(job)}`;
     case 'unattended-backlog':
     case 'growing-backlog':
+    case 'paused-backlog':
       return queuePath(job);
     default:
       return (kind === 'failed-run' || kind === 'slow-run') && run !== null ? runPath(job, run) : jobPath(job);

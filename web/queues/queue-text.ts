@@ -51,6 +51,7 @@ const PROBLEMS: Readonly<Record<AttentionKind, QueueState>> = {
   'incomplete-backfill': { kind: 'late', text: 'incomplete backfill' },
   'missed-messages': { kind: 'late', text: 'missed messages' },
   'growing-backlog': { kind: 'late', text: 'behind' },
+  'paused-backlog': { kind: 'skip', text: 'paused' },
   'unretried-failures': { kind: 'bad', text: 'has failures' },
   'pending-approval': { kind: 'wait', text: 'awaiting approval' },
 };

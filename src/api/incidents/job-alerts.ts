@@ -2,6 +2,8 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
+import { placementCauseOf } from '../../jobs/problems/placement-cause.ts';
+import { remedyOfCause } from '../../jobs/problems/problems.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
@@ -38,6 +40,7 @@ const DESCRIBED_MS = 15_000;
 /** A problem opens no incident of its own while the job has one of these. */
 const EXPLANATIONS: Readonly<Partial<Record<Alert['kind'], readonly Alert['kind'][]>>> = {
   'unattended-backlog': ['missed', 'missed-deadline'],
+  'paused-backlog': ['failed-run'],
   'slow-run': ['missed-deadline'],
   'growing-backlog': ['failing-attempts', 'unattended-backlog', 'slow-run', 'missed', 'missed-deadline'],
 };
@@ -76,12 +79,22 @@ export class JobAlerts {
     const { kind, sinceMs, count, taken, lostNode } = problem;
     const described = await this.#describe(problem, round);
     if (described === undefined) return [];
-    const { summary, cause, group, isMinority, run, workflow } = described;
+    const { summary, cause, group, placement, isMinority, run, workflow } = described;
     const holdMs = kind === 'failing-attempts' ? ATTEMPTS_HOLD_MS : holdMsOf(problem);
     const isYoung = round.monotonicMs - (this.#foundMs.get(holdKeyOf(problem)) ?? 0) < holdMs;
+    const key = sharedCauseOf({
+      kind,
+      cause,
+      group: isMinority ? undefined : group,
+      placement,
+      lostNode,
+      job: problem.job,
+    });
+    const advice = remedyOfCause(kind, key);
     return [
       {
-        key: sharedCauseOf({ kind, cause, group: isMinority ? undefined : group, lostNode, job: problem.job }),
+        key,
+        ...(advice && { advice }),
         state: taken !== undefined ? 'acknowledged' : isYoung || isEarly(round.reader, problem) ? 'pending' : 'active',
         ...{ kind, sinceMs, count, summary, cause, ...(run && { run }), ...(workflow && { workflow }) },
       },
@@ -171,16 +184,14 @@ function pastMisses({ status, problems }: TroubledJob, { nowMs }: Round): readon
   if (misses === undefined || nowMs - misses.lastMs >= QUIET_MS) return [];
   if (problems.some(({ kind }) => kind === 'missed')) return [];
   const { reason, ...times } = misses;
-  const [cause, summary] = [
-    describeMiss(reason, { lack: undefined, tags: null, nodes: null }),
-    `missed ${pluralize(times.count, 'scheduled time')}`,
-  ];
+  const context = { lack: undefined, tags: null, nodes: null };
+  const [cause, summary] = [describeMiss(reason, context), `missed ${pluralize(times.count, 'scheduled time')}`];
   return [
     {
       ...times,
       kind: 'missed',
       state: 'past',
-      key: sharedCauseOf({ kind: 'missed', cause }) ?? `missed ${reason}`,
+      key: placementCauseOf(reason, context) ?? `missed ${reason}`,
       cause,
       summary,
     },

@@ -135,10 +135,12 @@ export class AttentionReader implements AttentionReads {
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
       const examined = this.#examined.get(job) ?? (await this.#examine(job));
+      const ownPauses = pausesOf(job, job.paused, pauses);
       const found = problemsOf(examined, {
         nowMs,
         isDisabled: job.disabled,
-        isPaused: pausesOf(job, job.paused, pauses).some((one) => !hasPauseEnded(one, clusterMs)),
+        isPaused: ownPauses.some((one) => !hasPauseEnded(one, clusterMs)),
+        openPauseMs: ownPauses.find(({ untilMs }) => untilMs === null)?.sinceMs,
         blocker: (run) => backend.runs.blocker(run),
         growth: (spanMs) => growth(job.uid, spanMs),
       });

@@ -2,6 +2,7 @@
 
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hashKey } from '../../jobs/ids.ts';
+import { placementCauseOf } from '../../jobs/problems/placement-cause.ts';
 import { describeRanges, summarizeRanges } from '../../jobs/runs/describe-ranges.ts';
 import { describeLostAgent, describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
@@ -67,10 +68,16 @@ async function describeKind(
     case 'unattended-backlog':
       return {
         summary: `${pluralize(count, 'run')} waiting with no worker or node`,
-        cause: await waitOf(explainer, run),
+        ...(await waitOf(explainer, run)),
       };
     case 'growing-backlog':
-      return { summary: `behind, with ${pluralize(count, 'run')} waiting`, cause: await waitOf(explainer, run) };
+      return { summary: `behind, with ${pluralize(count, 'run')} waiting`, ...(await waitOf(explainer, run)) };
+    case 'paused-backlog':
+      return {
+        summary: `paused, with ${pluralize(count, 'run')} waiting`,
+        cause: 'the pause has no end time',
+        placement: 'paused',
+      };
     case 'full-queue':
       return { summary: 'its queue is full and refuses new runs', cause: `${pluralize(count, 'run')} in the backlog` };
     case 'snoozed-runs':
@@ -106,11 +113,12 @@ async function describeKind(
       const { reason = '', lastMs = 0 } =
         newestMiss(reader, job.uid, status.fireHead) ?? scheduleMisses(reader, job.uid).at(-1) ?? {};
       const missed = await missedRun(reader, job.uid, status, lastMs);
-      const cause = describeMiss(
-        reason,
-        await explainer.lacking({ ...missed, job: job.name, state: 'missed', reason }),
-      );
-      return { summary: `missed ${pluralize(count, 'scheduled time')}`, cause };
+      const context = await explainer.lacking({ ...missed, job: job.name, state: 'missed', reason });
+      return {
+        summary: `missed ${pluralize(count, 'scheduled time')}`,
+        cause: describeMiss(reason, context),
+        placement: placementCauseOf(reason, context),
+      };
     }
     case 'missed-messages': {
       const ranges = visibleRanges(status.streamLedger).filter(
@@ -160,14 +168,20 @@ function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description,
 }
 
 /** Omits the holders of a limit: they change constantly, and may belong to another team. */
-async function waitOf(explainer: RunExplainer, run: RunRow | undefined): Promise<string> {
-  if (run === undefined) return '';
+async function waitOf(
+  explainer: RunExplainer,
+  run: RunRow | undefined,
+): Promise<Pick<Description, 'cause' | 'placement'>> {
+  if (run === undefined) return { cause: '' };
   const view = { ...runView(run), state: 'pending' } as const;
   const context = await explainer.lacking(view);
   if (context.blocker === 'concurrency_key')
-    return `the concurrency key ${JSON.stringify(run.line)} is blocked by an earlier run`;
+    return { cause: `the concurrency key ${JSON.stringify(run.line)} is blocked by an earlier run` };
   const limits = (context.limits ?? []).map((limit) => ({ ...limit, holders: [] }));
-  return `waiting ${describeWait(view.reason, { ...context, limits })}`;
+  return {
+    cause: `waiting ${describeWait(view.reason, { ...context, limits })}`,
+    placement: placementCauseOf(view.reason, context),
+  };
 }
 
 async function describeWorkflow(reader: DiskReader, id: string, { fits }: JobScope): Promise<Description> {

@@ -40,6 +40,8 @@ export interface Description {
   readonly summary: string;
   readonly cause: string;
   readonly group?: string | undefined;
+  /** The key of the shared cause for which runs wait or were missed. */
+  readonly placement?: string | undefined;
   /** At most half of the retrying runs have this error. */
   readonly isMinority?: boolean;
   /** For a workflow run: its first failed step and that step's run, and the number of failed steps. */

@@ -57,6 +57,8 @@ export interface Circumstances {
   readonly nowMs: number;
   readonly isDisabled: boolean;
   readonly isPaused: boolean;
+  /** The start of a pause without an end time, which somebody may forget. */
+  readonly openPauseMs?: number | undefined;
   /** Asked only about a backlog that is old enough to matter. */
   readonly blocker: (run: string) => Blocker | null;
   /** The change in waiting runs per minute, over at most the last `spanMs`. */
@@ -75,6 +77,7 @@ const FAILING_MS = 10_000;
 /** Long enough to restart a worker, or to scale up from zero. */
 const UNATTENDED_MS = 60_000;
 const GROWING_MS = 120_000;
+const PAUSED_MS = 120_000;
 /** A burst may fill a queue for less than `harmless`. The latest refusal stays listed for `shown`. */
 const REFUSALS_MS = { harmless: MINUTE_MS, shown: 2 * MINUTE_MS };
 /** Fewer snoozing runs are probably polling for something, so they get more time. */
@@ -105,11 +108,18 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
     missed: missedTimes(symptoms, nowMs),
     'missed-messages': missedMessages(symptoms, nowMs),
     'incomplete-backfill': incompleteBackfill(symptoms, nowMs),
+    'paused-backlog': pausedBacklog(symptoms, circumstances),
     'unretried-failures': kept,
     'pending-approval': symptoms.approvals,
     ...(behind && { [behind.kind]: behind }),
   };
   return ATTENTION_KINDS.flatMap((kind) => (found[kind] === undefined ? [] : { ...found[kind], kind }));
+}
+
+function pausedBacklog({ backlog }: Symptoms, { nowMs, openPauseMs, blocker }: Circumstances): Symptom | undefined {
+  if (backlog === undefined || openPauseMs === undefined) return undefined;
+  const sinceMs = Math.max(backlog.sinceMs, openPauseMs);
+  return nowMs - sinceMs >= PAUSED_MS && blocker(backlog.run) === 'paused' ? { ...backlog, sinceMs } : undefined;
 }
 
 function fullQueue({ refusals }: Symptoms, nowMs: number): Omit<Problem, 'kind'> | undefined {

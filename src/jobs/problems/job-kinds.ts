@@ -38,7 +38,8 @@ const KINDS = {
   'unattended-backlog': {
     title: 'runs without a worker or node',
     meaning: 'a run has waited for a minute, and no worker or node can run it',
-    remedy: "Start a worker, or a node with the job's tags and executor.",
+    remedy:
+      'For a worker job, start a worker, or check its log for a refused token. For other jobs, check the tags, and start an agent that matches them.',
     command: 'queue show JOB',
     section: 'on-call#a-queue-is-behind',
     afterMs: 60_000,
@@ -155,6 +156,18 @@ const KINDS = {
     afterMs: 60_000,
     alert: 'CarillonQueueBehind',
     status: 'late',
+    category: 'Backlog',
+  },
+  'paused-backlog': {
+    title: 'paused jobs with waiting runs',
+    meaning: 'a pause without an end time has held a run for two minutes',
+    remedy:
+      'Resume the job. If the pause is still needed, give it an end time with --until, or acknowledge the problem.',
+    command: 'job why JOB',
+    section: 'on-call#hold-a-queue-during-an-outage',
+    afterMs: 900_000,
+    feature: 'stoppage-kinds',
+    status: 'wait',
     category: 'Backlog',
   },
   'unretried-failures': {

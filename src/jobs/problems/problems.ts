@@ -49,3 +49,20 @@ export function adviceFor(
   const next = command === shownBy ? '' : `${nextCommand({ kind })} and `;
   return `${advice || remedy} See ${next}${sectionFile(section)}`;
 }
+
+/** By the first word of a key from `placementCauseOf`. */
+const REMEDIES: Readonly<Record<string, string>> = {
+  'no-nodes': 'No agent is online, and no server has slots. Start the agents.',
+  'no-executor': "No agent with the job's executor is online. Start the agents, or enable the executor on a node.",
+  tags: "Check the job's tags: carillon job versions JOB lists recent edits. If they are right, start an agent with those tags.",
+  'full-disks': 'Free disk space on the nodes.',
+  drained: 'Run carillon node undrain NODE, or start another agent.',
+  'no-slots': 'Add agents or slots, or cancel the runs that occupy the slots.',
+  limit: 'Raise the limit, or reduce the work that uses it.',
+};
+
+/** Returns undefined if the general remedy for the kind of problem applies. */
+export function remedyOfCause(kind: string, key = ''): string | undefined {
+  const remedy = REMEDIES[key.split(' ')[0] ?? ''];
+  return remedy && kind === 'missed' ? `${remedy} Then backfill the missed times.` : remedy;
+}

@@ -1,5 +1,4 @@
 /** Decides which problems of different jobs have the same cause. The overview and incidents both group by it. */
-import { FIRE_WORDS } from '../runs/describe-outcome.ts';
 import { redirectSuffix } from '../runs/redirected-output.ts';
 
 interface CausedProblem {
@@ -7,20 +6,16 @@ interface CausedProblem {
   readonly cause: string;
   /** The ID of the error group of `cause`. */
   readonly group?: string | undefined;
+  /** The result of `placementCauseOf`. */
+  readonly placement?: string | undefined;
   readonly lostNode?: string | undefined;
   readonly job?: { readonly httpHost?: string } | undefined;
 }
 
 const OF_ERRORS: readonly string[] = ['failed-run', 'failing-attempts', 'unretried-failures'];
-const OF_PLACEMENT: readonly string[] = ['missed', 'unattended-backlog'];
+const OF_PLACEMENT: readonly string[] = ['missed', 'unattended-backlog', 'growing-backlog', 'paused-backlog'];
 /** Unrelated jobs end like this too. */
 const BARE_ERROR = /^(|exit code -?\d+|ended by \S+|timed out|failed|not started|missed(: \S+)?|other errors)$/;
-const OUTAGES: readonly (readonly [text: string, key: string])[] = [
-  [FIRE_WORDS['window-passed'], 'outage'],
-  [FIRE_WORDS.restored, 'restore'],
-  [FIRE_WORDS.shed, 'overload'],
-  ['no node with slots was online', 'no-nodes'],
-];
 
 /** If not, grouping need not read the problem's cause. */
 export function mayShareCause({ kind, lostNode }: Pick<CausedProblem, 'kind' | 'lostNode'>): boolean {
@@ -28,14 +23,11 @@ export function mayShareCause({ kind, lostNode }: Pick<CausedProblem, 'kind' | '
 }
 
 /** Returns undefined if the cause is the job's own. If the cause is a cluster problem, the key is that problem's key. */
-export function sharedCauseOf({ kind, cause, group: id, lostNode, job }: CausedProblem): string | undefined {
+export function sharedCauseOf({ kind, cause, group: id, placement, lostNode, job }: CausedProblem): string | undefined {
   // Unrelated services return the same statuses.
   const group = id && job?.httpHost ? `${id} ${job.httpHost}` : id;
   if (lostNode !== undefined) return `agent-down ${lostNode}`;
   if (OF_ERRORS.includes(kind))
     return group === undefined || BARE_ERROR.test(cause) || redirectSuffix(cause) !== '' ? undefined : `error ${group}`;
-  if (!OF_PLACEMENT.includes(kind)) return undefined;
-  const tags = /no node matched the tags? (.+)$/.exec(cause)?.[1];
-  if (tags !== undefined) return `tags ${tags.split(' and ').sort().join(' ')}`;
-  return OUTAGES.find(([text]) => cause.includes(text))?.[1];
+  return placement;
 }

@@ -102,13 +102,17 @@ function noExecutor({ executor }: WaitContext): string {
   return 'no online node had the required executor';
 }
 
+function missingTags(context: WaitContext): string {
+  const tags = unmatchedTags(context);
+  if (tags.length === 0) return 'no node with slots was online';
+  return `no node matched the ${tags.length === 1 ? 'tag' : 'tags'} ${tags.join(' and ')}`;
+}
+
 /** Lists only the tags that no node currently has, if there are any; otherwise all required tags. */
-function missingTags({ tags, nodes }: WaitContext): string {
+export function unmatchedTags({ tags, nodes }: WaitContext): readonly string[] {
   const parsed = parseTags(tags);
   const wanted = parsed.type === 'tags' ? Object.entries(parsed.conditions) : [];
-  if (wanted.length === 0) return 'no node with slots was online';
   const missing = wanted.filter(([tag, value]) => !nodes?.some((node) => matchesTags(node, { [tag]: value })));
   const named = missing.length === 0 || nodes === null ? wanted : missing;
-  const text = named.map(([tag, value]) => `${tag}=${value}`).join(' and ');
-  return `no node matched the ${named.length === 1 ? 'tag' : 'tags'} ${text}`;
+  return named.map(([tag, value]) => `${tag}=${value}`);
 }

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import type { Attention } from '../../../src/api/problems/schemas.ts';
 import { sharedCausesText } from '../../../src/cli/commands/run/attention-text.ts';
+import { placementCauseOf } from '../../../src/jobs/problems/placement-cause.ts';
 import { sharedCauseOf } from '../../../src/jobs/problems/shared-cause.ts';
-import { describeMiss, describeWait } from '../../../src/jobs/runs/describe-wait.ts';
+import type { WaitContext } from '../../../src/jobs/runs/describe-wait.ts';
 import { test } from '../../helpers/slow.ts';
 import { workflowFixture } from '../workflow-fixture.ts';
 
@@ -15,20 +16,31 @@ test('an error is a shared cause only if it says more than how the run ended', (
     assert.equal(keyOf(bare), undefined, bare);
 });
 
-test('missed times and backlogs share a lost agent, missing tags or an outage, but not a missing worker', () => {
-  const context = { lack: { matching: 0, full: 0, drained: 0 }, tags: { role: 'db' }, nodes: [] };
-  const noWorker = { ...context, executor: 'worker', lack: { ...context.lack, matching: 1, incapable: 1 } };
+test('missed times and backlogs share every shortage of nodes and every outage, but not a missing worker', () => {
+  const lack = { matching: 0, full: 0, drained: 0 };
+  const base = { lack, tags: null, nodes: [] };
+  const cases: readonly (readonly [string | undefined, Partial<WaitContext>])[] = [
+    ['no-nodes', {}],
+    ['tags role=db zone=eu', { tags: { zone: 'eu', role: 'db' } }],
+    ['worker-tags role=db', { tags: { role: 'db' }, executor: 'worker' }],
+    ['no-executor', { lack: { ...lack, matching: 3, incapable: 3 } }],
+    ['drained', { lack: { ...lack, matching: 4, incapable: 3, drained: 1 } }],
+    ['full-disks', { lack: { ...lack, matching: 1, full: 1, diskFull: 1 } }],
+    ['no-slots', { lack: { ...lack, matching: 2, full: 1, drained: 1 } }],
+    ['pinned a1', { node: 'a1' }],
+    ['limit db', { limits: [{ name: 'db', holders: [] }] }],
+    [undefined, { executor: 'worker', lack: { ...lack, matching: 1, incapable: 1 } }],
+  ];
 
-  const keys = [
-    { kind: 'missed', cause: describeMiss('no-target', context), lostNode: 'a1' },
-    { kind: 'missed', cause: describeMiss('no-target', context) },
-    { kind: 'unattended-backlog', cause: describeWait('', context) },
-    { kind: 'missed', cause: describeMiss('no-target', { ...context, tags: null }) },
-    { kind: 'missed', cause: describeMiss('window-passed', { ...context, lack: undefined }) },
-    { kind: 'unattended-backlog', cause: describeWait('', noWorker) },
-  ].map(sharedCauseOf);
-
-  assert.deepEqual(keys, ['agent-down a1', 'tags role=db', 'tags role=db', 'no-nodes', 'outage', undefined]);
+  for (const [key, context] of cases) {
+    assert.equal(placementCauseOf('no-target', { ...base, ...context }), key);
+    assert.equal(placementCauseOf('', { ...base, ...context, blocker: 'node' }), key);
+  }
+  assert.deepEqual(
+    ['window-passed', 'restored', 'shed', 'overlap', 'parents'].map((reason) => placementCauseOf(reason, base)),
+    ['outage', 'restore', 'overload', undefined, undefined],
+  );
+  assert.equal(sharedCauseOf({ kind: 'missed', cause: '', placement: 'no-nodes', lostNode: 'a1' }), 'agent-down a1');
 });
 
 test('a shared cause counts the jobs beyond the page, but none that is out of scope or acknowledged', {

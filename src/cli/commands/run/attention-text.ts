@@ -1,7 +1,7 @@
 import type { Attention, AttentionItem } from '../../../api/problems/schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import { byImpact } from '../../../jobs/attention.ts';
-import { definitionOf, nextCommand } from '../../../jobs/problems/problems.ts';
+import { definitionOf, nextCommand, remedyOfCause } from '../../../jobs/problems/problems.ts';
 import { duration, table } from '../common/output.ts';
 import { cellText } from '../common/session.ts';
 
@@ -43,12 +43,12 @@ export function attentionText(
 
 /** Unlike the other tables, this one counts the jobs beyond `--limit`. */
 export function sharedCausesText({ causes = [] }: Pick<Attention, 'causes'>, nowMs: number): string {
-  const rows = causes.map(({ kind, cause, jobs, since }) => [
+  const rows = causes.map(({ key, kind, cause, jobs, since }) => [
     shorten(cellText(cause), CAUSE_MAX),
     String(jobs),
     definitionOf(kind).title,
     duration(Math.max(1_000, nowMs - Date.parse(since))),
-    definitionOf(kind).remedy,
+    remedyOfCause(kind, key) ?? definitionOf(kind).remedy,
   ]);
   return rows.length === 0 ? '' : `\n${table(['SHARED CAUSE', 'JOBS', 'PROBLEM', 'FOR', 'REMEDY'], rows, '')}`;
 }

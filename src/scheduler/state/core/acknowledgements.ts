@@ -37,6 +37,7 @@ export type Acknowledgements = Pick<StatusRow, 'taken' | 'takenProblems'>;
 const SIZES: Readonly<Partial<Record<AttentionKind, (status: StatusRow) => number>>> = {
   'unattended-backlog': (status) => runCounts(status).waiting,
   'growing-backlog': (status) => runCounts(status).waiting,
+  'paused-backlog': (status) => runCounts(status).waiting,
   'unretried-failures': ({ failedRuns }) => failedRuns,
 };
 
