@@ -97,6 +97,7 @@ test('after a return to a disk snapshot, the advised command returns only the lo
   await cp(node.directory, snapshot, { recursive: true });
   node = await startDevNode({ args, directory: node.directory });
   await call('PUT', 'queues/added', {});
+  await call('POST', 'exec', { command: 'true' });
   for (const name of ['mail', 'added']) await enqueue(name, 'lost');
   await call('POST', 'jobs/mail/runs', { runs: [{}] });
   await shipped();
@@ -115,6 +116,7 @@ test('after a return to a disk snapshot, the advised command returns only the lo
   assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":3,.*"kept_failures":1/);
   for (const name of ['added', 'quiet']) assert.match(await call('GET', `jobs/${name}/contents`), /"active_runs":1,/);
   assert.ok(!JSON.parse(await call('GET', 'jobs/quiet')).paused);
+  assert.equal(JSON.parse(await call('POST', 'exec?timeout=10s', { command: 'true' })).run.state, 'succeeded');
   await rm(folder, { recursive: true });
   assert.equal((await listTimelines(openStore(store))).length, 1);
 });

@@ -10,6 +10,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
@@ -129,7 +130,8 @@ async function jobNames({ rows }: Snapshot): Promise<readonly string[]> {
   const names: string[] = [];
   for await (const page of pagesOf(rows, 'job/'))
     names.push(...page.map(({ value }) => decodeRow<JobRow>(value).job.name));
-  return names;
+  // A restored job is paused, which would block `carillon exec`.
+  return names.filter((name) => name !== EXEC_JOB_NAME);
 }
 
 async function planJob(planning: Planning, target: Target, loss: Loss): Promise<Plan> {
