@@ -55,7 +55,8 @@ test('receivers are told once of a restore, and of the incidents that are open a
 
   assert.equal(scene.reports().length, 1, scene.transcript());
   assert.deepEqual(told(scene, 'team'), ['repeated broken', 'resolved restore']);
-  assert.deepEqual(told(scene, 'pager'), ['repeated broken', 'resolved fixed', 'resolved restore']);
+  // `fixed` may have failed again after the backup, so its page must not be closed.
+  assert.deepEqual(told(scene, 'pager'), ['repeated broken', 'resolved restore']);
 });
 
 test('a restore is also reported if the backup has no incidents', async () => {

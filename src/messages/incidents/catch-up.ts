@@ -14,7 +14,7 @@ export interface Circumstances {
 }
 
 export function catchUp(tracked: Map<string, TrackedIncident>, circumstances: Circumstances): void {
-  const { nowMs, readers, destination, restoredMs } = circumstances;
+  const { nowMs, destination, restoredMs } = circumstances;
   // The restore's own row stays for a day, so it is reported only once.
   const isRestored = restoredMs !== undefined && restoredMs <= nowMs && nowMs - restoredMs < HOUR_MS;
   for (const [key, one] of tracked) {
@@ -23,9 +23,6 @@ export function catchUp(tracked: Map<string, TrackedIncident>, circumstances: Ci
     const isMoved = destination !== undefined && one.destination !== destination;
     if (one.goneMs === null && (isFromBackup || isMoved))
       tracked.set(key, { ...one, unsent: 'repeated', changedMs: nowMs });
-    // The incident may have come back after the backup, and opened a page.
-    else if (one.isResolved && isFromBackup && readers === 'programs')
-      tracked.set(key, { ...one, unsent: 'resolved', changedMs: nowMs });
   }
   if (!isRestored || tracked.get(RESTORE)?.incident.sinceMs === restoredMs) return;
   const restore = { key: RESTORE, kind: RESTORE, sinceMs: restoredMs, summary: 'the cluster was restored' } as const;
