@@ -96,14 +96,3 @@ export const CHANGE = object(
   'FieldChange',
 );
 export type FieldChange = ValueOf<typeof CHANGE>;
-
-export const EXPIRED_WRITE = {
-  status: 208,
-  meaning: 'the request was already accepted, and its run, workflow run or backfill is no longer retained',
-  shape: object({
-    repeated: bool('always `true`'),
-    detail: text('an explanation for people'),
-    id: optional(text('the ID of the workflow run or backfill')),
-    run: optional(object({ id: text('the run ID') })),
-  }),
-} as const;

@@ -249,8 +249,6 @@ export interface ApiRequest {
   readonly refusesDefaults?: boolean;
   /** The caller is a CLI up to 0.15.0, which drops the `description` of a job that it updates. */
   readonly dropsDescription?: boolean;
-  /** The caller can be sent status 208: see `expired-write.ts`. */
-  readonly acceptsExpired?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
   readonly closed?: Promise<void>;
   /** The largest response that the transport can carry. Only for a worker's poll over NATS. */

@@ -146,9 +146,6 @@ export class ForeignResponseError extends CodedError {
 /** Throws for an error response. `where` holds connection flags to append to the commands that it suggests. */
 export function throwIfError(reply: ClientReply, target: Target, where = ''): ClientReply {
   const { status } = reply;
-  // The request was accepted earlier, but the response lacks the state that its type promises.
-  if (status === 208)
-    throw new CodedError('not-found', (JSON.parse(reply.text) as Problem).detail ?? '', { reason: 'expired' });
   if (status < 300) return reply;
   const { type, code, detail, errors, reason } = readProblem(reply.text);
   // A proxy's JSON may have the same fields with other types.

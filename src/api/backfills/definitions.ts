@@ -3,7 +3,7 @@ import { levelOf } from '../../base/features.ts';
 import { listOf, time } from '../../base/json/shape.ts';
 import { parseBackfillId } from '../../jobs/ids.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../jobs/runs/backfill.ts';
-import { EXPIRED_WRITE, pageOf } from '../common-schemas.ts';
+import { pageOf } from '../common-schemas.ts';
 import { type OperationDefinition, OVERRIDE_PARAMS, param } from '../operation-definition.ts';
 import { numberUpTo, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
 import { BACKFILL, BACKFILL_CHECK, WHOLE_BACKFILL } from './schemas.ts';
@@ -37,7 +37,6 @@ export const BACKFILL_OPERATIONS = {
     nats: 'backfill.start',
     fields: FIELDS,
     answer: BACKFILL,
-    otherAnswer: EXPIRED_WRITE,
     status: 202,
     changes: 'runs',
     level: levelOf('backfills'),
@@ -74,7 +73,6 @@ export const BACKFILL_OPERATIONS = {
     http: ['POST /v1/backfills/:id/cancel'],
     nats: 'backfill.cancel',
     answer: BACKFILL,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
     level: levelOf('backfills'),
   },
@@ -84,7 +82,6 @@ export const BACKFILL_OPERATIONS = {
     http: ['POST /v1/backfills/:id/resume'],
     nats: 'backfill.resume',
     answer: BACKFILL,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
     level: levelOf('backfill-repairs'),
   },

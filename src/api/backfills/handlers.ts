@@ -85,7 +85,7 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   // A backfill that was deleted with its job may never have run.
   const isOfSameJob = backfill.startsWith(`${plan.view.uid}-`);
   if (isOfSameJob && (await readAfterWrite(context.backend.backfills.get(backfill))) === undefined)
-    return expiredWrite(request, backfill);
+    throw expiredWrite(backfill);
   // Read after the write, so that one of two simultaneous requests sees the other.
   const overlaps = (await readAfterWrite(context.backend.backfills.overlaps(wanted))).filter(
     ({ id }) => id !== backfill,
@@ -96,7 +96,7 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
 
 async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   await context.backend.catchUp();
-  if (await isExpiredRepeat(context, request, 'resume-backfill')) return expiredWrite(request, request.id);
+  if (await isExpiredRepeat(context, request, 'resume-backfill')) throw expiredWrite(request.id);
   const { row } = await readBackfill(context, request.id);
   const { id, cancelled } = row;
   const warnings = cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
@@ -117,7 +117,7 @@ async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise
 
 async function cancelBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   await context.backend.catchUp();
-  if (await isExpiredRepeat(context, request, 'cancel-backfill')) return expiredWrite(request, request.id);
+  if (await isExpiredRepeat(context, request, 'cancel-backfill')) throw expiredWrite(request.id);
   const { id } = (await readBackfill(context, request.id)).row;
   expectResult(await submit(context, request, { type: 'cancel-backfill', backfill: id }), 'backfill');
   return changed(context, id, 200);

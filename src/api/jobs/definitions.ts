@@ -1,6 +1,6 @@
 import { integer, listOf, object, oneOf, optional, text } from '../../base/json/shape.ts';
 import { ATTENTION_KINDS } from '../../jobs/attention.ts';
-import { EXPIRED_WRITE, pageOf } from '../common-schemas.ts';
+import { pageOf } from '../common-schemas.ts';
 import {
   CHECK,
   FIRE,
@@ -233,7 +233,6 @@ export const JOB_OPERATIONS = {
       scheduled_at: param(plain, 'a past scheduled time to backfill; the run has the lowest priority'),
     },
     answer: JOB_WITH_RUN,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
   },
   fires: {

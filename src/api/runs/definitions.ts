@@ -1,5 +1,5 @@
 import { anything, listOf } from '../../base/json/shape.ts';
-import { EXPIRED_WRITE, pageOf } from '../common-schemas.ts';
+import { pageOf } from '../common-schemas.ts';
 import { JOB_WITH_RUN } from '../job-schemas.ts';
 import {
   BATCH_RUN_PARAMS,
@@ -114,7 +114,6 @@ export const RUN_OPERATIONS = {
     nats: 'run.stop',
     query: WAIT_PARAMS,
     answer: JOB_WITH_RUN,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
   },
   logs: {
@@ -197,7 +196,6 @@ export const RUN_OPERATIONS = {
     query: START_PARAMS,
     fields: OVERRIDE_PARAMS,
     answer: JOB_WITH_RUN,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
   },
   hook: {

@@ -1,6 +1,6 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
-import { CodedError, messageOf } from '../../base/errors.ts';
+import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { LARGE_JUMP_MS } from '../../base/jump-guard.ts';
@@ -8,12 +8,10 @@ import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
-import { catchRemovedRun } from '../../jobs/runs/removed-run.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
-import { expiredResponse } from '../expired-write.ts';
 import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
@@ -50,20 +48,10 @@ import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { storeInOrder, storePayload } from './store-payload.ts';
 
 export const RUN_START_HANDLERS = {
-  run: orExpired(runJob),
-  'run-stop': orExpired(stopRun),
-  exec: orExpired(execCommand),
+  run: runJob,
+  'run-stop': stopRun,
+  exec: execCommand,
 };
-
-function orExpired(handler: typeof runJob): typeof runJob {
-  return (context, request) =>
-    handler(context, request).catch(async (error: unknown) => {
-      const id = catchRemovedRun(error);
-      // A run that was deleted with its job may never have started.
-      if ((await context.backend.runs.jobOfExpired(id)) === undefined) throw error;
-      return expiredResponse(request, { run: { id } }, messageOf(error));
-    });
-}
 
 async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);

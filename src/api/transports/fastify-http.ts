@@ -186,7 +186,6 @@ export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, r
     isCommandLine: isEarlierCommandLine(headers),
     refusesDefaults: headers['user-agent'] === 'carillon',
     dropsDescription: headers['user-agent'] === 'carillon-cli',
-    acceptsExpired: !mayBeCommandLine(headers),
     ...(operation.isOpen === true ? { hook: readHookHeaders(headers) } : {}),
   };
 }
@@ -217,12 +216,6 @@ function isEarlierCommandLine(headers: FastifyRequest['headers']): boolean {
   const { accept, connection } = headers;
   const isNamed = headers['user-agent'] !== undefined || headers['accept-encoding'] !== undefined;
   return !isNamed && accept === 'application/json' && connection !== undefined;
-}
-
-/** A proxy may replace the user agent, but not the CLI's caller, which has the form user@host. */
-function mayBeCommandLine(headers: FastifyRequest['headers']): boolean {
-  const isNamed = /^carillon(?:-cli)?$/.test(headers['user-agent'] ?? '');
-  return isNamed || headers['carillon-caller']?.includes('@') === true || isEarlierCommandLine(headers);
 }
 
 const NO_BYTES = new Uint8Array(0);

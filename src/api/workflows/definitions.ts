@@ -7,7 +7,7 @@ import {
   WORKFLOW_STATES,
   type WorkflowState,
 } from '../../jobs/workflows/workflow.ts';
-import { EXPIRED_WRITE, pageOf } from '../common-schemas.ts';
+import { pageOf } from '../common-schemas.ts';
 import { type OperationDefinition, PREVIEW, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { numberUpTo, oneOf, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
 import type { DateRange, WorkflowCursor } from './reads.ts';
@@ -106,7 +106,6 @@ export const WORKFLOW_OPERATIONS = {
     http: ['POST /v1/workflows/:id/cancel'],
     nats: 'workflow.cancel',
     answer: WHOLE_WORKFLOW_RUN,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
   },
   'workflow-retry': {
@@ -120,7 +119,6 @@ export const WORKFLOW_OPERATIONS = {
       ...RETRY_PARAMS,
     },
     answer: WHOLE_WORKFLOW_RUN,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
   },
   'workflow-retry-many': {
@@ -152,7 +150,6 @@ export const WORKFLOW_OPERATIONS = {
       reason: param(markReason, 'why; shown with the step and in the audit log'),
     },
     answer: WHOLE_WORKFLOW_RUN,
-    otherAnswer: EXPIRED_WRITE,
     changes: 'runs',
     level: levelOf('step-repairs'),
   },

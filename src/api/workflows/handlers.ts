@@ -157,7 +157,7 @@ async function changeWorkflow(
   const id = (await context.backend.workflows.get(request.id, WITHOUT_STEPS))?.id;
   if (id === undefined) {
     if (parseWorkflowId(request.id) !== undefined && (await wasAccepted(context, request, intentFor(request.id), body)))
-      return expiredWrite(request, request.id);
+      throw expiredWrite(request.id);
     throw await unknownWorkflow(context, request.id);
   }
   await review?.(id);

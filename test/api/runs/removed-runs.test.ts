@@ -64,11 +64,10 @@ for (const count of [1, 2])
     assert.deepEqual(await publish(), runs);
   });
 
-test('a repeated single request returns the ID of its removed run, as do the client and the CLI', async (context) => {
+test('a repeated single request reports its run as expired, and the client and the CLI return its ID', async (context) => {
   const hook = setupJob();
   const { backend, url, cli } = await serve();
   Object.assign(backend, { submit: hook.backend.submit, jobs: hook.backend.jobs });
-  for (const { runs } of [backend, hook.backend]) runs.jobOfExpired = async () => 'deploy';
   const client = await connect(url);
   context.after(() => client.close());
   const id = await client.start('deploy', {}, { requestId: 'may' });
@@ -77,13 +76,13 @@ test('a repeated single request returns the ID of its removed run, as do the cli
   const { status, json } = await hook.call('POST', '/v1/jobs/deploy/run', {}, KEY);
   const enqueued = await cli(['queue', 'enqueue', 'deploy', '--request-id', 'may']);
 
-  assert.deepEqual([status, at(json, 'run.id')], [208, id]);
+  assert.deepEqual([status, at(json, 'reason')], [404, 'expired']);
   await assert.rejects(client.call('run', { name: 'deploy', requestId: 'may' }), { reason: 'expired' });
   assert.deepEqual([enqueued.code, enqueued.out], [0, `${id}\n`]);
   assert.equal(await client.start('deploy', {}, { requestId: 'may' }), id);
 });
 
-test('repeated writes succeed without effect after their run, workflow run or backfill was removed', async () => {
+test('repeated writes are reported as already accepted after their run, workflow run or backfill was removed', async () => {
   const { cluster, failing, call, ok, run } = await workflowFixture({
     a: { schedule: '@yearly', keep_runs: 1, keep_results: 1 },
     b: { after: 'a' },
@@ -115,13 +114,14 @@ test('repeated writes succeed without effect after their run, workflow run or ba
 
   for (const [url, body] of writes) {
     const { status, json } = await call('POST', url, body, KEY);
-    const ofOlderCli = await call('POST', url, body, { ...KEY, 'user-agent': 'carillon-cli' });
 
-    assert.deepEqual([status, at(json, 'repeated')], [208, true], url);
-    assert.deepEqual([ofOlderCli.status, at(ofOlderCli.json, 'reason')], [404, 'expired'], url);
+    assert.deepEqual([status, at(json, 'reason')], [404, 'expired'], url);
+    assert.match(String(at(json, 'detail')), /already accepted/, url);
   }
-  for (const url of [`${workflow}/retry`, `${backfill}/resume`])
-    assert.equal((await call('POST', url, undefined, { 'idempotency-key': 'june' })).status, 404);
+  for (const url of [`${workflow}/retry`, `${backfill}/resume`]) {
+    const { status, text } = await call('POST', url, undefined, { 'idempotency-key': 'june' });
+    assert.deepEqual([status, text.includes('already accepted')], [404, false]);
+  }
   await cluster.runFor(500);
   assert.equal(await successes(), before);
 });
