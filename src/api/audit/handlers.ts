@@ -6,6 +6,7 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuditedFields } from '../../scheduler/state/model/audit-rows.ts';
 import { BULK_ACTIONS } from '../../scheduler/state/model/bulk-action.ts';
+import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from '../jobs/job-diff.ts';
 import { putJob } from '../jobs/put-job.ts';
 import { type JsonOut, shorten, writeJson } from '../json.ts';
@@ -13,7 +14,14 @@ import { OPERATION_ENTRIES, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { writeAuditCursor } from '../query-parsers.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  wallClockIn,
+  withWarnings,
+} from '../request.ts';
 import type { AuditView, VersionView } from './list-audit.ts';
 
 export const AUDIT_HANDLERS = {
@@ -150,9 +158,16 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   // The version may have just been written through another server.
   await context.backend.catchUp();
   const { versions } = await versionsOf(context, request);
-  const { job } = find(versions, request.id, request.name);
+  const { job, deleted } = find(versions, request.id, request.name);
   const document = { ...writeDocument(job), defaults: job.defaults };
-  return putJob(context, { ...request, query: {}, dropsDescription: false, body: Buffer.from(writeJson(document)) });
+  const response = await putJob(context, {
+    ...request,
+    query: {},
+    dropsDescription: false,
+    body: Buffer.from(writeJson(document)),
+  });
+  const undoesDeletion = (deleted ?? versions[0]?.deleted) !== undefined;
+  return withWarnings(response, undoesDeletion ? await restoreWarnings(context, request.name) : []);
 }
 
 async function versionsOf({ backend }: ApiContext, { name }: ApiRequest) {

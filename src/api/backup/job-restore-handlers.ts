@@ -1,9 +1,10 @@
 /** The steps and the progress of `carillon restore --job`. */
 import { levelOf } from '../../base/features.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { checkBodySize, parseBody } from '../json.ts';
 import { unknownJob } from '../problem.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readJobRestoreStep } from './job-restore-step.ts';
 
@@ -26,11 +27,13 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     expectResult(await submit(context, request, { type: 'stage-payload', name, ...step.part }, { body }), 'noted');
     return restoresOf({});
   }
-  const { knownRetries, runs } = step.restore;
+  const { knownRetries, runs, isLast, backupMs } = step.restore;
   if (knownRetries !== undefined || runs.some(({ original, isSettled }) => (original ?? isSettled) !== undefined))
     await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
-  return restoresOf(expectResult(result, 'job').job);
+  const { job } = expectResult(result, 'job');
+  const undoesDeletion = isLast === true && backupMs < job.createdMs;
+  return withWarnings(restoresOf(job), undoesDeletion ? await restoreWarnings(context, name) : []);
 }
 
 function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {

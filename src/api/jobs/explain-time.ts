@@ -44,6 +44,7 @@ import { inParentheses, stepsOf } from '../runs/run-steps.ts';
 import { isOpen, writeInstantOrNull } from '../view-json.ts';
 import { describeDeliveries, writeDeliveries } from '../webhooks/describe-deliveries.ts';
 import type { RecentStep } from '../workflows/recent-steps.ts';
+import { countBackfilled, hasTimes, lastDeletion, UNTIMED_SCHEDULES } from './deletion-gap.ts';
 import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
 
 export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -107,7 +108,8 @@ export async function writeWhy(
     reason,
     ...(isMadeUp ? { made_up: true } : {}),
     answer: [
-      describeOutcome(subject, time, lacking),
+      (outcome === 'not-due' && (await deletionText(context, subject, atMs))) ||
+        describeOutcome(subject, time, lacking),
       await retryText(context, subject, run, explainer),
       overlapping,
       isMadeUp ? '; it has since been backfilled' : '',
@@ -127,16 +129,21 @@ export async function writeWhy(
 
 const SAMPLE = { end: null, isSample: true };
 
-const UNTIMED_SCHEDULES: ReadonlySet<string> = new Set(['@manually', '@reboot']);
-
 function quarantineText(subject: ExplainContext): string {
   const { quarantine } = subject.view;
   if (quarantine === undefined) return '';
   return `; the job has been quarantined since an internal error at ${formatInJobZone(subject, quarantine.sinceMs)}, and starts no runs until carillon job unquarantine releases it`;
 }
 
-function hasTimes(job: Job): boolean {
-  return triggersOf(job).isScheduled && !UNTIMED_SCHEDULES.has(job.schedule);
+/** Explains a time before the creation of a job that had been deleted. */
+async function deletionText(context: ApiContext, subject: ExplainContext, atMs: number | null): Promise<string> {
+  const { job, createdMs } = subject.view;
+  if (atMs === null || atMs >= createdMs || subject.scheduleKey !== undefined || !hasTimes(job)) return '';
+  const deletion = await lastDeletion(context, job.name);
+  if (deletion === undefined) return '';
+  const what = atMs > deletion.atMs ? 'it did not exist then' : 'its history of that time is gone';
+  const repair = (await countBackfilled(context, job.name, [atMs])) > 0 ? '; it has since been backfilled' : '';
+  return `${what}: it was deleted at ${formatInJobZone(subject, deletion.atMs)}, and created again at ${formatInJobZone(subject, createdMs)}${repair}`;
 }
 
 /** Used for jobs without scheduled times. Returns null if no run is retained. */
@@ -232,9 +239,10 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime & KeyedSch
   if (atMs === null) return `it has not been due yet${blockedText(subject)}${nearest(subject, time)}`;
   switch (outcome) {
     case 'not-due': {
-      const put = atMs < createdMs ? `: it was created at ${formatInJobZone(subject, createdMs)}` : '';
+      if (atMs < createdMs)
+        return `it has no record of that time: it was created at ${formatInJobZone(subject, createdMs)}${nearest(subject, time)}`;
       const is = atMs > nowMs ? 'will not be' : 'was not';
-      return `it ${is} due then${put}${movedText(job)}${nearest(subject, time)}`;
+      return `it ${is} due then${movedText(job)}${nearest(subject, time)}`;
     }
     case 'undecided':
       if (reason !== '') return `it ${atMs > nowMs ? 'will' : 'does'} not run: ${FIRE_WORDS[reason]}`;

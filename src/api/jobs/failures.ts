@@ -29,6 +29,7 @@ import {
 import { lastLine, writeException } from '../runs/output-text.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { writeInstantOrNull } from '../view-json.ts';
+import { unrecordedWarnings } from './deletion-gap.ts';
 import type { FailureFilter, JobFailures } from './list-failures.ts';
 
 export async function readFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -208,5 +209,6 @@ async function missedTimesByJob(
     const some = await Promise.all(jobs.slice(at, at + JOBS_PER_BATCH).map(missedTimesOf));
     lines.push(...some.flat());
   }
-  return { body: lines, surprises: surpriseWarnings('excluded', withExcluded.sort()) };
+  const unrecorded = await unrecordedWarnings(context, jobs, { fromMs, toMs });
+  return { body: lines, surprises: [...surpriseWarnings('excluded', withExcluded.sort()), ...unrecorded] };
 }

@@ -6,7 +6,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { failureOf, isRequestError, type Problem } from '../../../client/client.ts';
 import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
-import { noteUndo } from '../job/delete.ts';
+import { noteRestore, noteUndo } from '../job/delete.ts';
 import { batchesOf } from '../job/put.ts';
 import { storedJob } from '../job/stored-jobs.ts';
 import { applyResources } from './apply-resources.ts';
@@ -35,6 +35,7 @@ export async function applyPlan(
   /** Why a job must not be saved, by its name. */
   const blocked = new Map<unknown, string>();
   const warned = new Map<string | null, WarnedJob>();
+  const deleted: string[] = [];
   const save: Save = (documents) => applyBatch(session, documents, warned);
   const changeResources = async (wanted: readonly ResourceChange[]): Promise<void> => {
     for await (const [change, failure] of applyResources(session, wanted)) {
@@ -73,7 +74,7 @@ export async function applyPlan(
     }
     // Delete last, and only if all updates succeeded: they may remove dependencies on the jobs to be deleted.
     for (const job of applied.failed > 0 ? [] : removals) {
-      const failure = await remove(session, job);
+      const failure = await remove(session, job, deleted);
       if (failure === undefined) applied.removed += 1;
       else {
         applied.failed += 1;
@@ -87,8 +88,22 @@ export async function applyPlan(
     throw new CodedError(error.code, `${error.message}\n${done}`, { cause: error });
   } finally {
     warnAboutJobs(session, [...warned.values()], printed);
+    // Dependent jobs are deleted first, and must be restored last.
+    if (deleted.length > 0) await noteRemedies(session, deleted.toReversed());
   }
   return applied;
+}
+
+const RESTORE_COMMANDS_MAX = 10;
+
+async function noteRemedies(session: Session, names: readonly string[]): Promise<void> {
+  await noteUndo(session, ...names);
+  if (session.isJson) return;
+  if (names.length <= RESTORE_COMMANDS_MAX) for (const name of names) await noteRestore(session, name);
+  else
+    session.note(
+      `to restore only their definitions, apply their files again, or see: carillon job list --deleted${session.where}`,
+    );
 }
 
 export function summaryText({ stored, removed, failed, resources }: Applied): string {
@@ -136,11 +151,10 @@ async function applyPaused(session: Session, document: Document, save: Save): Pr
   return outcome instanceof CodedError ? outcome : undefined;
 }
 
-async function remove(session: Session, job: RemovedJob): Promise<CodedError | undefined> {
+async function remove(session: Session, job: RemovedJob, deleted: string[]): Promise<CodedError | undefined> {
   try {
-    const reply = await session.ask({ operation: 'delete', name: job.name, ifMatch: `"${job.modified_index}"` });
-    // A job file can bring back the definition, so only lost work needs the archive.
-    if (reply.header('Carillon-Warning') !== undefined) await noteUndo(session, job.name);
+    await session.ask({ operation: 'delete', name: job.name, ifMatch: `"${job.modified_index}"` });
+    deleted.push(job.name);
   } catch (error) {
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     if (error instanceof CodedError && isRequestError(error)) return error;

@@ -47,16 +47,17 @@ export function addDelete(group: Command): void {
 }
 
 /** Prints the command that undoes a deletion, if the server has an archive. */
-export async function noteUndo({ ask, note, where }: Session, name: string): Promise<void> {
+export async function noteUndo({ ask, note, where }: Session, ...names: readonly string[]): Promise<void> {
   // The deletion has succeeded, even if this request fails.
   const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
   const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
+  const jobs = names.map((name) => `--job ${shellQuote(name)}`).join(' ');
   // A running application creates its queue again within seconds, so the command needs --merge.
   if (archive !== undefined && level >= levelOf('job-restores'))
-    note(`to undo this: carillon restore ${shellQuote(archive)} --job ${shellQuote(name)} --merge${where}`);
+    note(`to undo this: carillon restore ${shellQuote(archive)} ${jobs} --merge${where}`);
 }
 
-async function noteRestore(session: Session, name: string): Promise<void> {
+export async function noteRestore(session: Session, name: string): Promise<void> {
   const version = await lastVersion(session, name);
   if (version?.deleted_at !== undefined)
     session.note(`to restore only its definition: ${restoreCommand(session, name, version.version)}`);

@@ -151,6 +151,6 @@ test('given a time without seconds, `job why` finds the run scheduled later in t
   const why = async (time: string) => (await cli(['job', 'why', 'a', `2026-11-25 ${time}`])).out;
 
   assert.match(await why('12:59'), /12:59:30\+01:00: it did not run/);
-  assert.match(await why('12:59:00'), /not due then/);
-  assert.match(await why('12:58'), /not due then/);
+  assert.match(await why('12:59:00'), /no record of that time/);
+  assert.match(await why('12:58'), /no record of that time/);
 });

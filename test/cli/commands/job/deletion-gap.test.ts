@@ -1,0 +1,72 @@
+/** What the CLI reports about the scheduled times that passed while a job was deleted. */
+import assert from 'node:assert/strict';
+import { MINUTE_MS } from '../../../../src/base/time-units.ts';
+import { test } from '../../../helpers/slow.ts';
+import { virtualCli } from '../../virtual-cli.ts';
+
+const SLOW = { slow: true } as const;
+const at = (time: string): string => `2026-01-01T${time}:00Z`;
+
+/** Prunes the jobs just after 12:01, and restores them with the printed commands just after 12:04. */
+async function restored(fields: object = {}, names: readonly string[] = ['a']) {
+  const world = await virtualCli();
+  const { cli, cluster, post, settle } = world;
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
+  const job = {
+    command: 'true',
+    targets: 1,
+    schedule: '* * * * *',
+    timezone: 'UTC',
+    metadata: { team: 'db' },
+    ...fields,
+  };
+  for (const name of names) await post('/v1/jobs', { name, ...job });
+  await cluster.runFor(MINUTE_MS + 5_000);
+  const { error } = await cli('apply -f - --prune --label team=db --yes', '[]');
+  cluster.jump(3 * MINUTE_MS);
+  await settle();
+  const commands = error.match(/job restore-version .*/g) ?? [];
+  assert.equal(commands.length, names.length, error);
+  let warnings = '';
+  for (const command of commands) warnings += (await cli(command)).error;
+  return { ...world, warnings };
+}
+
+test('a restore prints a command that runs exactly the times of the deletion, once', SLOW, async () => {
+  const { cli, ok, warnings } = await restored();
+  const command = /3 scheduled times passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
+
+  assert.deepEqual((await ok(command)).match(/^\S+/gm), ['12:02', '12:03', '12:04'].map(at));
+  assert.equal(await ok(command), '');
+  assert.doesNotMatch((await cli('job missed a')).error, /passed/);
+  assert.match(await ok(`job why a ${at('12:03')}`), /has since been backfilled/);
+});
+
+test('`job why` tells a deleted job from a deleted history', SLOW, async () => {
+  const { ok } = await restored();
+
+  assert.match(await ok(`job why a ${at('12:03')}`), /did not exist then: it was deleted at \S+12:01.*12:04/);
+  assert.match(await ok(`job why a ${at('12:01')}`), /its history of that time is gone/);
+});
+
+test('`job backfill --missing` warns about the unrecorded times in its period, and runs none', SLOW, async () => {
+  const { cli } = await restored({}, ['a', 'b', 'c', 'd']);
+
+  const all = await cli('job backfill --all --missing');
+  const part = await cli(`job backfill a --missing --from ${at('12:03')}`);
+
+  assert.equal(all.out + part.out, '');
+  assert.match(all.error, /^warning: the history of 4 jobs.*3 scheduled times passed.*1 more job.*\nnothing to/);
+  assert.match(part.error, /^warning: 2 scheduled times passed while job a was deleted.*\nnothing to/);
+  assert.equal((await cli('job missed --since 2026-01-01T12:05:00Z --until 2026-01-01T12:06:00Z')).error, '');
+});
+
+for (const [fields, expected] of [
+  [{ disabled: true }, /^$/],
+  [{ schedule: '@daily' }, /^$/],
+  [{ starts_at: at('12:03') }, /2 scheduled times passed/],
+  [{ schedule: '@every 1m' }, /cannot be listed/],
+] as const)
+  test(`restoring a job with ${JSON.stringify(fields)} counts only times that would have run`, SLOW, async () => {
+    assert.match((await restored(fields)).warnings, expected);
+  });
