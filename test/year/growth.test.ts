@@ -7,6 +7,7 @@ test('slow leaks are reported, but the warm-up, noise and longer IDs are not', (
     'monthly rows': 400 + Math.floor(day / 30),
     'swelling bytes': 1_000 + 10 * day,
     ...(day > 200 && { 'late rows': day - 200 }),
+    ...(day > 250 && { 's1/reserve bytes': 48 * 2 ** 20, 's2/reserve bytes': 49 * 2 ** 20 }),
     's1/output bytes': 256_000 * day,
     'retained rows': Math.min(day, 40),
     'noisy rows': 15 + (day % 11),
@@ -17,5 +18,5 @@ test('slow leaks are reported, but the warm-up, noise and longer IDs are not', (
 
   const names = growthProblems(samples).map((problem) => problem.split(' ')[0]);
 
-  assert.deepEqual(names, ['monthly', 'swelling', 's1/output', 'late']);
+  assert.deepEqual(names, ['monthly', 'swelling', 's1/output', 'late', 's2/reserve']);
 });

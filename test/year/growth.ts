@@ -8,6 +8,9 @@ export const GROWTH_DAYS_MIN = 182;
 /** These folders shrink only by whole segments or compactions, of which this workload causes too few for a trend. */
 const STORE = /^\w+\/(log\.journal|state|output|node) /;
 const STORE_MAX = { bytes: 64 * 1024 * 1024, files: 40 };
+/** A node writes its disk reserve after ten minutes of real time, which can be on any day. */
+const RESERVE = /^\w+\/reserve bytes$/;
+const RESERVE_BYTES_MAX = 48 * 1024 * 1024;
 
 export function growthProblems(samples: readonly Sample[]): readonly string[] {
   const steady = samples.filter(({ day }) => day >= WARM_UP_DAYS);
@@ -21,6 +24,7 @@ export function growthProblems(samples: readonly Sample[]): readonly string[] {
 /** Compares the lowest of the last third with the highest of the first. Bytes rise a little, as IDs and counters get longer. */
 function isBounded(name: string, values: readonly number[]): boolean {
   const isBytes = name.endsWith(' bytes');
+  if (RESERVE.test(name)) return Math.max(...values) <= RESERVE_BYTES_MAX;
   if (STORE.test(name)) return Math.max(...values) <= (isBytes ? STORE_MAX.bytes : STORE_MAX.files);
   const third = Math.floor(values.length / 3);
   const early = Math.max(...values.slice(0, third));

@@ -28,7 +28,7 @@ export async function measure(cluster: YearCluster, day: number): Promise<Sample
   for (const [name, { directory, pid }] of [...cluster.servers, ...cluster.agents]) {
     add(`${name} descriptors`, readdirSync(`/proc/${pid}/fd`).length);
     for (const [path, bytes] of filesIn(directory)) {
-      const folder = `${name}/${path.includes('/') ? path.split('/')[0] : ''}`;
+      const folder = `${name}/${path.includes('/') || path === 'reserve' ? path.split('/')[0] : ''}`;
       add(`${folder} files`, 1);
       add(`${folder} bytes`, bytes);
     }
