@@ -7,10 +7,18 @@ import type { WorkerPort } from './port.ts';
 import { SocketStreams } from './socket-streams.ts';
 
 const streamsOf = new WeakMap<Client, SocketStreams>();
+/** About ten seconds of retries. A few expired requests are normal after a reconnection. */
+const EXPIRED_REQUESTS_MAX = 20;
 
 export function workerPort(client: Client, note: (text: string) => void, warn: (text: string) => void): WorkerPort {
+  let expiredInRow = 0;
   const call: WorkerPort['call'] = async (body, timeoutMs) => {
     const reply = await client.call({ operation: 'work', body: JSON.stringify(body), timeoutMs });
+    expiredInRow = reply.status === 408 ? expiredInRow + 1 : 0;
+    if (expiredInRow === EXPIRED_REQUESTS_MAX)
+      warn(
+        "the worker gets no work, because its requests keep expiring (status 408): compare its clock with the servers'",
+      );
     if (reply.status === 408) throw new CodedError('deadline', 'the request arrived too late (status 408)');
     const { text } = throwIfError(reply, client);
     try {
