@@ -328,3 +328,13 @@ test('the leader pings a heartbeat URL, and doctor mentions a missing one and li
   assert.match((await node.cli('notification', 'update', 'alive', '--on', 'failed')).error, /gets no notifications/);
   await until('a ping follows the test', async () => hook.requests.filter(({ path }) => path === '/alive')[1]);
 });
+
+test('switching a webhook to incidents warns that its open alerts will get no closing event', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
+  await put(node, 'pager', { type: 'webhook', url: hook.url, on: 'all-problems' });
+  const update = async () => (await node.cli('notification', 'update', 'pager', '--on', 'incident')).error;
+
+  assert.match(await update(), /no longer gets recovered.*close its open alerts/);
+  assert.doesNotMatch(await update(), /no longer gets/);
+});

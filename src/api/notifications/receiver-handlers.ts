@@ -42,6 +42,7 @@ export const RECEIVER_HANDLERS = {
 const REPORTS_LEVEL = levelOf('incident-reports');
 const SHOWN_JOBS_MAX = 5;
 const EXAMINED_PROBLEMS_MAX = 100;
+const CLOSING_EVENTS: ReadonlySet<string> = new Set(['recovered', 'resolved', 'cluster-recovered']);
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
 async function setReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -92,7 +93,11 @@ async function storeReceiver(
   if (route.isHeartbeat) await requireFeatureLevel(context, 'a heartbeat URL', REPORTS_LEVEL);
   if (route.mailsOwners) await checkMailOwners(context, name);
   const { box, warnings: keyWarnings } = keyOf(context);
-  const warnings = [...keyWarnings, ...(await incidentWarnings(context, name, route))];
+  const warnings = [
+    ...keyWarnings,
+    ...(await incidentWarnings(context, name, route)),
+    ...(await switchWarnings(context, name, route)),
+  ];
   const value = { ...route, sealed: box.seal(sealedName(name), JSON.stringify(options)) };
   const body = box.fingerprint(JSON.stringify([route, options]));
   expectResult(
@@ -126,6 +131,21 @@ async function incidentWarnings(context: ApiContext, name: string, { on }: Recei
   const { items } = await attention.list({ job: undefined, metadata: {}, limit: EXAMINED_PROBLEMS_MAX });
   if (items.every(({ job }) => job.incidents === undefined)) return [];
   return ['current problems that another receiver already got are not sent again: see carillon run failures'];
+}
+
+/** A pager closes an alert only on the event that belongs to the one that opened it. */
+async function switchWarnings(
+  { backend }: ApiContext,
+  name: string,
+  { type, on }: ReceiverRoute,
+): Promise<readonly string[]> {
+  if (type !== 'webhook' || !on.includes('incident')) return [];
+  const before = (await backend.notifications.receivers()).find((row) => row.name === name)?.value.on ?? [];
+  const dropped = before.filter((event) => CLOSING_EVENTS.has(event) && !on.includes(event));
+  if (dropped.length === 0) return [];
+  return [
+    `receiver '${name}' no longer gets ${dropped.join(', ')}, so close its open alerts yourself; problems that continue are reported again as incidents`,
+  ];
 }
 
 function writeReceiver({ messages, backend }: ApiContext, name: string, route: ReceiverRoute): Receiver {
