@@ -392,6 +392,7 @@ export class FakeBackend implements Backend {
   backfills: Backend['backfills'] = {
     overlaps: async () => [],
     reruns: async () => ({ count: 0, unknown: 0, doneTimes: [] }),
+    hasDroppedRuns: async () => false,
     skippingJobs: async () => [],
     list: async () => ({ items: [], next: null, index: this.index }),
     get: async () => undefined,

@@ -77,6 +77,10 @@ export function scopedBackfills({ unscoped, own, job, requireOwner }: ScopeGuard
       await job('name' in wanted ? wanted.name : wanted.job);
       return unscoped.backfills.reruns(wanted);
     },
+    async hasDroppedRuns(name) {
+      await job(name);
+      return unscoped.backfills.hasDroppedRuns(name);
+    },
     async skippingJobs(name) {
       await job(name);
       return unscoped.backfills.skippingJobs(name, own);

@@ -164,6 +164,12 @@ export function backfillReads({ reader, stored }: StoredState) {
       await fires.return?.(undefined);
       return found;
     },
+    /** Whether the job's history has lost any run, and with it perhaps the only record of a backfill. */
+    async hasDroppedRuns(name: string): Promise<boolean> {
+      await stored();
+      const uid = jobNamed(reader, name)?.uid;
+      return uid !== undefined && (reader.get(keys.status(uid))?.finishedFirst ?? 0) > 0;
+    },
     /** The job's descendants whose `concurrency` drops overlapping runs. Those outside the scope are null. */
     async skippingJobs(name: string, { fits }: JobScope = {}): Promise<readonly (string | null)[]> {
       await stored();

@@ -26,6 +26,7 @@ interface Deletion {
 const JOBS_SHOWN_MAX = 3;
 /** Only its runs prove that a gap was backfilled, and by default a job keeps no more than this. */
 const CHECKED_TIMES_MAX = 100;
+const UNKNOWN_BACKFILL = 'it is unknown whether a backfill followed, because older runs are no longer retained';
 
 export const UNTIMED_SCHEDULES: ReadonlySet<string> = new Set(['@manually', '@reboot']);
 
@@ -38,11 +39,13 @@ export async function lastDeletion({ backend }: ApiContext, name: string): Promi
   return version?.deleted && { atMs: version.deleted.atMs, job: version.job };
 }
 
-export async function countBackfilled(
-  { backend }: ApiContext,
-  name: string,
-  times: readonly number[],
-): Promise<number> {
+/** The suffix for `job why` about a time before the job's creation. */
+export async function backfillText(context: ApiContext, name: string, atMs: number): Promise<string> {
+  if ((await countBackfilled(context, name, [atMs])) > 0) return '; it has since been backfilled';
+  return (await context.backend.backfills.hasDroppedRuns(name)) ? `; ${UNKNOWN_BACKFILL}` : '';
+}
+
+async function countBackfilled({ backend }: ApiContext, name: string, times: readonly number[]): Promise<number> {
   return (await backend.backfills.reruns({ name, times, parallel: 1, waitsForWorkflows: false })).doneTimes.length;
 }
 
@@ -107,8 +110,11 @@ async function gapWarnings(
   while (count <= CHECKED_TIMES_MAX && times.length < count)
     times.push(nextDue({ ...source, cursorMs: times.at(-1) ?? afterMs }) ?? toMs);
   if (count === 0 || (await countBackfilled(context, job.name, times)) === count) return [];
+  const passed = `${pluralize(count, 'scheduled time')} passed while job ${job.name} was deleted`;
+  // The command would repeat every time whose run is gone.
+  if (await context.backend.backfills.hasDroppedRuns(job.name)) return [`${passed}; ${UNKNOWN_BACKFILL}`];
   const command = `carillon job backfill ${shellQuote(job.name)} --missing --skipped --from ${writeInstant(afterMs + 1)} --to ${writeInstant(toMs)}`;
   return [
-    `${pluralize(count, 'scheduled time')} passed while job ${job.name} was deleted; ${view.paused ? 'resume the job, then ' : ''}backfill that period, unless you already have: ${command}`,
+    `${passed}; ${view.paused ? 'resume the job, then ' : ''}backfill that period, unless you already have: ${command}`,
   ];
 }

@@ -44,7 +44,7 @@ import { inParentheses, stepsOf } from '../runs/run-steps.ts';
 import { isOpen, writeInstantOrNull } from '../view-json.ts';
 import { describeDeliveries, writeDeliveries } from '../webhooks/describe-deliveries.ts';
 import type { RecentStep } from '../workflows/recent-steps.ts';
-import { countBackfilled, hasTimes, lastDeletion, UNTIMED_SCHEDULES } from './deletion-gap.ts';
+import { backfillText, hasTimes, lastDeletion, UNTIMED_SCHEDULES } from './deletion-gap.ts';
 import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
 
 export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -142,7 +142,7 @@ async function deletionText(context: ApiContext, subject: ExplainContext, atMs: 
   const deletion = await lastDeletion(context, job.name);
   if (deletion === undefined) return '';
   const what = atMs > deletion.atMs ? 'it did not exist then' : 'its history of that time is gone';
-  const repair = (await countBackfilled(context, job.name, [atMs])) > 0 ? '; it has since been backfilled' : '';
+  const repair = await backfillText(context, job.name, atMs);
   return `${what}: it was deleted at ${formatInJobZone(subject, deletion.atMs)}, and created again at ${formatInJobZone(subject, createdMs)}${repair}`;
 }
 

@@ -42,6 +42,18 @@ test('a restore prints a command that runs exactly the times of the deletion, on
   assert.match(await ok(`job why a ${at('12:03')}`), /has since been backfilled/);
 });
 
+test('no command is printed once retention may have dropped the runs that filled the gap', SLOW, async () => {
+  const { cli, ok, warnings } = await restored({ keep_runs: 1 });
+  await ok(/passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings));
+
+  const { error } = await cli('job missed a');
+
+  assert.doesNotMatch(error, /carillon job backfill/);
+  assert.match(error, /3 scheduled times passed.*unknown whether/);
+  assert.match(await ok(`job why a ${at('12:02')}`), /unknown whether/);
+  assert.match(await ok(`job why a ${at('12:04')}`), /; it has since been backfilled/);
+});
+
 test('`job why` tells a deleted job from a deleted history', SLOW, async () => {
   const { ok } = await restored();
 
