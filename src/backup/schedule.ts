@@ -40,6 +40,8 @@ export interface ScheduleOptions {
 
 const POLL_MS = 5_000;
 const DELETION_CHECK_MS = 60_000;
+/** A script that moves each backup elsewhere must not cause a backup at every check. */
+const REPLACEMENTS_MAX = 2;
 const RETRY_MS = 5 * 60_000;
 /** The timeout for a whole backup. While its snapshot is open, the disk keeps the old version of every changed row. */
 const BACKUP_TIMEOUT_MS = 6 * 3_600_000;
@@ -80,6 +82,8 @@ export class BackupSchedule {
   #removalRetryAtMs = Infinity;
   readonly #deletions = new DeletionCheck();
   #listedMs = 0;
+  /** How many new backups have disappeared since one lasted until the next was due. */
+  #lostInRow = 0;
   #collisions = 0;
   #hasNotified = false;
   #isWorking = false;
@@ -236,12 +240,22 @@ export class BackupSchedule {
     const { catalog, clock, onLoss } = this.#options;
     const listing = await catalog.list();
     const loss = this.#deletions.findLoss(listing, clock.now());
-    if (loss !== undefined) {
+    const hasNewest = listing.own.some(({ name }) => name === this.#newest?.name);
+    if (hasNewest && this.#isDue()) this.#lostInRow = 0;
+    if (loss !== undefined && hasNewest) onLoss?.(loss);
+    else if (loss !== undefined) this.#onNewestLost(loss);
+    return listing.own.filter(({ atMs }) => atMs <= clock.now());
+  }
+
+  #onNewestLost(loss: string): void {
+    const { onLoss } = this.#options;
+    this.#lostInRow += 1;
+    if (this.#lostInRow <= REPLACEMENTS_MAX) {
       onLoss?.(loss);
       // The next poll finds the newest remaining backup, and takes another if that one is too old.
-      if (!listing.own.some(({ name }) => name === this.#newest?.name)) [this.#newest, this.#dueMs] = [undefined, null];
-    }
-    return listing.own.filter(({ atMs }) => atMs <= clock.now());
+      [this.#newest, this.#dueMs] = [undefined, null];
+    } else if (this.#lostInRow === REPLACEMENTS_MAX + 1)
+      onLoss?.(`${loss}. New backups keep disappearing, so they are no longer replaced or reported`);
   }
 
   /** Only the leader exports these metrics, so that each series appears once. */

@@ -25,7 +25,7 @@ async function pack(rows: readonly BackupRow[]): Promise<Buffer> {
 }
 
 describe('scheduled backups', () => {
-  test('a deleted newest backup is reported and taken again, each time', async () => {
+  test('a deleted newest backup is reported and taken again, also a second time', async () => {
     const { clock, files, poll, losses } = setup(Date.UTC(2026, 0, 5));
     await poll();
 
@@ -38,6 +38,27 @@ describe('scheduled backups', () => {
       assert.deepEqual([files.size, losses.length], [1, count]);
     }
     assert.equal(losses[0], `1 scheduled backup, up to ${NEWER}`);
+  });
+
+  test('a script that moves every backup away causes few extra backups and reports', async () => {
+    const { clock, files, poll, losses } = setup(Date.UTC(2026, 0, 5));
+    let moved = 0;
+    const pass = async (hours: number, isMoving: boolean): Promise<void> => {
+      for (let step = 0; step < 6 * hours; step += 1) {
+        await poll();
+        if (isMoving) for (const name of files.keys()) moved += Number(files.delete(name));
+        clock.advance(HOUR_MS / 6);
+      }
+    };
+
+    await pass(24, true);
+    assert.deepEqual([moved, losses.length], [4 + 2, 3]);
+    assert.match(losses[2] ?? '', /no longer replaced or reported/);
+
+    await pass(7, false);
+    files.clear();
+    await pass(1, false);
+    assert.deepEqual([files.size, losses.length], [1, 4]);
   });
 
   test('a rule that keeps deleting old backups is reported once, and again if it takes much newer ones', async () => {

@@ -93,7 +93,7 @@ function* clusterFindings({
     yield { kind: 'foreign-backups', subject: '', text: foreignBackups.text, advice: foreignBackups.advice };
   if (backupLoss !== undefined) {
     const advice =
-      'Find what deleted them, and put back any copies. The leader replaces the newest backup, and carillon backup list shows what can still be restored. This problem ends after an hour.';
+      'Find what deleted them, and put back any copies. Run carillon backup list to see what can still be restored. This problem ends after an hour.';
     yield { kind: 'failed-backup', subject: 'deleted', text: backupLoss, advice };
   }
   if (typeof backupFailure === 'string')
