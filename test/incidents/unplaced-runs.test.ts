@@ -52,8 +52,8 @@ test('the remedy for a missing worker mentions its token', () => {
   assert.match(definitionOf('unattended-backlog').remedy, /refused token/);
 });
 
-test('a backlog behind a pause without an end is shown early, and reported later', async () => {
-  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
+test('a backlog behind a pause without an end is shown early, and later reported only as an incident', async () => {
+  const scene = await Scene.start({ receivers: { ...BOTH_RECEIVERS, eager: { on: 'attention' } } });
   await scene.queue();
   scene.worker();
   await scene.ok('POST /v1/jobs/work/pause?reason=outage');
@@ -71,5 +71,16 @@ test('a backlog behind a pause without an end is shown early, and reported later
 
   await scene.ok('POST /v1/jobs/work/resume');
   await scene.pass(6.5);
-  assert.deepEqual([scene.open(), scene.heard()], [[], ['problem paused-backlog', 'resolved paused-backlog']]);
+  assert.deepEqual([scene.open(), scene.heard(), scene.heard('eager')], [[], [], []]);
+});
+
+test('a paused backlog is no problem at level 15, where older servers would apply its acknowledgement differently', async () => {
+  const scene = await Scene.start({ level: 15 });
+  await scene.queue();
+  await scene.ok('POST /v1/jobs/work/pause?reason=outage');
+  await scene.enqueue(5);
+
+  await scene.pass(2.2);
+
+  assert.deepEqual(await scene.shown(), []);
 });

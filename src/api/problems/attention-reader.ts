@@ -13,6 +13,8 @@ import {
   withErrorGroups,
 } from '../../scheduler/state/core/acknowledgements.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type Check, jobChecks } from '../health-checks.ts';
 import { clusterNow } from '../request.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
@@ -131,6 +133,9 @@ export class AttentionReader implements AttentionReads {
     const { reader, backend, clock, growth } = this.#options;
     const [nowMs, clusterMs, { pauses }] = [clock.now(), clusterNow(this.#options), reader];
     const problems: JobProblem[] = [];
+    const meta = reader.get(keys.meta);
+    // Acknowledgements write the kind to the log, and older servers do not know `paused-backlog`.
+    const reportsPauses = meta !== undefined && hasFeature({ meta }, 'stoppage-kinds');
     let fleet: Fleet | undefined;
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
@@ -140,7 +145,7 @@ export class AttentionReader implements AttentionReads {
         nowMs,
         isDisabled: job.disabled,
         isPaused: ownPauses.some((one) => !hasPauseEnded(one, clusterMs)),
-        openPauseMs: ownPauses.find(({ untilMs }) => untilMs === null)?.sinceMs,
+        openPauseMs: reportsPauses ? ownPauses.find(({ untilMs }) => untilMs === null)?.sinceMs : undefined,
         blocker: (run) => backend.runs.blocker(run),
         growth: (spanMs) => growth(job.uid, spanMs),
       });

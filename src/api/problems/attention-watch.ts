@@ -140,7 +140,9 @@ export class AttentionWatch {
   ): Promise<readonly JobProblem[]> {
     const hasRule = meta.wishes?.some(({ happenings }) => happenings.includes(event)) === true;
     const wanted: JobProblem[] = [];
-    for (const [at, problem] of problems.filter(({ job }) => hasRule || job.wantsAttention).entries()) {
+    // Subscribers of these events rely on a pause to silence a backlog.
+    const candidates = problems.filter(({ job, kind }) => kind !== 'paused-backlog' && (hasRule || job.wantsAttention));
+    for (const [at, problem] of candidates.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
       const job = jobRow(this.#options.reader, problem.job.uid)?.job;
       if (job !== undefined && hasSubscribers({ meta }, job, event) && isWanted(problem)) wanted.push(problem);
