@@ -2,7 +2,8 @@
 import { HOUR_MS } from '../../base/time-units.ts';
 import type { Audience } from '../subscriptions.ts';
 import { RESTORE } from './report.ts';
-import { type TrackedIncident, unsentEnd } from './track-incident.ts';
+import type { TrackedIncident } from './track-incident.ts';
+import { unsentEnd } from './unsent-end.ts';
 
 export interface Circumstances {
   readonly nowMs: number;

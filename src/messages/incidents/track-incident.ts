@@ -64,14 +64,6 @@ export function currentIncident(alerts: readonly Alert[]): Incident | undefined 
   return incidentOf(alerts.filter(({ state }) => state === 'active' || state === 'past'));
 }
 
-/** An incident that is over, and whose end the recipient lacks. */
-export function unsentEnd(incident: Incident, goneMs: number, nowMs: number): TrackedIncident {
-  return {
-    ...{ incident, goneMs, unsent: 'resolved', changedMs: nowMs, toldMs: incident.sinceMs },
-    ...{ updates: 0, relapses: 0, isAcknowledged: false, isResolved: true },
-  };
-}
-
 /** A clock that was set back must not postpone anything indefinitely. */
 export function elapsedMs(sinceMs: number, nowMs: number): number {
   return Math.abs(nowMs - sinceMs);

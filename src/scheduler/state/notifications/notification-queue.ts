@@ -8,7 +8,7 @@
  */
 
 import { MINUTE_MS } from '../../../base/time-units.ts';
-import { unsentEnd } from '../../../messages/incidents/track-incident.ts';
+import { unsentEnd } from '../../../messages/incidents/unsent-end.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
