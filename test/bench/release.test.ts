@@ -71,10 +71,13 @@ test('tasks wait for each other at every barrier, and agree on the largest value
 
 test('a task that ends early releases the other, which cleans up before the first error is thrown', async () => {
   let isClean = false;
-  const wait = (barrier: Barrier): Promise<number> =>
-    barrier().finally(async () => {
+  const wait = async (barrier: Barrier): Promise<number> => {
+    try {
+      return await barrier();
+    } finally {
       isClean = await setImmediate(true);
-    });
+    }
+  };
   await assert.rejects(inStep([wait, () => Promise.reject(new Error('no start'))]), /no start/);
   assert.ok(isClean);
   await assert.rejects(inStep([wait, async () => 0]), /out of step/);

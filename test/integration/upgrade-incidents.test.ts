@@ -102,7 +102,11 @@ async function start(t: TestContext) {
   const workload = new Workload(cluster, await library.connect(cluster.nats.url, { cluster: cluster.name }));
   t.after(async () => {
     const servers = [...cluster.servers.values()];
-    await workload.close().finally(() => Promise.all([cluster.close(), server.close()]));
+    try {
+      await workload.close();
+    } finally {
+      await Promise.all([cluster.close(), server.close()]);
+    }
     for (const { pid } of servers) clock.release(pid);
   });
   const inbox = new Inbox(cluster, server);
