@@ -61,7 +61,8 @@ export class JobAlerts {
     const { entry, problems } = job;
     const others = problems.filter((problem) => !isOfFailures(problem) && !problem.isHarmless);
     this.#foundMs = new Map(others.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? round.monotonicMs]));
-    const found = [...failedRuns(job, round), ...pastMisses(job, round)];
+    const failures = failedRuns(job, round).map((alert) => withDropped(alert, job.status, round));
+    const found = [...failures, ...pastMisses(job, round)];
     for (const problem of others) found.push(...(await this.#ofProblem(problem, round)));
     // The missed times of queue schedules stay listed for weeks, during which they must not hide other problems.
     const reported = found.filter(
@@ -127,6 +128,12 @@ export class JobAlerts {
 
 function isOfFailures({ kind }: JobProblem): boolean {
   return kind === 'failed-run' || kind === 'unretried-failures';
+}
+
+/** The count is the job's total, so it is shown only if a recent failure, or one of this alert, was dropped. */
+function withDropped(alert: JobAlert, { droppedFailures, droppedUntilMs }: StatusRow, { nowMs }: Round): JobAlert {
+  if (droppedUntilMs === null || droppedUntilMs < Math.min(alert.sinceMs, nowMs - QUIET_MS)) return alert;
+  return { ...alert, summary: `${alert.summary} (${droppedFailures} dropped so far by keep_runs or keep_failures)` };
 }
 
 function failedRuns(job: TroubledJob, round: Round): readonly JobAlert[] {

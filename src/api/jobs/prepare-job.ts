@@ -38,6 +38,7 @@ import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { anchorOfNext, anchorWarnings } from './keep-next.ts';
+import { retentionWarnings } from './retention-warnings.ts';
 import { hasForeignDefaults, unknownFields, unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
@@ -134,6 +135,7 @@ export async function prepareJob(
       ...ownerWarnings(job, messages),
       ...secretWarnings(context, job),
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
+      ...(await retentionWarnings(context, job)),
       ...resolved.warnings,
       ...notRun,
       ...notKept,
