@@ -59,6 +59,20 @@ test('receivers are told once of a restore, and of the incidents that are open a
   assert.deepEqual(told(scene, 'pager'), ['repeated broken', 'resolved restore']);
 });
 
+test('the times that a restore missed are an incident of their own, and the restore is still reported once', async () => {
+  const old = await Scene.start({ receivers: RECEIVERS });
+  await old.job({ schedule: '@every 20m' }, 'report');
+  const scene = await restoredFrom(old);
+
+  for (const name of ['first', 'second']) {
+    await scene.job({}, name).then(() => scene.runWith('', name));
+    await scene.pass(1);
+  }
+
+  for (const receiver of ['team', 'pager'])
+    assert.deepEqual(told(scene, receiver), ['opened first', 'opened report', 'opened second', 'resolved restore']);
+});
+
 test('a restore is also reported if the backup has no incidents', async () => {
   const scene = await restoredFrom(await Scene.start({ receivers: RECEIVERS }));
 

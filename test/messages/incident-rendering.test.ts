@@ -125,5 +125,6 @@ test('the report of a restore says which incidents to close, and does not read a
   const text = slackText(sampleReport([{ kind: 'restore', change: 'resolved', jobs: 0, names: [] }]));
 
   assert.match(text, /^\*Cluster main was restored at 03:05 .*close them yourself/s);
+  assert.doesNotMatch(text, /the backup/);
   assert.doesNotMatch(text, /recovered|resolved/i);
 });

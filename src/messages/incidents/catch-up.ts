@@ -14,6 +14,9 @@ export interface Circumstances {
   readonly restoredMs?: number | undefined;
 }
 
+/** Differs from every alert's key: `restore` is the key of the scheduled times that a restore has missed. */
+const RESTORE_KEY = 'cluster-restored';
+
 export function catchUp(tracked: Map<string, TrackedIncident>, circumstances: Circumstances): void {
   const { nowMs, destination, restoredMs } = circumstances;
   // The restore's own row stays for a day, so it is reported only once.
@@ -25,10 +28,15 @@ export function catchUp(tracked: Map<string, TrackedIncident>, circumstances: Ci
     if (one.goneMs === null && (isFromBackup || isMoved))
       tracked.set(key, { ...one, unsent: 'repeated', changedMs: nowMs });
   }
-  if (!isRestored || tracked.get(RESTORE)?.incident.sinceMs === restoredMs) return;
-  const restore = { key: RESTORE, kind: RESTORE, sinceMs: restoredMs, summary: 'the cluster was restored' } as const;
+  if (!isRestored || tracked.get(RESTORE_KEY)?.incident.sinceMs === restoredMs) return;
+  const restore = {
+    key: RESTORE_KEY,
+    kind: RESTORE,
+    sinceMs: restoredMs,
+    summary: 'the cluster was restored',
+  } as const;
   tracked.set(
-    RESTORE,
+    RESTORE_KEY,
     unsentEnd({ ...restore, cause: '', jobs: 0, names: [], count: 0, zone: 'UTC' }, restoredMs, nowMs),
   );
 }

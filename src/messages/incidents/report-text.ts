@@ -27,7 +27,7 @@ export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
 
 const LINE_CHARACTERS_MAX = 400;
 const RESTORE_DETAIL =
-  'Open incidents are reported again, unless they are acknowledged. Other incidents that opened after the backup get no further message: check their jobs, and close them yourself.';
+  'Open incidents are reported again, unless they are acknowledged. Other incidents that opened after the restored state was saved get no further message: check their jobs, and close them yourself.';
 const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ' } as const;
 
 export function describeReport(report: IncidentReport, mayBeRepeated: boolean, sender: RenderContext): ReportText {
