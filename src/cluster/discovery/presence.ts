@@ -158,6 +158,11 @@ export class Presence {
       .filter(({ here }) => here.isServer && here.stage === 'running' && here.clusterUuid === clusterUuid);
   }
 
+  /** The learners in this server's own log. */
+  get learners(): readonly string[] {
+    return this.#servers?.learners ?? [];
+  }
+
   /** The voters and learners in the newest membership that this node or a recently heard server has. */
   get members(): readonly string[] | undefined {
     const heard = this.peerServers.map(({ here }) => ({ ...here, index: here.membershipIndex }));

@@ -16,6 +16,7 @@
  */
 
 import { describeNode, type StartRejection } from '../discovery/conflict-rules.ts';
+import { isQuorumLost, RECOVER_ADVICE } from '../discovery/lost-quorum.ts';
 import type { Peer } from '../discovery/peers.ts';
 import type { GenesisPromise, Identity } from '../identity.ts';
 
@@ -191,10 +192,14 @@ function waitsToBeAdded(view: FormationView, cluster: Cluster): string {
   const names = namesOf(cluster, view.peers);
   const exists = `cluster ${clusterName} exists (${describeServers(cluster, names)})`;
   if (names.includes(name)) {
-    return (
-      `${exists}. Its server ${name} used a different data directory than ${directory}: start with that directory or, if it is ` +
-      `lost, run: carillon cluster replace ${name}`
+    const found = `${exists}. Its server ${name} used a different data directory than ${directory}: start with that directory`;
+    const waiting = view.peers.filter(
+      ({ nodeId, here }) => here.isServer && here.clusterUuid === null && !cluster.voters.includes(nodeId),
     );
+    const empty = names.filter((voter) => voter === name || waiting.some(({ here }) => here.name === voter));
+    return isQuorumLost(names.length, empty.length)
+      ? `${found}. ${RECOVER_ADVICE}`
+      : `${found} or, if it is lost, run: carillon cluster replace ${name}`;
   }
   const lost = names.includes(undefined)
     ? '. If this is the unreachable server, start it with its original data directory and name. Otherwise'

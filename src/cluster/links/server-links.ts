@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import type { LinkProblem, LinkReport } from '../discovery/link-report.ts';
+import { isQuorumLost, RECOVER_ADVICE } from '../discovery/lost-quorum.ts';
 import type { NatsConnection } from '../nats/nats-connection.ts';
 import type { Diagnosis } from './system-route-probe.ts';
 
@@ -76,8 +77,8 @@ export class ServerLinks {
     return [...this.#links.values()].every(({ heardMs }) => nowMs - heardMs < 2 * BEACON_MS);
   }
 
-  /** Call about once a second, with the current members. */
-  check(peers: readonly LinkPeer[]): LinkReport {
+  /** Call about once a second, with the current members and the IDs of the learners. */
+  check(peers: readonly LinkPeer[], learners: readonly string[] = []): LinkReport {
     const { connection, subject, nodeId, clock } = this.#options;
     const nowMs = clock.monotonic();
     if (nowMs - this.#sentMs >= 0.75 * BEACON_MS) {
@@ -86,8 +87,12 @@ export class ServerLinks {
     }
     this.#links = new Map(peers.map((peer) => [peer.nodeId, this.#update(peer, nowMs)]));
     const checked = [...this.#links.values()].filter(({ peer }) => !peer.isExempt);
+    const voters = [{ nodeId, hasReplacement: false }, ...peers].filter((server) => !learners.includes(server.nodeId));
+    const needsRecovery = isQuorumLost(voters.length, voters.filter(({ hasReplacement }) => hasReplacement).length);
     return {
-      problems: checked.flatMap(({ peer, diagnosis }) => (diagnosis ? [this.#describe(peer, diagnosis)] : [])),
+      problems: checked.flatMap(({ peer, diagnosis }) =>
+        diagnosis ? [this.#describe(peer, diagnosis, needsRecovery)] : [],
+      ),
       isPending: checked.some(({ heardMs, diagnosis }) => diagnosis === undefined && nowMs - heardMs >= MISSING_MS),
     };
   }
@@ -136,10 +141,17 @@ export class ServerLinks {
     return address === undefined ? { cause: 'route', why: 'its address is not known' } : this.#options.probe(address);
   }
 
-  #describe({ name, address, hasReplacement }: LinkPeer, { cause, why }: Diagnosis): LinkProblem {
+  #describe(
+    { name, address, hasReplacement }: LinkPeer,
+    { cause, why }: Diagnosis,
+    needsRecovery: boolean,
+  ): LinkProblem {
     // The probe has reached the empty server, whose network is not at fault.
     if (hasReplacement === true) {
-      const detail = `${this.#options.name} finds ${name} with an empty data directory: if its data is lost, run carillon cluster replace ${name}`;
+      const found = `${this.#options.name} finds ${name} with an empty data directory`;
+      const detail = needsRecovery
+        ? `${found}. ${RECOVER_ADVICE}`
+        : `${found}: if its data is lost, run carillon cluster replace ${name}`;
       return { to: name, cause: 'empty-server', address: address ?? null, detail };
     }
     const where = address === undefined ? '' : ` at ${address}`;

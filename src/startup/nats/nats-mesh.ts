@@ -170,7 +170,7 @@ export class NatsMesh {
           hasReplacement: empty.some((peer) => peer.here.name === name && peer.nodeId !== nodeId),
         };
       };
-      return links.check(members.filter((nodeId) => nodeId !== speaker.nodeId).map(describe));
+      return links.check(members.filter((nodeId) => nodeId !== speaker.nodeId).map(describe), presence.learners);
     };
   }
 

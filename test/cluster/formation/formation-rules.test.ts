@@ -393,6 +393,14 @@ const CASES: readonly Case[] = [
       /^cluster demo exists \(3 servers: s1, s2, s3\)\. Its server s3 used a different data directory .* lost, run: carillon cluster replace s3$/,
   },
   {
+    title: 'an empty server is advised to recover the cluster if too few voters have their data for a quorum',
+    self: 4,
+    name: 's3',
+    peers: [member(1, TRIO), peer(5, { name: 's2' })],
+    needsHelp: true,
+    expected: /start with that directory\. Too few .* carillon cluster recover --help$/,
+  },
+  {
     title: 'the advice to replace a voter holds even if a just-started server does not know its name',
     self: 4,
     name: 's3',

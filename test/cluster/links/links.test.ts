@@ -13,6 +13,7 @@ import { VirtualClock } from '../../base/virtual-clock.ts';
 const HEALTHY = { problems: [], isPending: false };
 const PROBLEM = { to: 's2', cause: 'port', address: 's2:6280', detail: 'blocked' } as const;
 const S2: LinkPeer = { nodeId: 'id2', name: 's2', address: 's2:6280', isExempt: false };
+const S3: LinkPeer = { ...S2, nodeId: 'id3', name: 's3', address: 's3:6280' };
 
 test('a node that sends no connectivity report has the link status `unknown`, not `broken`', () => {
   const s1 = { name: 's1', isServer: true, links: HEALTHY };
@@ -91,10 +92,21 @@ test('a server that waits with an empty data directory is not reported as a netw
   const { check } = serverLinks();
   await check(S2, 0);
 
-  const { problems } = await check({ ...S2, hasReplacement: true }, 7_000);
+  const { problems } = await check({ ...S2, hasReplacement: true }, 7_000, [S3]);
 
   const detail = 's1 finds s2 with an empty data directory: if its data is lost, run carillon cluster replace s2';
   assert.deepEqual(problems, [{ ...PROBLEM, cause: 'empty-server', detail }]);
+});
+
+test('the advice is to recover the cluster if too few voters have their data for a quorum', async () => {
+  const { check } = serverLinks();
+  await check(S2, 0);
+  const advice = async (...others: LinkPeer[]) =>
+    (await check({ ...S2, hasReplacement: true }, 7_000, others)).problems[0]?.detail ?? '';
+
+  assert.match(await advice({ ...S3, hasReplacement: true }), /cluster recover --help$/);
+  assert.match(await advice({ ...S3, nodeId: 'learner' }), /cluster recover --help$/);
+  assert.match(await advice(S3, { ...S3, nodeId: 'learner', hasReplacement: true }), /cluster replace s2$/);
 });
 
 test('a peer on an older version is not expected to send beacon messages, and gets a grace period after its upgrade', async () => {
@@ -179,11 +191,11 @@ function serverLinks(diagnosis: Diagnosis = { cause: 'port', why: 'blocked' }) {
   return {
     repairSeconds,
     receive: (nodeId: string) => listener({ string: () => nodeId } as Msg),
-    async check(peer: LinkPeer, afterMs: number) {
+    async check(peer: LinkPeer, afterMs: number, others: readonly LinkPeer[] = []) {
       clock.advance(afterMs);
-      links.check([peer]);
+      links.check([peer, ...others]);
       await settle();
-      return links.check([peer]);
+      return links.check([peer, ...others], ['learner']);
     },
   };
 }
