@@ -20,7 +20,7 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   'window-passed': 'there was no leader, or no node was reachable, until it was more than a minute late',
   parents: 'a job that it depends on (after) did not finish with the required outcome in time',
   'no-target': 'no node had a free slot for it in time (start_within)',
-  restored: 'the cluster was restored or recovered from a state in which it was not yet due, or its run was waiting',
+  restored: 'it was due after the backup that the cluster was restored from, or its run was waiting then',
   quarantined: 'the job was quarantined after an internal error',
   shed: 'too many runs were waiting, or disk space was low',
 };
