@@ -5,7 +5,7 @@ import { orderItems } from '../payloads/order.ts';
 export interface Pattern {
   readonly title: string;
   readonly queues?: number;
-  /** Of each queue's worker. */
+  /** The number of slots of each queue's worker. */
   readonly slots?: number;
   readonly callers?: number;
   /** The maximum number of unfinished runs. */

@@ -57,7 +57,7 @@ export interface Circumstances {
   readonly nowMs: number;
   readonly isDisabled: boolean;
   readonly isPaused: boolean;
-  /** The start of a pause without an end time, which somebody may forget. */
+  /** The start of a pause without an end time, which an operator may forget. */
   readonly openPauseMs?: number | undefined;
   /** Asked only about a backlog that is old enough to matter. */
   readonly blocker: (run: string) => Blocker | null;
