@@ -15,7 +15,8 @@ export interface Round {
 const RATIO_MAX = 1.1;
 /** Elapsed time varies more than CPU time. */
 const LATENESS_RATIO_MAX = 1.3;
-export const FAILURE_ROUNDS_MIN = 3;
+/** Peak memory depends on when V8 collects garbage, so identical builds can differ for three rounds in a row. */
+export const FAILURE_ROUNDS_MIN = 5;
 
 /** Returns the resources whose median ratio exceeds its limit. A missing measurement counts as worse. */
 export function regressions(rounds: readonly Round[], isLateness = false): readonly Resource[] {

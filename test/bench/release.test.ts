@@ -50,15 +50,16 @@ test('a load is repeated only while its verdict is unclear', async () => {
   assert.deepEqual(await run([108, 100]), [2]);
   assert.deepEqual(await run([150, 100, 100]), [3]);
   assert.deepEqual(await run([109]), [9]);
-  assert.deepEqual(await run([120]), [3, 'timeMs']);
+  assert.deepEqual(await run([120]), [5, 'timeMs']);
+  assert.deepEqual(await run([117, 112, 118, 100, 100, 100, 100]), [6]);
   assert.deepEqual(await run([111]), [9, 'timeMs']);
   assert.deepEqual(await run([108, 120, 120]), [9, 'timeMs']);
 });
 
-test('a slow machine runs fewer rounds, but at least one, and three for a failure', async () => {
+test('a slow machine runs fewer rounds, but at least one, and five for a failure', async () => {
   assert.deepEqual(await run([109], { budgetMs: 4 }), [4]);
   assert.deepEqual(await run([109], { budgetMs: 0, rounds: 5 }), [1]);
-  assert.deepEqual(await run([111], { budgetMs: 0 }), [3, 'timeMs']);
+  assert.deepEqual(await run([111], { budgetMs: 0 }), [5, 'timeMs']);
 });
 
 test('tasks wait for each other at every barrier, and agree on the largest value', async () => {
