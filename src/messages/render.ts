@@ -10,6 +10,7 @@ import { type ClusterNews, problemKey } from './cluster-events.ts';
 import { incidentFields, publicKey, renderReport } from './incidents/render-report.ts';
 import type { IncidentReport } from './incidents/report.ts';
 import { footerOf, namesLine, plainReport, type ReportText } from './incidents/report-text.ts';
+import { explainMiss } from './missed-cause.ts';
 import { type JobNotification, runDurationMs } from './notification.ts';
 import { DUPLICATE_NOTE, lastLines, oneLine, plainLines } from './plain-text.ts';
 import { type RenderContext, variablesOf } from './template-variables.ts';
@@ -56,7 +57,7 @@ export function renderNotification(message: JobNotification, sender: RenderConte
   if (message.cluster !== undefined) return renderProblem(message, message.cluster, sender);
   const { job, run, happening, endOf } = message;
   const name = oneLine(job.name);
-  const reason = oneLine(message.reason);
+  const reason = oneLine(message.kind === 'unretried-failures' ? explainMiss(message.reason) : message.reason);
   const title = `${TITLES[endOf === undefined ? happening : 'succeeded'](name)}${reason === '' ? '' : `: ${reason}`}`;
   const timeOf = timeFormatter(job.zone, sender.zones);
   const ranMs = runDurationMs(run);

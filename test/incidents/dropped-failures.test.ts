@@ -1,7 +1,7 @@
 /** `keep_runs` also limits a queue's kept failures, which must not come as a surprise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BOTH_RECEIVERS, Scene } from './scene.ts';
+import { BOTH_RECEIVERS, MINUTE_MS, Scene } from './scene.ts';
 
 test('a save warns only if keep_runs newly lowers the number of failures that a queue keeps', async () => {
   const scene = await Scene.start();
@@ -15,14 +15,61 @@ test('a save warns only if keep_runs newly lowers the number of failures that a 
   assert.equal(await warns({ keep_failures_for: null }), true);
 });
 
-for (const [fields, summary] of [
-  [{}, /"4 failed runs to retry or discard \(6 dropped so far by keep_runs or keep_failures\)"/],
-  [{ keep_failures_for: '336h' }, /"10 failed runs to retry or discard"/],
+for (const [fields, counts] of [
+  [{}, { 'unretried-failures': 4, 'dropped-failures': 6 }],
+  [{ keep_failures_for: '336h' }, { 'unretried-failures': 10 }],
 ] as const)
-  test(`the incident of expired runs says whether any were dropped, with ${JSON.stringify(fields)}`, async () => {
+  test(`the report of expired runs says whether any were dropped, with ${JSON.stringify(fields)}`, async () => {
     const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
     await scene.queue({ keep_runs: 2, start_within: '10s', ...fields });
     await scene.enqueue(10);
     await scene.pass(2);
-    assert.match(JSON.stringify(scene.reports()), summary);
+    assert.deepEqual(Object.fromEntries(scene.open().map(({ kind, count }) => [kind, count])), counts);
+    assert.equal(scene.reports().length, 1);
   });
+
+async function queueAtItsLimit() {
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
+  await scene.queue({ command: 'true', retries: 0, keep_runs: 2 });
+  scene.errors.set('work', 'no database');
+  await scene.enqueue(4);
+  await scene.pass(1);
+  return scene;
+}
+
+test('drops that start during an incident are reported once, also across a failover, and counted at the end', async () => {
+  const scene = await queueAtItsLimit();
+  await scene.skip(30 * MINUTE_MS);
+
+  await scene.enqueue(3);
+  await scene.pass(0.5);
+  assert.match(scene.texts()[1] ?? '', /work has been dropping failed runs.*3 dropped so far.*keep_failures_for/s);
+  scene.cluster.crash(scene.cluster.server);
+  await scene.cluster.start();
+  for (let round = 0; round < 3; round += 1) {
+    await scene.pass(2);
+    await scene.enqueue(2);
+  }
+  await scene.pass(0.1);
+  assert.equal(scene.reports().length, 2, scene.transcript());
+  scene.errors.clear();
+  await scene.enqueue(10);
+  await scene.pass(11);
+
+  assert.deepEqual(scene.open(), []);
+  assert.equal(scene.reports().length, 4, scene.transcript());
+  for (const text of scene.texts().slice(2)) assert.match(text, /2 failed runs left to retry.*11 failed runs dropped/);
+  assert.match(scene.texts()[3] ?? '', /^Closed for work, but the dropped runs cannot be retried/);
+});
+
+test('drops during a maintenance period are reported after it', async () => {
+  const scene = await queueAtItsLimit();
+  await scene.ok('POST /v1/jobs/work/take?until=7m&maintenance=true');
+
+  await scene.enqueue(3);
+  await scene.pass(6.5);
+  assert.equal(scene.reports().length, 1);
+  await scene.pass(1.5);
+
+  assert.match(scene.texts().join(), /3 dropped so far/);
+});

@@ -6,8 +6,10 @@ import type { Attention } from '../../src/api/problems/schemas.ts';
 import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
 import type { ServerBackend } from '../../src/api/server-backend.ts';
 import { DiskReader } from '../../src/api/state/disk-reader.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import type { JobNotification, Notifier } from '../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
+import { renderNotification } from '../../src/messages/render.ts';
 import { recipientsOf } from '../../src/messages/routing.ts';
 import { type StoredReceiver, withStoredReceivers } from '../../src/messages/stored-receivers.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
@@ -97,6 +99,15 @@ export class Scene {
 
   reports(receiver = 'team') {
     return this.sent.flatMap(({ to, message }) => (to === receiver && message.report) || []);
+  }
+
+  /** The receiver's messages as people read them. */
+  texts(receiver = 'team') {
+    const context = { cluster: 'main', nodeName: 's1', publicUrl: 'https://s1', zones: createIntlZones() };
+    return this.sent
+      .filter(({ to }) => to === receiver)
+      .map(({ message }) => renderNotification(message, context))
+      .map(({ title, variables }) => `${title}\n${variables.Report}`);
   }
 
   /** The incidents that are open according to the receiver's last word on each. */

@@ -1,6 +1,7 @@
 /** Finds all current alerts, and gives each recipient those of the jobs that it subscribes to. */
 import { pause } from '../../base/system-clock.ts';
 import { DAY_MS } from '../../base/time-units.ts';
+import { definitionOf } from '../../jobs/problems/problems.ts';
 import { problemKey } from '../../messages/cluster-events.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
 import { clusterRecipients, type Rules, recipientsOf } from '../../messages/routing.ts';
@@ -70,7 +71,9 @@ function clusterAlerts(reader: DiskReader): Alert[] {
   return episodesOf(reader)
     .filter(({ endedMs }) => endedMs === null)
     .map(({ problem, advice = '' }) => ({
-      ...{ key: problemKey(problem), kind: problem.kind, sinceMs: problem.sinceMs, summary: problem.text, advice },
+      ...{ key: problemKey(problem), kind: problem.kind, summary: problem.text, advice },
+      // A problem is recorded only once it has lasted for its hold time.
+      sinceMs: problem.sinceMs - definitionOf(problem.kind).afterMs,
       ...{ cause: '', count: 0, zone: 'UTC' },
       state: 'active',
     }));

@@ -6,7 +6,7 @@
 import { pause } from '../../base/system-clock.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
 import { planReports } from '../../messages/incidents/plan-reports.ts';
-import type { Incident } from '../../messages/incidents/report.ts';
+import { DROPPED_FAILURES, type Incident, type Leftovers } from '../../messages/incidents/report.ts';
 import { clusterRecipients, type Rules, storedSubscriptions } from '../../messages/routing.ts';
 import { EMAIL_DEFAULTS } from '../../messages/subscriptions.ts';
 import { isRestoring } from '../../scheduler/state/cluster/restore.ts';
@@ -68,6 +68,7 @@ export class IncidentReporter {
     });
     const stored = await readIncidents(reader);
     const caveatOf = this.#caveats(survey, rules, meta);
+    const leftoversOf = this.#leftovers(survey, rules);
     const earlier = this.#members;
     this.#members = new Map();
     let queued: ReadonlyMap<string, readonly QueuedReport[]> | undefined;
@@ -90,6 +91,7 @@ export class IncidentReporter {
             members,
             alerts: alerts.get(name) ?? [],
             caveatOf: (one) => caveatOf(name, one),
+            leftoversOf: (one) => leftoversOf(name, one),
           });
       if (plan.due.length > 0) queued ??= await readQueuedReports(reader);
       for (const intent of reportIntents({ name, readers, known, queued: queued?.get(name) ?? [] }, plan, nowMs)) {
@@ -97,6 +99,24 @@ export class IncidentReporter {
         if (submitted.type !== 'noted') break;
       }
     }
+  }
+
+  /** Returns a function that counts the kept and dropped failures of an incident's jobs. */
+  #leftovers({ jobs }: Survey, rules: Rules): (recipient: string, incident: Incident) => Leftovers {
+    let byName: ReadonlyMap<string, JobEntry> | undefined;
+    return (recipient, { kind, names, sinceMs }) => {
+      byName ??= new Map(jobs.map((entry) => [entry.name, entry]));
+      const sum = { kept: 0, dropped: 0 };
+      for (const name of names) {
+        const entry = byName.get(name);
+        const routed = entry && this.#router.read(entry, rules, this.#options.reader);
+        if (routed?.status === undefined || !routed.recipients.includes(recipient)) continue;
+        const { failedRuns, droppedFailures, droppedUntilMs } = routed.status;
+        sum.kept += failedRuns;
+        if (kind === DROPPED_FAILURES || (droppedUntilMs ?? 0) >= sinceMs) sum.dropped += droppedFailures;
+      }
+      return sum;
+    };
   }
 
   /** Returns a function that says why a problem has disappeared without a repair. */

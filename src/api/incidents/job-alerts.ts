@@ -18,6 +18,7 @@ import { withRedirect } from '../problems/redirected-cause.ts';
 import type { JobProblem } from '../problems/select.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
+import { DropWatch } from './dropped-failures.ts';
 import { failureAlerts, type JobAlert } from './failure-alerts.ts';
 
 export interface Round {
@@ -56,13 +57,15 @@ export class JobAlerts {
   #foundMs = new Map<string, number>();
   readonly #described = new Map<AttentionKind, { readonly problem: DescribedProblem; readonly atMs: number }>();
   readonly #latest = new Map<Alert['kind'], Readonly<{ key: string; occurrence: unknown; seenMs: number }>>();
+  readonly #drops = new DropWatch();
 
   async find(job: TroubledJob, round: Round): Promise<readonly Alert[]> {
-    const { entry, problems } = job;
+    const { entry, status, problems } = job;
     const others = problems.filter((problem) => !isOfFailures(problem) && !problem.isHarmless);
     this.#foundMs = new Map(others.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? round.monotonicMs]));
-    const failures = failedRuns(job, round).map((alert) => withDropped(alert, job.status, round));
-    const found = [...failures, ...pastMisses(job, round)];
+    const isAcknowledged = problems.find(isOfFailures)?.taken !== undefined || isInMaintenance(status, round.nowMs);
+    const drops = this.#drops.alerts(status, isAcknowledged, round.nowMs);
+    const found = [...failedRuns(job, round), ...drops, ...pastMisses(job, round)];
     for (const problem of others) found.push(...(await this.#ofProblem(problem, round)));
     // The missed times of queue schedules stay listed for weeks, during which they must not hide other problems.
     const reported = found.filter(
@@ -130,12 +133,6 @@ function isOfFailures({ kind }: JobProblem): boolean {
   return kind === 'failed-run' || kind === 'unretried-failures';
 }
 
-/** The count is the job's total, so it is shown only if a recent failure, or one of this alert, was dropped. */
-function withDropped(alert: JobAlert, { droppedFailures, droppedUntilMs }: StatusRow, { nowMs }: Round): JobAlert {
-  if (droppedUntilMs === null || droppedUntilMs < Math.min(alert.sinceMs, nowMs - QUIET_MS)) return alert;
-  return { ...alert, summary: `${alert.summary} (${droppedFailures} dropped so far by keep_runs or keep_failures)` };
-}
-
 function failedRuns(job: TroubledJob, round: Round): readonly JobAlert[] {
   const { entry, status, problems } = job;
   const { nowMs } = round;
@@ -165,7 +162,7 @@ function unrecordedFailure(
   isUnresolved: boolean,
   { reader, nowMs }: Round,
 ): readonly JobAlert[] {
-  const { kind, sinceMs, count, taken, lostNode, workflow } = problem;
+  const { kind, sinceMs, taken, lostNode, workflow } = problem;
   if (!isUnresolved && kind !== 'unretried-failures') return [];
   const run = problem.run === undefined ? undefined : findRun(reader, problem.run);
   const lastMs = run?.finishedMs ?? 0;
@@ -173,6 +170,9 @@ function unrecordedFailure(
   const isPresent = isUnresolved || (isLost && lastMs > (status.lastSuccessMs ?? 0));
   const isRecent = isLost && run?.phase === 'missed' && taken === undefined && nowMs - lastMs < QUIET_MS;
   if (!isPresent && !isRecent) return [];
+  // Consecutive failures are counted for subscribers of any event, but not without subscribers.
+  const count = Math.max(problem.count, isUnresolved ? (status.told?.failures ?? 0) : 0);
+  const isUndercounted = isUnresolved && count === 1 && sinceMs < lastMs;
   const { error: cause = '', group } = run === undefined ? {} : errorGroupOf(reader, run);
   const state = taken !== undefined ? 'acknowledged' : isEarly(reader, problem) ? 'pending' : 'active';
   return [
@@ -180,6 +180,7 @@ function unrecordedFailure(
       key: sharedCauseOf({ kind, cause, group, lostNode, job: problem.job }),
       kind: isUnresolved ? 'failed-run' : kind,
       summary: isUnresolved ? 'the latest run failed' : `${pluralize(count, 'failed run')} to retry or discard`,
+      ...(isUndercounted && { isUndercounted }),
       ...(isPresent ? { state } : { state: 'past', lastMs }),
       ...{ sinceMs, count, cause, ...(run && { run: run.id }), ...(workflow && { workflow }) },
     },

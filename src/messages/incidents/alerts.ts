@@ -53,6 +53,7 @@ export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
     jobs: names.size,
     names: firstNames(names),
     count: sorted.reduce((sum, { kind, count }) => sum + (kind === first.kind ? count : 0), 0),
+    ...(sorted.some(({ isUndercounted }) => isUndercounted) && { isUndercounted: true }),
     ...(sorted.some(({ isEscalated }) => isEscalated) && { isEscalated: true }),
   };
 }

@@ -3,7 +3,15 @@ import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
 import type { Audience } from '../subscriptions.ts';
 import { type Alert, groupAlerts, STRAY_FAILURES } from './alerts.ts';
 import { type Circumstances, catchUp } from './catch-up.ts';
-import { CHANGES_MAX, type Incident, type IncidentChange, type IncidentReport, RESTORE } from './report.ts';
+import {
+  CHANGES_MAX,
+  DROPPED_FAILURES,
+  type Incident,
+  type IncidentChange,
+  type IncidentReport,
+  type Leftovers,
+  RESTORE,
+} from './report.ts';
 import { currentIncident, elapsedMs, type TrackedIncident, trackIncident } from './track-incident.ts';
 
 export interface Situation extends Circumstances {
@@ -14,6 +22,7 @@ export interface Situation extends Circumstances {
   readonly members?: ReadonlyMap<string, ReadonlySet<string>>;
   /** Returns why an incident has ended without a repair, such as a pause. */
   readonly caveatOf: (incident: Incident) => string | undefined;
+  readonly leftoversOf?: (incident: Incident) => Leftovers;
 }
 
 export interface Plan {
@@ -51,13 +60,12 @@ export function planReports(situation: Situation): Plan {
     const { unsent, goneMs } = one;
     const change = unsent === 'escalated' ? 'updated' : (unsent ?? 'repeated');
     const incident = refreshed(one, currentIncident(groups.get(one.incident.key) ?? []));
-    const caveat = change === 'resolved' && incident.kind !== RESTORE && caveatOf(incident, situation, troubles);
     return {
       change: {
         ...incident,
         change,
         ...(change === 'resolved' && { endedMs: goneMs ?? nowMs }),
-        ...(caveat && { caveat }),
+        ...(change === 'resolved' && incident.kind !== RESTORE && endOf(incident, situation, troubles)),
       },
       told: {
         ...one,
@@ -131,8 +139,13 @@ function isDue(tracked: TrackedIncident, waitsMs: ReadonlyMap<string, number>, n
 function refreshed({ incident, unsent }: TrackedIncident, current: Incident | undefined): Incident {
   if (current === undefined || unsent === 'resolved' || (unsent !== null && current.jobs < incident.jobs))
     return incident;
-  const { isEscalated, sinceMs } = incident;
-  return { ...current, sinceMs: Math.min(sinceMs, current.sinceMs), ...(isEscalated && { isEscalated }) };
+  const { isEscalated, isUndercounted, sinceMs } = incident;
+  return {
+    ...current,
+    sinceMs: Math.min(sinceMs, current.sinceMs),
+    ...(isEscalated && { isEscalated }),
+    ...(isUndercounted && { isUndercounted }),
+  };
 }
 
 /** By job: whether its only other trouble is stray failures. A problem that is not reported yet counts too. */
@@ -150,19 +163,26 @@ function troublesOf(
   return troubles;
 }
 
-function caveatOf(
+function endOf(
   incident: Incident,
   situation: Situation,
   troubles: ReadonlyMap<string, boolean>,
-): string | undefined {
+): Pick<IncidentChange, 'caveat' | 'count' | 'leftovers'> {
   const unnamed = incident.jobs > incident.names.length ? situation.members?.get(incident.key) : [];
   const whole = { ...incident, names: [...new Set([...incident.names, ...(unnamed ?? [])])] };
   const unchecked = `only ${whole.names.length} of the jobs could be checked after a change of leader`;
-  return (
+  const leftovers = situation.leftoversOf?.(whole) ?? { kept: 0, dropped: 0 };
+  const { kind, count } = incident;
+  if (kind === DROPPED_FAILURES) {
+    const dropped = Math.max(count, leftovers.dropped);
+    return { count: dropped, leftovers: { ...leftovers, dropped }, caveat: 'the dropped runs cannot be retried' };
+  }
+  const caveat =
     situation.caveatOf(whole) ??
+    (kind === 'unretried-failures' && leftovers.kept > 0 ? 'failed runs remain' : undefined) ??
     otherTrouble(whole, troubles) ??
-    (whole.names.length < whole.jobs ? unchecked : undefined)
-  );
+    (whole.names.length < whole.jobs ? unchecked : undefined);
+  return { count, ...(caveat && { caveat }), ...(leftovers.kept + leftovers.dropped > 0 && { leftovers }) };
 }
 
 function otherTrouble({ names, jobs }: Incident, troubles: ReadonlyMap<string, boolean>): string | undefined {

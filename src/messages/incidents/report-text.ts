@@ -1,12 +1,15 @@
 /** Words an incident report for people: what, how many, since when, the cause, a link and the next command. Nothing is escaped. */
+import { MINUTE_MS } from '../../base/time-units.ts';
 import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
+import { describeLostAgent } from '../../jobs/runs/describe-wait.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { UTC } from '../../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../../jobs/values/field-types.ts';
+import { explainMiss, remedyOfMiss } from '../missed-cause.ts';
 import { DUPLICATE_NOTE, oneLine, plainLines, truncate } from '../plain-text.ts';
 import { linkTo, type RenderContext } from '../template-variables.ts';
-import { type IncidentChange, type IncidentReport, NAMES_MAX, RESTORE } from './report.ts';
+import { DROPPED_FAILURES, type IncidentChange, type IncidentReport, NAMES_MAX, RESTORE } from './report.ts';
 
 export interface ChangeText {
   readonly change: IncidentChange;
@@ -41,13 +44,17 @@ export function describeReport(report: IncidentReport, mayBeRepeated: boolean, s
       return { change, link, title, detail: RESTORE_DETAIL, command: '', description: '' };
     }
     if (change.change === 'resolved') {
-      const lasted = roundDuration(
-        1_000 * Math.max(1, Math.round(((change.endedMs ?? atMs) - change.sinceMs) / 1_000)),
-      );
-      const detail = `Open for ${lasted}, from ${since}`;
-      return { change, link, detail, title: line(endTitle(change, sender.cluster)), command: '', description: '' };
+      const detail = endDetail(change, since, atMs);
+      return {
+        change,
+        link,
+        detail,
+        title: line(endTitle(explained(change), sender.cluster)),
+        command: '',
+        description: '',
+      };
     }
-    const title = line(`${PREFIXES[change.change]}${openTitle(change, since, sender.cluster)}`);
+    const title = line(`${PREFIXES[change.change]}${openTitle(explained(change), since, sender.cluster)}`);
     const description = plainLines(change.description ?? '');
     return { change, link, title, description, detail: line(detailOf(change)), command: commandOf(change) };
   });
@@ -83,10 +90,39 @@ export function footerOf(text: ReportText, shown: number = text.changes.length):
     .join(' · ');
 }
 
+/** Stored causes group failures, so they have codes and omit the node. */
+function explained(change: IncidentChange): IncidentChange {
+  const { key, kind, cause } = change;
+  const node = /^agent-down (.+)/.exec(key)?.[1];
+  if (node !== undefined && cause === 'its node died') return { ...change, cause: `its node ${node} died` };
+  const words = cause.startsWith('missed: ') ? explainMiss(cause) : cause;
+  const lacksNode = node !== undefined && kind === 'unretried-failures';
+  return { ...change, cause: lacksNode ? `${describeLostAgent(node)}; ${words}` : words };
+}
+
+function endDetail({ jobs, sinceMs, endedMs, leftovers }: IncidentChange, since: string, atMs: number): string {
+  const elapsed = (fromMs: number): string => roundDuration(1_000 * Math.max(1, Math.round((atMs - fromMs) / 1_000)));
+  const quiet = endedMs !== undefined && atMs - endedMs >= MINUTE_MS ? `; quiet for the last ${elapsed(endedMs)}` : '';
+  const { kept = 0, dropped = 0 } = leftovers ?? {};
+  return [
+    `Open for ${elapsed(sinceMs)}, from ${since}${quiet}`,
+    kept > 0 && `${counted(kept, 'failed run')} left to retry or discard`,
+    dropped > 0 && `${counted(dropped, 'failed run')} dropped ${lifetimeOf(jobs)}`,
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+function lifetimeOf(jobs: number): string {
+  return `since the ${jobs === 1 ? 'job was' : 'jobs were'} created`;
+}
+
 function openTitle(change: IncidentChange, since: string, cluster: string): string {
   const { kind, jobs } = change;
   const subject = `${jobsOf(change)} ${jobs === 1 ? 'has' : 'have'}`;
   if (jobs === 0) return `Problem in cluster ${cluster} since ${since}: ${problemOf(change)}`;
+  if (kind === DROPPED_FAILURES)
+    return `${subject} been dropping failed runs since ${since}: keep_runs or keep_failures is exceeded`;
   if (!isFailing(change)) return `${subject} needed attention since ${since}: ${problemOf(change)}`;
   const verb = kind === 'stray-failures' ? 'failed now and then' : 'been failing';
   return `${subject} ${verb} since ${since}${change.cause === '' ? '' : `: ${change.cause}`}`;
@@ -110,15 +146,21 @@ function problemOf(change: IncidentChange): string {
 }
 
 function detailOf(change: IncidentChange): string {
-  const { kind, count, advice, isEscalated } = change;
+  const { kind, jobs, count, cause, advice, isEscalated, isUndercounted } = change;
+  if (kind === DROPPED_FAILURES)
+    return `${formatCount(count)} dropped so far (${lifetimeOf(jobs)}). Dropped runs cannot be retried. ${advice}`;
+  if (kind === 'unretried-failures' && cause.startsWith('missed: ')) return remedyOfMiss(cause);
   if (!isFailing(change)) return advice || definitionOf(kind).remedy;
-  return `${counted(count, 'failed run')}${isEscalated ? '; most runs now fail' : ''}`;
+  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${isEscalated ? '; most runs now fail' : ''}`;
 }
 
 function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange): string {
   // The latest run, which `job why` explains, may have succeeded.
   if (isFailing({ kind }) && jobs === 1 && run !== undefined) return `carillon run show ${run}`;
-  return nextCommand({ kind, ...(jobs === 1 && { job, run, workflow }) });
+  return nextCommand({
+    kind: kind === DROPPED_FAILURES ? 'unretried-failures' : kind,
+    ...(jobs === 1 && { job, run, workflow }),
+  });
 }
 
 function linkOf({ jobs, names: [job], run = '', workflow, change }: IncidentChange, publicUrl: string): string {

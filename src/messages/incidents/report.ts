@@ -2,7 +2,10 @@
 import type { AttentionKind } from '../../jobs/attention.ts';
 import type { ProblemKind } from '../cluster-events.ts';
 
-export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures' | typeof RESTORE;
+export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures' | typeof DROPPED_FAILURES | typeof RESTORE;
+
+/** The kind and key of the incident that all jobs share whose limits drop failed runs. */
+export const DROPPED_FAILURES = 'dropped-failures';
 
 /** A restore is reported as an incident that has already ended, so that it opens no page. */
 export const RESTORE = 'restore';
@@ -23,6 +26,8 @@ export interface Incident {
   readonly names: readonly string[];
   /** By kind: failed runs, missed times, waiting runs and so on, across all of those jobs. */
   readonly count: number;
+  /** `count` omits failures from a time without subscribers. */
+  readonly isUndercounted?: true;
   /** The time zone of the first job, or UTC. */
   readonly zone: string;
   /** A run and a workflow run of the first job. */
@@ -34,12 +39,20 @@ export interface Incident {
   readonly isEscalated?: true;
 }
 
+/** The failed runs of an ended incident's jobs. */
+export interface Leftovers {
+  readonly kept: number;
+  /** Since the jobs were created. */
+  readonly dropped: number;
+}
+
 export interface IncidentChange extends Incident {
   readonly change: 'opened' | 'updated' | 'repeated' | 'resolved';
   /** When it was first found to be gone. */
   readonly endedMs?: number;
   /** Why its end is no recovery, such as `the job is paused` or `2 of the jobs have another incident`. */
   readonly caveat?: string;
+  readonly leftovers?: Leftovers;
   /** The description of its only job. Looked up when the report is sent, and never stored with it. */
   readonly description?: string;
 }

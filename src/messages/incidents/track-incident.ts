@@ -97,6 +97,7 @@ function withNews(tracked: TrackedIncident, current: Incident, nowMs: number): T
   if (!hasGrown && !isEscalated) return withStrays(tracked, current, nowMs);
   const incident = {
     ...{ ...current, jobs, names: firstNames(names), sinceMs: Math.min(current.sinceMs, known.sinceMs) },
+    ...(known.isUndercounted && { isUndercounted: known.isUndercounted }),
     ...(known.isEscalated && { isEscalated: known.isEscalated }),
   };
   if (unsent !== null && unsent !== 'updated') return { ...tracked, incident };
