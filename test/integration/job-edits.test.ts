@@ -178,3 +178,29 @@ for (const [where, options] of [
     assert.match((await cli('job add dump --command date')).error, /already exists/);
     assert.match(await ok('plan -f -', await ok('job export')), /^no change/);
   });
+
+test('a change to jobs or their calendar warns once if it skips their next scheduled time', async () => {
+  for (const name of ['skip-a', 'skip-b']) await ok(`job add ${name} --schedule '0 3 1 1 *' --command true`);
+  await ok('calendar put nights', 'mon-sun 00:00-06:00');
+  const warnings = async (line: string, input = '') => (await cli(line, input)).error.match(/^.*skipped.*$/gm) ?? [];
+  const warning =
+    'warning: 2 jobs (skip-a, skip-b): the next scheduled time will be skipped: calendar nights lists it as closed';
+
+  assert.deepEqual(await warnings('job update skip-a skip-b --calendars nights'), [warning]);
+  assert.deepEqual(await warnings('job update skip-a --retries 1'), []);
+  assert.deepEqual(await warnings('calendar put nights', 'mon-sun 00:00-07:00'), []);
+  assert.deepEqual(await warnings('calendar put nights', 'mon-sun 06:00-24:00'), []);
+  assert.deepEqual(await warnings('calendar put nights', '01-01'), [warning]);
+  assert.deepEqual(await warnings('job update skip-a --on-closed next'), []);
+});
+
+test('`job update` prints an error that several jobs share once, except with `--json`', async () => {
+  for (const name of ['same-a', 'same-b']) await ok(`job add ${name} --schedule @yearly --command true`);
+
+  const { code, out, error } = await cli('job update same-a same-b --calendars none');
+  const json = await cli('job update same-a same-b --calendars none --json');
+
+  assert.deepEqual([code, out], [125, '0 jobs updated, 2 refused\n']);
+  assert.match(error, /^carillon: 2 jobs \(same-a, same-b\): calendars "none": there is no calendar .*\n$/);
+  assert.deepEqual(json.error.match(/job same-.:/g), ['job same-a:', 'job same-b:']);
+});

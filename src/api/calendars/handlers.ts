@@ -11,6 +11,7 @@ import { readJobsQuery } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import type { CalendarAnswer } from './schemas.ts';
+import { prepareSkipWarnings } from './skip-warnings.ts';
 
 export const CALENDAR_HANDLERS = {
   calendars: listCalendars,
@@ -37,9 +38,11 @@ async function showCalendar({ backend, clock }: ApiContext, { name }: ApiRequest
 async function putCalendar(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const closed = readClosed(request);
+  const skipWarnings = await prepareSkipWarnings(context, name);
   const intent = { type: 'set-record', kind: 'calendar', name, value: { closed } } as const;
   expectResult(await submit(context, request, intent, { body: JSON.stringify(closed) }), 'record');
-  return showCalendar(context, request);
+  const calendar = writeCalendar(await find(context.backend, name));
+  return ok(calendar, [...endWarnings(name, calendar.ends_on ?? null, context.clock.now()), ...skipWarnings()]);
 }
 
 /** Refuses while jobs use the calendar: they would start running on closed days. */

@@ -23,6 +23,7 @@ import { requiredInputs } from '../../jobs/values/inputs.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { DesiredJob, Refusal } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import { jobSkipWarnings } from '../calendars/skip-warnings.ts';
 import { parseJson, shorten } from '../json.ts';
 import { channelWarnings, ownerWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
@@ -131,6 +132,7 @@ export async function prepareJob(
       ...(warnings.length === 0 ? [] : await withoutInherited(context, job, warnings)),
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.cluster.storedLimits(), job.limits)),
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),
+      ...(await jobSkipWarnings(context, (assumed ?? backend).schedules, job)),
       ...channelWarnings(job, messages),
       ...ownerWarnings(job, messages),
       ...secretWarnings(context, job),

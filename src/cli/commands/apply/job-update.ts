@@ -21,7 +21,7 @@ import {
 import { refuseOtherSite, URL_ADVICE } from '../job/misplaced-url.ts';
 import { batchesOf } from '../job/put.ts';
 import { applyPlan } from './apply-plan.ts';
-import { warnAboutJobs } from './job-warnings.ts';
+import { failJobs, warnAboutJobs } from './job-warnings.ts';
 import { type PlannedPut, planBatch } from './plan.ts';
 import { planJson, putText } from './plan-text.ts';
 
@@ -88,13 +88,14 @@ function checkUsage({ all = false, url, label }: UpdateFlags, names: readonly st
 async function planUpdates(session: Session, jobs: readonly JsonMap[], edit: Edit): Promise<readonly PlannedPut[]> {
   const server = await readServerDefaults(session);
   const edited = new Map<Document, { readonly version: number; readonly warnings: readonly string[] }>();
+  const errors: unknown[] = [];
   for (const job of jobs) {
     try {
       const { document, warnings } = forServer(applyEdit(definitionOf(job, edit.fields), edit), server);
       // A plan leaves a job disabled unless the field is set.
       edited.set({ disabled: false, ...document }, { version: Number(job['modified_index']), warnings });
     } catch (error) {
-      session.fail(error);
+      errors.push(error);
     }
   }
   const accepted: PlannedPut[] = [];
@@ -106,9 +107,10 @@ async function planUpdates(session: Session, jobs: readonly JsonMap[], edit: Edi
       const planned = { ...answer, modified_index: version, warnings: [...(answer.warnings ?? []), ...warnings] };
       const refusal = refusalOf(document, answer, session.where);
       if (refusal === undefined) accepted.push({ found: { document, file: '-' }, planned });
-      else session.fail(refusal);
+      else errors.push(refusal);
     }
   }
+  failJobs(session, errors);
   return accepted;
 }
 

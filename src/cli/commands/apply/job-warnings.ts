@@ -1,4 +1,5 @@
-/** Prints the server's warnings about the jobs of a plan. */
+/** Prints the server's warnings and errors about the jobs of a plan. */
+import { CodedError } from '../../../base/errors.ts';
 import { namesText } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
 
@@ -17,6 +18,21 @@ export function warnAboutJobs({ warn }: Session, jobs: readonly WarnedJob[], pri
       names.push(`${name}`);
       namesByWarning.set(warning, names);
     }
-  for (const [warning, names] of namesByWarning)
-    warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${namesText(names)})`}: ${warning}`);
+  for (const [warning, names] of namesByWarning) warn(`${jobsText(names)}: ${warning}`);
+}
+
+/** Prints errors that differ only in the job's name once. With `--json`, each job keeps its own error. */
+export function failJobs({ fail, isJson }: Session, errors: readonly unknown[]): void {
+  const namesByText = new Map<string, string[]>();
+  for (const error of errors) {
+    const [, name, text] = (error instanceof CodedError && /^job (\S+): (.*)$/s.exec(error.message)) || [];
+    if (isJson || name === undefined || text === undefined) fail(error);
+    else if (namesByText.has(text)) namesByText.get(text)?.push(name);
+    else namesByText.set(text, [name]);
+  }
+  for (const [text, names] of namesByText) fail(new CodedError('invalid', `${jobsText(names)}: ${text}`));
+}
+
+function jobsText(names: readonly string[]): string {
+  return names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${namesText(names)})`;
 }

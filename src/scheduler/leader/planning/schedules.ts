@@ -6,7 +6,7 @@ import { closedAt } from '../../../jobs/schedule/business-days.ts';
 import { type Calendar, calendarInZone, readCalendar } from '../../../jobs/schedule/calendar.ts';
 import { calendarEnd, endMs, endWarnings } from '../../../jobs/schedule/calendar-end.ts';
 import { startWarnings } from '../../../jobs/schedule/calendar-start.ts';
-import type { FireSource, ScheduleInContext } from '../../../jobs/schedule/catch-up.ts';
+import { type FireSource, nextDue, type ScheduleInContext } from '../../../jobs/schedule/catch-up.ts';
 import { matchingDays } from '../../../jobs/schedule/cron/cron.ts';
 import type { CronList } from '../../../jobs/schedule/cron/match-list.ts';
 import { DEFAULT_DST_RULE } from '../../../jobs/schedule/next.ts';
@@ -95,6 +95,18 @@ export class Schedules {
   /** Returns the scheduled times of a possibly unsaved job, starting at `fromMs`. */
   preview(job: Job, origin: Origin, fromMs = origin.nowMs): FireSource {
     return this.sourceOf({ job, ...this.readingOf(job, origin) }, fromMs);
+  }
+
+  /** Returns the names of the calendars that make the job skip its next scheduled time. A moved time is not skipped. */
+  skippingCalendars(job: Job, origin: Origin): readonly string[] {
+    const { closures, ...source } = this.preview(job, origin);
+    const nextMs = nextDue(source);
+    if (closures === undefined || nextMs === null || !closedAt(closures, nextMs).isClosed) return [];
+    return Object.entries(currentVersions(this.#rows, calendarsOf(job)))
+      .filter(
+        ([name, version]) => closedAt({ ...closures, calendars: [this.#calendar(name, version)] }, nextMs).isClosed,
+      )
+      .map(([name]) => name);
   }
 
   /** Returns the schedule as it was in the given generation. */
