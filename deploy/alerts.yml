@@ -450,7 +450,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} dropped messages from a foreign node: {{ $labels.reason }}"
-          description: "A node has a different cluster key, cluster or version."
+          description: "A node has a different cluster key, cluster or version. After `cluster recover`, restart the agents."
           runbook: docs/operations.md#credential-rotation
 
       - alert: CarillonMessageRepeated

@@ -16,7 +16,7 @@
  */
 
 import { describeNode, type StartRejection } from '../discovery/conflict-rules.ts';
-import { isQuorumLost, RECOVER_ADVICE } from '../discovery/lost-quorum.ts';
+import { isQuorumLost, quorumCaveat, RECOVER_ADVICE } from '../discovery/lost-quorum.ts';
 import type { Peer } from '../discovery/peers.ts';
 import type { GenesisPromise, Identity } from '../identity.ts';
 
@@ -197,9 +197,12 @@ function waitsToBeAdded(view: FormationView, cluster: Cluster): string {
       ({ nodeId, here }) => here.isServer && here.clusterUuid === null && !cluster.voters.includes(nodeId),
     );
     const empty = names.filter((voter) => voter === name || waiting.some(({ here }) => here.name === voter));
+    const missing = cluster.voters.filter(
+      (voter, at) => empty.includes(names[at]) || !view.peers.some(({ nodeId }) => nodeId === voter),
+    );
     return isQuorumLost(names.length, empty.length)
       ? `${found}. ${RECOVER_ADVICE}`
-      : `${found} or, if it is lost, run: carillon cluster replace ${name}`;
+      : `${found} or, if it is lost, run: carillon cluster replace ${name}${quorumCaveat(names.length, missing.length)}`;
   }
   const lost = names.includes(undefined)
     ? '. If this is the unreachable server, start it with its original data directory and name. Otherwise'

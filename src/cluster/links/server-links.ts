@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import type { LinkProblem, LinkReport } from '../discovery/link-report.ts';
-import { isQuorumLost, RECOVER_ADVICE } from '../discovery/lost-quorum.ts';
+import { isQuorumLost, quorumCaveat, RECOVER_ADVICE } from '../discovery/lost-quorum.ts';
 import type { NatsConnection } from '../nats/nats-connection.ts';
 import type { Diagnosis } from './system-route-probe.ts';
 
@@ -89,9 +89,11 @@ export class ServerLinks {
     const checked = [...this.#links.values()].filter(({ peer }) => !peer.isExempt);
     const voters = [{ nodeId, hasReplacement: false }, ...peers].filter((server) => !learners.includes(server.nodeId));
     const needsRecovery = isQuorumLost(voters.length, voters.filter(({ hasReplacement }) => hasReplacement).length);
+    const missing = voters.filter((voter) => voter.hasReplacement || this.#links.get(voter.nodeId)?.diagnosis);
+    const caveat = quorumCaveat(voters.length, missing.length);
     return {
       problems: checked.flatMap(({ peer, diagnosis }) =>
-        diagnosis ? [this.#describe(peer, diagnosis, needsRecovery)] : [],
+        diagnosis ? [this.#describe(peer, diagnosis, needsRecovery, caveat)] : [],
       ),
       isPending: checked.some(({ heardMs, diagnosis }) => diagnosis === undefined && nowMs - heardMs >= MISSING_MS),
     };
@@ -145,13 +147,14 @@ export class ServerLinks {
     { name, address, hasReplacement }: LinkPeer,
     { cause, why }: Diagnosis,
     needsRecovery: boolean,
+    caveat: string,
   ): LinkProblem {
     // The probe has reached the empty server, whose network is not at fault.
     if (hasReplacement === true) {
       const found = `${this.#options.name} finds ${name} with an empty data directory`;
       const detail = needsRecovery
         ? `${found}. ${RECOVER_ADVICE}`
-        : `${found}: if its data is lost, run carillon cluster replace ${name}`;
+        : `${found}: if its data is lost, run carillon cluster replace ${name}${caveat}`;
       return { to: name, cause: 'empty-server', address: address ?? null, detail };
     }
     const where = address === undefined ? '' : ` at ${address}`;

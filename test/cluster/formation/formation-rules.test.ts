@@ -384,13 +384,13 @@ const CASES: readonly Case[] = [
     expected: { type: 'join', clusterUuid: NEW, voters: [1, 3].map(idOf) },
   },
   {
-    title: "an empty server with a voter's name is advised to restore its directory or replace the voter",
+    title: "an empty server with a voter's name is advised to restore its directory, or to replace the voter once there is a quorum",
     self: 4,
     name: 's3',
     peers: [member(1, TRIO)],
     needsHelp: true,
     expected:
-      /^cluster demo exists \(3 servers: s1, s2, s3\)\. Its server s3 used a different data directory .* lost, run: carillon cluster replace s3$/,
+      /^cluster demo exists \(3 servers: s1, s2, s3\)\. Its server s3 used a different data directory .* lost, run: carillon cluster replace s3\. That command needs a quorum, so first start .* recover --help$/,
   },
   {
     title: 'an empty server is advised to recover the cluster if too few voters have their data for a quorum',

@@ -109,6 +109,17 @@ test('the advice is to recover the cluster if too few voters have their data for
   assert.match(await advice(S3, { ...S3, nodeId: 'learner', hasReplacement: true }), /cluster replace s2$/);
 });
 
+test('the advice for an empty server mentions the missing quorum while another voter is unreachable', async () => {
+  const { check, receive } = serverLinks();
+  const advice = async (afterMs: number) =>
+    (await check({ ...S2, hasReplacement: true }, afterMs, [S3])).problems[0]?.detail ?? '';
+  await advice(0);
+
+  assert.match(await advice(7_000), /needs a quorum, so first start .* carillon cluster recover --help$/);
+  receive(S3.nodeId);
+  assert.match(await advice(0), /cluster replace s2$/);
+});
+
 test('a peer on an older version is not expected to send beacon messages, and gets a grace period after its upgrade', async () => {
   const { check } = serverLinks();
   await check({ ...S2, isExempt: true }, 0);
