@@ -148,7 +148,7 @@ export class BackupSchedule {
   async #work(signal: AbortSignal): Promise<void> {
     const { store, clock, everyMs, log } = this.#options;
     // Another leader may have taken a backup meanwhile.
-    const backups = await this.#list();
+    const backups = (await this.#list()).filter(isFull);
     this.#newest =
       backups.find(({ name }) => name === this.#newest?.name) ?? (await this.#findVerified(backups, signal));
     this.#expect(backups);
@@ -172,9 +172,9 @@ export class BackupSchedule {
 
   /** Omits the backups that this schedule may delete: unverified and old ones. */
   #expect(backups: readonly StoredBackup[]): void {
-    const { keep, isLeader } = this.#options;
+    const { keep, everyMs, isLeader } = this.#options;
     const { atMs: verifiedMs = 0 } = this.#newest ?? {};
-    if (isLeader()) this.#deletions.expected = backups.slice(0, keep).filter(({ atMs }) => atMs <= verifiedMs);
+    if (isLeader()) this.#deletions.expected = scheduledAmong(backups, everyMs).slice(0, keep).filter(({ atMs }) => atMs <= verifiedMs);
   }
 
   async #findVerified(backups: readonly StoredBackup[], signal: AbortSignal): Promise<StoredBackup | undefined> {
@@ -219,13 +219,14 @@ export class BackupSchedule {
 
   /** Never rejects. */
   async #removeOld(listed?: readonly StoredBackup[]): Promise<void> {
-    const { keep, store, clock, log, onRemoval } = this.#options;
+    const { keep, everyMs, store, clock, log, onRemoval } = this.#options;
     this.#removalRetryAtMs = Infinity;
     try {
       const backups = listed ?? (await this.#list());
       const verified = backups.findIndex(({ name }) => name === this.#newest?.name);
       if (verified < 0) throw new Error('the newest verified backup is not listed');
-      for (const { name } of backups.slice(Math.max(keep, verified + 1))) await store.remove(name);
+      const oldestKeptMs = scheduledAmong(backups, everyMs)[keep - 1]?.atMs ?? 0;
+      for (const { name, atMs } of backups.slice(verified + 1)) if (atMs < oldestKeptMs) await store.remove(name);
       onRemoval?.(null);
     } catch (error) {
       const failure = `old backups in ${store.place} could not be removed: ${messageOf(error)}`;
@@ -269,4 +270,13 @@ export class BackupSchedule {
     show('carillon_backup_bytes', atMs === null ? undefined : bytes);
     show('carillon_backup_late_seconds', Math.max(0, nowMs - (this.#dueMs ?? nowMs)) / 1_000);
   }
+}
+
+function isFull({ head }: StoredBackup): boolean {
+  return head?.isJobsOnly !== true;
+}
+
+/** The schedule takes only the first full backup of each interval, so the others are manual. Both lists are newest first. */
+function scheduledAmong(backups: readonly StoredBackup[], everyMs: number): readonly StoredBackup[] {
+  return backups.filter(isFull).filter(({ atMs }, at, full) => (full[at + 1]?.atMs ?? -1) < atMs - (atMs % everyMs));
 }

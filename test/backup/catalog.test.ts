@@ -94,7 +94,26 @@ test('another writer and an empty start are problems for a limited time, and not
   assert.match(await empty.judge({ startedEmpty: true }), /^warning/);
 });
 
-async function setup(t: TestContext) {
+for (const isJobsOnly of [false, true])
+  test(`manual ${isJobsOnly ? 'jobs-only' : 'full'} backups displace no scheduled backup, and expire with them`, async (t) => {
+    const { clock, folder, store, start } = await setup(t, 2);
+    const live = start('live');
+    const names: string[] = [];
+    const head = { format: 1, dataFormat: 2, uuid: 'live', index: INDEX, featureLevel: 12, rowHash: 0, isJobsOnly };
+
+    for (let hour = 0; hour < 3; hour += 1)
+      for (const isManual of [isJobsOnly, !isJobsOnly, true]) {
+        const name = backupName('dev', clock.now());
+        names.push(name);
+        if (isManual) await store.put(name, packBackup(Readable.from([[{ type: 'head', head }]])), t.signal);
+        else await live.poll();
+        clock.advance(HOUR_MS / 3);
+      }
+
+    assert.deepEqual((await readdir(folder)).sort(), names.slice(isJobsOnly ? 4 : 3));
+  });
+
+async function setup(t: TestContext, keep = 1) {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-catalog-'));
   t.after(() => rm(folder, { recursive: true }));
   const [clock, store] = [new VirtualClock(Date.UTC(2026, 0, 5)), openFolderStore(folder)];
@@ -104,7 +123,7 @@ async function setup(t: TestContext) {
     const history = { everyMs: HOUR_MS, startedMs: clock.now(), startedEmpty: false, restoredMs: undefined };
     const schedule = new BackupSchedule(
       {
-        ...{ cluster: 'dev', everyMs: HOUR_MS, keep: 1, store, catalog, clock, log: silentLog },
+        ...{ cluster: 'dev', everyMs: HOUR_MS, keep, store, catalog, clock, log: silentLog },
         ...{ isLeader: () => true, hadJobs: () => true, metrics: { replace: () => {} }, notify: assert.fail },
         take: async () => packBackup(Readable.from([[{ type: 'head', head }]])),
       },
