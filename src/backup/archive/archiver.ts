@@ -237,6 +237,7 @@ export class Archiver {
     try {
       const index = await storeBase(this.#options, shipper.timeline.baseStore, leadership.ending.signal);
       shipper.baseIndex = Math.max(shipper.baseIndex, index);
+      shipper.inventory.addBase(index);
       shipper.replayMs -= replayMs;
       log.info(`a base backup is in ${shipper.timeline.baseStore.place}`, { index });
     } finally {
@@ -253,10 +254,11 @@ export class Archiver {
       await this.#readTimelines(leadership, leadership.shipper);
       return;
     }
-    const { baseIndex } = shipper;
+    const { baseIndex, inventory } = shipper;
     const timeline = await this.#readTimelines(leadership, shipper);
     const scheduled = await this.#options.scheduled();
     const bases = await timeline.bases(scheduled.own);
+    inventory.checkBases(bases, baseIndex);
     try {
       const intactIndex = await checks.verifyNewest(bases);
       if (shipper.baseIndex === baseIndex) shipper.baseIndex = intactIndex;
@@ -265,9 +267,12 @@ export class Archiver {
       // A base backup that cannot be read must not hide a lost segment.
       await shipper.checkUploads();
       await shipper.checkInherited();
+      await inventory.checkSegments();
       leadership.scrub ??= new SegmentScrub(this.#options.reportedDamage());
-      for (const file of await leadership.scrub.step(timeline, shipper.baseIndex))
+      for (const file of await leadership.scrub.step(timeline, shipper.baseIndex)) {
+inventory.explain(file.first);
         if (file.last > shipper.baseIndex) shipper.recordGap(file.last, `${pathOf(file)} is damaged`);
+}
     }
     // Where scheduled backups are no bases, retention needs a base backup for each of them.
     const { uuid, loggedMs = 0 } = scheduled.own[0]?.head ?? {};
@@ -278,6 +283,7 @@ export class Archiver {
     )
       shipper.replayMs = Math.max(shipper.replayMs, REPLAY_MS_MAX + 1);
     const onFloor = (index: number): void => {
+      inventory.floor = Math.max(inventory.floor, index);
       shipper.unbrokenAfter = Math.max(shipper.unbrokenAfter, index);
     };
     await applyRetention(this.#options, { timeline, bases, checks, scheduled, onFloor }, ending.signal);

@@ -4,11 +4,12 @@ import type { Log } from '../../base/telemetry.ts';
 import type { ExportAnswer } from '../../raft/model/raft-protocol.ts';
 import type { TreeStore } from '../backup-store.ts';
 import type { BackupListing } from '../catalog.ts';
+import { Inventory, type InventoryOptions } from './inventory.ts';
 import { BrokenLog, readLog } from './read-log.ts';
 import { estimateReplayMs, packSegment, SEGMENT_BYTES } from './segment.ts';
 import { download, listTimelines, type SegmentFile, segmentName, Timeline } from './timeline.ts';
 
-export interface ShipperOptions {
+export interface ShipperOptions extends InventoryOptions {
   readonly cluster: string;
   readonly uuid: string;
   readonly store: TreeStore;
@@ -17,8 +18,6 @@ export interface ShipperOptions {
   readonly exportLog: (after: number) => Promise<ExportAnswer>;
   /** Resolves once this server has applied everything that any leader has committed. */
   readonly catchUp: () => Promise<unknown>;
-  /** Gets a description of the segments that something else has deleted. */
-  readonly onLoss?: (files: string) => void;
   readonly log: Log;
 }
 
@@ -119,6 +118,7 @@ async function hasForeignOverlap(
 
 export class Shipper {
   readonly timeline: Timeline;
+  readonly inventory: Inventory;
   /** The next segment starts after this entry. */
   index: number;
   /** The index of the newest base backup; -1 if there is none. */
@@ -142,6 +142,7 @@ export class Shipper {
   constructor(options: ShipperOptions, timeline: Timeline, index: number) {
     this.#options = options;
     this.timeline = timeline;
+    this.inventory = new Inventory(options, this);
     this.index = index;
     this.#firstIndex = index;
     this.unbrokenAfter = index;
@@ -180,7 +181,10 @@ export class Shipper {
       const expected = neededIn(folder);
       const files = await this.timeline.segments(folder);
       const listed = new Set(files.map(({ last }) => last));
-      if (expected.some(({ last }) => !listed.has(last))) this.#options.onLoss?.('recent segments of the archive');
+      if (expected.some(({ last }) => !listed.has(last))) {
+this.#options.onLoss?.('recent segments of the archive');
+this.inventory.explain(folder);
+}
       const stored = new Set(files.map(({ last, bytes }) => `${last} ${bytes}`));
       const lost = expected.findLast(({ last, bytes }) => !stored.has(`${last} ${bytes}`));
       if (lost !== undefined) this.recordGap(lost.last, 'a segment of the archive has vanished or changed');
@@ -251,7 +255,7 @@ export class Shipper {
   }
 
   recordGap(index: number, why: string): void {
-    if (this.hasBase) this.#options.log.warn(`continuous backup needs a new base backup: ${why}`);
+    if (this.hasBase && index >= this.baseIndex) this.#options.log.warn(`continuous backup needs a new base backup: ${why}`);
     this.unbrokenAfter = Math.max(this.unbrokenAfter, index);
   }
 }

@@ -134,3 +134,53 @@ test("each review reads a further part of the earlier leaders' segments", SLOW, 
     assert.equal(archived.files('base').length, bases);
   }
 });
+
+for (const kind of ['base', 'log'] as const)
+  for (const isNeeded of [true, false])
+    test(`a deleted ${kind} file of an earlier leader is reported${isNeeded ? ', and replaced' : ''}`, SLOW, async (t) => {
+      const archived = await ArchivedCluster.start(t);
+      for (let count = 0; count < 3; count += 1) await archived.ship();
+      if (!isNeeded) await archived.takeScheduled();
+      archived.archiver = archived.newArchiver({ everyMs: 3_600_000 });
+      const last = await archived.ship();
+      await archived.tick(REVIEW_TICKS);
+
+      rmSync(archived.files(kind)[kind === 'log' ? 1 : 0] ?? '');
+      await archived.tick(4 * REVIEW_TICKS);
+
+      assert.deepEqual(await archived.replayed(), last);
+      assert.equal(archived.losses.length, 1);
+      assert.equal(archived.files('base').length, Number(kind === 'log') + Number(isNeeded));
+    });
+
+test('steady deletion of the oldest segments is reported once', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  archived.archiver = archived.newArchiver({ everyMs: 3_600_000 });
+  for (let count = 0; count < 3; count += 1) await archived.ship();
+  await archived.takeScheduled();
+  await archived.tick(REVIEW_TICKS);
+
+  for (const file of archived.files('log')) {
+    rmSync(file);
+    await archived.tick(2 * REVIEW_TICKS);
+  }
+
+  assert.deepEqual(archived.losses, ['older segments of the archive']);
+});
+
+test('neither retention nor the removal of a damaged segment is reported as a deletion', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+  await archived.ship();
+  const [damaged = ''] = archived.files('log');
+  truncateSync(damaged, 50);
+  await archived.tick(2 * REVIEW_TICKS);
+
+  rmSync(damaged);
+  await archived.tick(2 * REVIEW_TICKS);
+  await archived.ship();
+  await archived.takeScheduled();
+  await archived.tick(3 * REVIEW_TICKS);
+
+  assert.deepEqual([archived.files('base'), archived.files('log'), archived.losses], [[], [], []]);
+});
