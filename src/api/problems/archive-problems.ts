@@ -47,7 +47,7 @@ export function* archiveFindings({ archive, servers }: ArchiveFacts): Generator<
     );
   if (abandoned) {
     const { id, place, folder } = abandoned;
-    const text = `timeline ${id} of the archive has writes that the cluster lacks, as after a return to a disk snapshot`;
+    const text = `timeline ${id} of the archive has writes that the cluster lacks, as after a return to a disk snapshot. Runs that finished after the snapshot may run again, or may already have run twice`;
     const advice = `To get the lost jobs and runs back, run carillon restore ${shellQuote(place)} --timeline ${id} --all-jobs --merge and resume those jobs. Then delete ${folder}.`;
     yield { kind: 'archive-ahead', subject: '', text, advice };
   }
