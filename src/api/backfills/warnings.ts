@@ -5,7 +5,9 @@ import { fullJob } from '../../jobs/job.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { ApiContext } from '../request.ts';
-import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../runs/repair-warnings.ts';
+import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import { hasForgottenTimes } from '../jobs/deletion-gap.ts';
+import { missingWarnings, RERUN_WARNING } from '../runs/repair-warnings.ts';
 import type { BackfillPlan } from './read-request.ts';
 import type { Overlap, Reruns } from './reads.ts';
 
@@ -39,9 +41,11 @@ export async function rerunWarnings(
   wanted: BackfillRequest | BackfillRow,
   reruns?: Reruns,
 ): Promise<readonly string[]> {
-  const { count, unknown } = reruns ?? (await context.backend.backfills.reruns(wanted));
-  if (wanted.isMissingOnly)
-    return [...(await missingWarnings(context)), ...(unknown > 0 ? [UNKNOWN_RESULT_WARNING] : [])];
+  const { count, unknown, doneTimes } = reruns ?? (await context.backend.backfills.reruns(wanted));
+  if (wanted.isMissingOnly) {
+const isUnknown = unknown > 0 || ('name' in wanted && (await hasForgottenTimes(context, wanted, doneTimes)));
+    return [...(await missingWarnings(context)), ...(isUnknown ? [UNKNOWN_RESULT_WARNING] : [])];
+}
   return count === 0
     ? []
     : [

@@ -13,6 +13,7 @@ import { unanchoredIntervalMs } from '../../jobs/schedule/schedule.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { timelinePeriods } from '../../jobs/schedule/timeline.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { countTimes } from '../fires/allowed-periods.ts';
 import type { ApiContext } from '../request.ts';
@@ -43,6 +44,19 @@ export async function lastDeletion({ backend }: ApiContext, name: string): Promi
 export async function backfillText(context: ApiContext, name: string, atMs: number): Promise<string> {
   if ((await countBackfilled(context, name, [atMs])) > 0) return '; it has since been backfilled';
   return (await context.backend.backfills.hasDroppedRuns(name)) ? `; ${UNKNOWN_BACKFILL}` : '';
+}
+
+/** Whether a time before the job's creation may have had a run that is gone. Such a time has no recorded outcome. */
+export async function hasForgottenTimes(
+  context: ApiContext,
+  { name, times }: BackfillRequest,
+  doneTimes: readonly number[],
+): Promise<boolean> {
+  const { jobs, backfills } = context.backend;
+  const done = new Set(doneTimes);
+  const oldestMs = times.find((atMs) => !done.has(atMs)) ?? Infinity;
+  if (oldestMs >= ((await jobs.get(name))?.job?.createdMs ?? 0)) return false;
+  return (await backfills.hasDroppedRuns(name)) || oldestMs <= ((await lastDeletion(context, name))?.atMs ?? -1);
 }
 
 async function countBackfilled({ backend }: ApiContext, name: string, times: readonly number[]): Promise<number> {
@@ -113,7 +127,7 @@ async function gapWarnings(
   const passed = `${pluralize(count, 'scheduled time')} passed while job ${job.name} was deleted`;
   // The command would repeat every time whose run is gone.
   if (await context.backend.backfills.hasDroppedRuns(job.name)) return [`${passed}; ${UNKNOWN_BACKFILL}`];
-  const command = `carillon job backfill ${shellQuote(job.name)} --missing --skipped --from ${writeInstant(afterMs + 1)} --to ${writeInstant(toMs)}`;
+  const command = `carillon job backfill ${shellQuote(job.name)} --missing --skipped --refuse-unknown --from ${writeInstant(afterMs + 1)} --to ${writeInstant(toMs)}`;
   return [
     `${passed}; ${view.paused ? 'resume the job, then ' : ''}backfill that period, unless you already have: ${command}`,
   ];

@@ -6,8 +6,6 @@ import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
 
 /** Omits the time, so that a command prints it once. */
 export const RERUN_WARNING = 'a time that has already run or is in progress is run again';
-export const UNKNOWN_RESULT_WARNING =
-  'work whose earlier run is no longer kept, or cannot be found, is run again, although it may already be done';
 
 export function repeatWarnings(subject: string, work: Work | undefined): readonly string[] {
   if (work === undefined) return [];

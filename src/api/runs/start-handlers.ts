@@ -43,7 +43,8 @@ import {
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
-import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from './repair-warnings.ts';
+import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { storeInOrder, storePayload } from './store-payload.ts';
 

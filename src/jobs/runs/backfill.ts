@@ -37,3 +37,7 @@ export function describeProgress(
   ] as const;
   return parts.flatMap(([count, label]) => (count === 0 ? [] : `${count} ${label}`)).join(', ');
 }
+
+/** `job backfill --refuse-unknown` looks for this exact text in a server's warnings. */
+export const UNKNOWN_RESULT_WARNING =
+  'work whose earlier run is no longer kept, or cannot be found, is run again, although it may already be done';

@@ -27,7 +27,7 @@ import { withRetries } from '../run/wait.ts';
 import { backfillAll } from './backfill-all.ts';
 import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedText } from './backfill-runs.ts';
 import { backfillMissing } from './backfill-schedules.ts';
-import { checkBackfill, localWarnings } from './check-backfill.ts';
+import { checkBackfill, localWarnings, refuseUnknown } from './check-backfill.ts';
 import { printTime } from './follow-backfill.ts';
 import { addMissedOptions, excludedText, fetchMissed, fetchWithSchedules, type MissedFlags } from './missed-times.ts';
 
@@ -37,6 +37,7 @@ interface BackfillFlags extends ClientFlags, MissedFlags {
   readonly to?: string;
   readonly parallel?: string;
   readonly missing?: boolean;
+  readonly refuseUnknown?: boolean;
   readonly detach?: boolean;
   readonly input?: readonly string[];
   readonly dryRun?: boolean;
@@ -64,6 +65,7 @@ export function addBackfill(job: Command): void {
       'backfill only scheduled times that were missed or lost in a node failure, as listed by carillon job missed',
     );
   addMissedOptions(backfill)
+    .option('--refuse-unknown', "fail if it is no longer known whether one of the job's own times has run; requires a job name and --missing")
     .option('--wait-workflow', 'also wait for the jobs that depend on each run; --parallel then counts workflow runs')
     .option(
       '--input <name=value>',
@@ -104,6 +106,7 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
     session.note(`--to ${to} means 00:00; to include that day, use --to '${to} 23:59'`);
   if (flags.key !== undefined && missing !== true) throw new CodedError('invalid', '--key requires --missing');
   if (flags.asScheduled && missing !== true) throw new CodedError('invalid', '--as-scheduled requires --missing');
+  if (flags.refuseUnknown && (missing !== true || name === undefined)) throw new CodedError('invalid', '--refuse-unknown requires a job name and --missing');
   const query = { ...flags, name, from: from ?? '24h' };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');
@@ -154,6 +157,7 @@ async function backfillJob(
   };
   const isEmpty = missing === true ? times.length === 0 : fromMs > nowMs;
   const check = isEmpty ? undefined : await checkBackfill(session, name, { ...selection, ...options });
+  if (flags.refuseUnknown && !isEmpty) refuseUnknown(name, check);
   // Otherwise the server warns when it starts the backfill.
   if (!detach || dryRun || times.length === 0)
     for (const warning of check?.warnings ?? (await localWarnings(document, Math.min(options.parallel, times.length))))

@@ -1,6 +1,7 @@
 /** Finds the warnings for a backfill before it starts. */
 import type { BackfillCheck } from '../../../api/backfills/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { UNKNOWN_RESULT_WARNING } from '../../../jobs/runs/backfill.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { answerOf, type Document, type Session, withoutWarnings } from '../common/session.ts';
@@ -19,6 +20,16 @@ export async function checkBackfill(
     if (!(error instanceof CodedError) || (error.code === 'invalid' && 'inputs' in request)) throw error;
     return undefined;
   }
+}
+
+/** Throws unless the server knows, for every time, whether it has already run. */
+export function refuseUnknown(name: string, check: BackfillCheck | undefined): void {
+  if (check?.warnings.includes(UNKNOWN_RESULT_WARNING) === false) return;
+  const why = check === undefined ? 'the server could not check them' : 'its older runs are no longer retained';
+  throw new CodedError(
+    'conflict',
+    `these times of job ${name} may already have run, and ${why}. If you have not backfilled them before, or the work is safe to repeat, omit --refuse-unknown`,
+  );
 }
 
 /** The warnings that need no server. Imports on demand, so that other commands do not load the job parser. */

@@ -54,6 +54,26 @@ test('no command is printed once retention may have dropped the runs that filled
   assert.match(await ok(`job why a ${at('12:04')}`), /; it has since been backfilled/);
 });
 
+for (const cause of ['retention', 'another deletion'])
+  test(`the printed command repeats nothing after ${cause} has removed its runs`, SLOW, async () => {
+    const { cli, ok, warnings } = await restored(cause === 'retention' ? { keep_runs: 1 } : {});
+    const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
+    await ok(command);
+    if (cause !== 'retention') {
+      const { error } = await cli('apply -f - --prune --label team=db --yes', '[]');
+      await ok(/job restore-version .*/.exec(error)?.[0] ?? assert.fail(error));
+    }
+
+    for (const again of [command, `${command} --detach`]) {
+      const { out, error } = await cli(again);
+      assert.equal(out, '');
+      assert.match(error, /may already have run.*omit --refuse-unknown/);
+    }
+    const forced = await cli(command.replace(' --refuse-unknown', ''));
+    assert.match(forced.out, /12:02/);
+    assert.match(forced.error, /although it may already be done/);
+  });
+
 test('`job why` tells a deleted job from a deleted history', SLOW, async () => {
   const { ok } = await restored();
 
