@@ -105,8 +105,9 @@ test('after a return to a disk snapshot, the advised command returns only the lo
   node = await startDevNode({ args, directory: snapshot });
   await enqueue('mail', 'after');
   await eventually(2, async () => (await readSpans(openStore(store))).length);
-  await eventually(/archive-ahead.*may run again/s, () => call('GET', 'cluster'));
+  await eventually(/archive-ahead/, () => call('GET', 'cluster'));
   const advice = await call('GET', 'cluster');
+  assert.match(advice, /Runs that finished after the snapshot may run again/);
   const [, command = '', folder = ''] =
     /carillon (restore .*?) and .*delete ([^"]*)\./.exec(advice) ?? assert.fail(advice);
 
