@@ -15,7 +15,7 @@ export async function withRenameWarnings(
   puts: readonly PlannedPut[],
   managed: ReadonlySet<unknown>,
 ): Promise<readonly PlannedPut[]> {
-  const keys = puts.map(({ found, planned }) => (planned.outcome === 'created' ? workKeyOf(found.document) : ''));
+  const keys = puts.map((put) => (put.planned.outcome === 'created' ? workKeyOf(withPlannedSchedule(put)) : ''));
   const copies = new Map(keys.filter((key) => key !== '').map((key): [string, Document[]] => [key, []]));
   if (copies.size === 0) return puts;
   for (const job of await visibleJobs(session)) if (!managed.has(job['name'])) copies.get(workKeyOf(job))?.push(job);
@@ -25,6 +25,12 @@ export async function withRenameWarnings(
     const warning = `has the same command and schedule as job ${namesText(others.map(({ name }) => String(name)))}, which is not in these files, so both will run: if you renamed the job, delete the old one`;
     return { found, planned: { ...planned, warnings: [...(planned.warnings ?? []), warning] } };
   });
+}
+
+/** The server translates words and normalises durations, so only its form is comparable with stored jobs. */
+function withPlannedSchedule({ found, planned }: PlannedPut): Document {
+  const schedule = planned.changes?.find(({ field }) => field === 'schedule')?.after;
+  return typeof schedule === 'string' ? { ...found.document, schedule } : found.document;
 }
 
 async function visibleJobs(session: Session): Promise<readonly Document[]> {

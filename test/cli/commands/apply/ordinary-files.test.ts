@@ -21,6 +21,17 @@ test('plan and apply warn if a renamed job would run under both names', { slow: 
   assert.equal(await warns('apply -f -', jobFile('invoices')), true);
 });
 
+test('a renamed job is recognised if its schedule is stored in another form', { slow: true }, async () => {
+  const { cli } = await virtualCli();
+  for (const schedule of ['weekdays at 9:00', 'daily at 9am UTC', '@every 1d']) {
+    await cli('apply -f -', jobFile('billing', { schedule }));
+
+    const { error } = await cli('plan -f -', jobFile('invoices', { schedule }));
+
+    assert.match(error, /as job billing/, schedule);
+  }
+});
+
 test("Dkron's forward: true is accepted", { slow: true }, async () => {
   const { cli, post, get } = await virtualCli();
   const job = {
