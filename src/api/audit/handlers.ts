@@ -9,6 +9,7 @@ import { BULK_ACTIONS } from '../../scheduler/state/model/bulk-action.ts';
 import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from '../jobs/job-diff.ts';
 import { putJob } from '../jobs/put-job.ts';
+import { restartWarnings } from '../jobs/restarted-schedule.ts';
 import { type JsonOut, shorten, writeJson } from '../json.ts';
 import { OPERATION_ENTRIES, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
@@ -160,6 +161,7 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   const { versions } = await versionsOf(context, request);
   const { job, deleted } = find(versions, request.id, request.name);
   const document = { ...writeDocument(job), defaults: job.defaults };
+  const startedMs = context.clock.now();
   const response = await putJob(context, {
     ...request,
     query: {},
@@ -167,7 +169,10 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
     body: Buffer.from(writeJson(document)),
   });
   const undoesDeletion = (deleted ?? versions[0]?.deleted) !== undefined;
-  return withWarnings(response, undoesDeletion ? await restoreWarnings(context, request.name) : []);
+  return withWarnings(response, [
+    ...(versions[0]?.deleted === undefined ? [] : restartWarnings(job, versions[0].deleted.atMs, startedMs)),
+    ...(undoesDeletion ? await restoreWarnings(context, request.name) : []),
+  ]);
 }
 
 async function versionsOf({ backend }: ApiContext, { name }: ApiRequest) {

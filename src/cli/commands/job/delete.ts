@@ -35,12 +35,16 @@ export function addDelete(group: Command): void {
         // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
         const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
         const nodes = busy === undefined ? [] : busyNodes(itemsOf(busy), name);
+        const paused = before && !isJson && (await storedJob(session, { name }).catch(() => undefined))?.paused;
         const reply = await ask({ operation: 'delete', name });
         print(isJson ? `${reply.text}\n` : `${noun} ${name} is deleted\n`);
         const lost = describeContents(before);
         if (lost !== '' && !isJson) session.note(`deleted with it: ${lost}`);
         await noteUndo(session, name);
         if (!isJson) await noteRestore(session, name);
+        // A pause of a label or of all jobs outlasts the deletion.
+        if (paused && paused.label === undefined)
+          session.note(`${name} was paused: if you restore only its definition, pause it again`);
         if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
       }),
   );
