@@ -403,3 +403,14 @@ test('an HTTP job gets a warning if its JSON body has no content type', () => {
   assert.match(warningsWith(''), /content-type/i);
   assert.doesNotMatch(warningsWith('["Content-Type: application/json"]'), /content-type/i);
 });
+
+test("a timezone that the schedule's own time zone overrides causes a warning", () => {
+  const warningsIn = (timezone: string): readonly string[] =>
+    checkJob(job({ schedule: 'TZ=Asia/Tokyo 0 9 * * *', timezone }), context).warnings;
+
+  assert.deepEqual(warningsIn('Europe/Paris'), [
+    "the schedule's own time zone Asia/Tokyo overrides the timezone Europe/Paris: to use Europe/Paris, remove the time zone from the schedule",
+  ]);
+  assert.deepEqual(warningsIn('Asia/Tokyo'), []);
+  assert.deepEqual(warningsIn(''), []);
+});

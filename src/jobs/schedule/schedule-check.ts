@@ -140,6 +140,10 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
   }
   if (schedule.type === 'cron') {
     const zoneName = zoneOf(schedule, job.timezone, context.defaultZone);
+    if (job.timezone !== '' && job.timezone !== zoneName)
+      warnings.push(
+        `the schedule's own time zone ${zoneName} overrides the timezone ${job.timezone}: to use ${job.timezone}, remove the time zone from the schedule`,
+      );
     warnings.push(legacyZoneWarning(context.zones, zoneName) ?? misleadingZoneWarning(zoneName));
     warnings.push(dayFieldsWarning(job.schedule, schedule.lines[0]));
     const fromMs = Math.max(context.nowMs, job.startsAtMs ?? 0);
