@@ -29,7 +29,7 @@ import { type SavedContext, selectContext } from './contexts.ts';
 import { type Address, connectionFlags, readCaPin, webUiRoot, withScheme } from './server-address.ts';
 import { warningPrinter } from './server-warnings.ts';
 import { withSuggestion } from './suggestions.ts';
-import { printError, printOut } from './terminal.ts';
+import { completeShortWrites, printError, printOut } from './terminal.ts';
 import type { Ask, Call, Reply } from './typed-calls.ts';
 
 /** A JSON object that no server has validated, such as a job in a file. */
@@ -101,7 +101,13 @@ const USER_AGENT = 'carillon-cli/2';
 
 /** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
 export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', ignoreClosedPipe);
+  completeShortWrites();
+  process.stderr.on('error', ignoreClosedPipe);
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE') return;
+    fail(new CodedError('invalid', `the output is incomplete: ${error.message}`), flags);
+    process.exit(CLIENT_FAILED);
+  });
   const isJson = flags.json === true;
   const reporter = createReporter(isJson);
   const where = connectionFlags(flags);

@@ -1,4 +1,5 @@
 /** All text that a client command prints passes through here, so that an error or a payload cannot control the terminal. */
+import { fstatSync, writeFileSync } from 'node:fs';
 
 export function printOut(text: string): void {
   process.stdout.write(escapeControls(text));
@@ -17,6 +18,24 @@ export function printJobOutput(text: string, stream: NodeJS.WriteStream = proces
 /** Replaces the current line of stderr; '' clears it. */
 export function printProgress(text: string): void {
   process.stderr.write(`\r${escapeControls(text)}\x1b[K`);
+}
+
+/**
+ * If stdout is a file, Node ignores a short write, so a full disk could truncate an export or backup without an error.
+ * `writeFileSync` writes the remaining bytes, or throws.
+ */
+export function completeShortWrites(): void {
+  const { stdout } = process;
+  if (stdout.fd === undefined || !fstatSync(stdout.fd).isFile()) return;
+  stdout._write = (bytes: Uint8Array, _encoding: string, done: (error?: Error) => void): void => {
+    try {
+      writeFileSync(stdout.fd, bytes);
+    } catch (error) {
+      done(error as Error);
+      return;
+    }
+    done();
+  };
 }
 
 /** Shows control characters as `\u001b`. JSON keeps its value: there, a carriage return can only be white space. */
