@@ -125,6 +125,7 @@ async function gapWarnings(
     times.push(nextDue({ ...source, cursorMs: times.at(-1) ?? afterMs }) ?? toMs);
   if (count === 0 || (await countBackfilled(context, job.name, times)) === count) return [];
   const passed = `${pluralize(count, 'scheduled time')} passed while job ${job.name} was deleted`;
+  if (job.maxRuns !== null) return [`${passed}; a backfill could exceed max_runs`];
   // The command would repeat every time whose run is gone.
   if (await context.backend.backfills.hasDroppedRuns(job.name)) return [`${passed}; ${UNKNOWN_BACKFILL}`];
   const command = `carillon job backfill ${shellQuote(job.name)} --missing --skipped --refuse-unknown --from ${writeInstant(afterMs + 1)} --to ${writeInstant(toMs)}`;

@@ -24,6 +24,13 @@ test('restoring a definition warns that max_runs counts from zero', SLOW, async 
   assert.match(await restoreAfter(1_000, { max_runs: 1 }), /max_runs counts from zero/);
 });
 
+test('no backfill is suggested that would exceed max_runs', SLOW, async () => {
+  const warnings = await restoreAfter(3 * MINUTE_MS, { max_runs: 1 });
+
+  assert.doesNotMatch(warnings, /carillon job backfill/);
+  assert.match(warnings, /3 scheduled times passed.*could exceed max_runs/);
+});
+
 test('restoring a definition warns if its single time is recent enough to run again', SLOW, async () => {
   assert.match(await restoreAfter(1_000, ONCE), /even if it ran before/);
   assert.doesNotMatch(await restoreAfter(3 * MINUTE_MS, ONCE), /even if it ran before/);
