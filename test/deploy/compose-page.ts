@@ -8,7 +8,12 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 export const PAGE: string = readFileSync(join(projectRoot(), 'docs', 'compose.md'), 'utf8');
 /** compose-recovery.test.ts runs these sections, and compose-manual.test.ts all others. */
-export const RECOVERY_SECTIONS: readonly string[] = ['Continuous backup', 'Undo a deletion', 'Restore a lost cluster'];
+export const RECOVERY_SECTIONS: readonly string[] = [
+  'Continuous backup',
+  'Undo a deletion',
+  'Restore a lost cluster',
+  'Recover from one server',
+];
 
 export function blocksOf(heading: string): readonly ShellBlock[] {
   return shellBlocksOf(sectionOf(heading));

@@ -124,6 +124,25 @@ describe('a deployment with a running application', { skip: skipReason !== undef
       carillon notification test ops`);
   });
 
+  test('after two servers have lost their volumes, the third recovers the cluster with every accepted order', async (t) => {
+    await deployment.shell('rm ~/shop/closed');
+    await untilAccepted(10);
+    // Only the leader is certain to have the most recent orders.
+    await deployment.shell('touch ~/shop/closed');
+    await deployment.shell(`format='{{range .Mounts}}{{if eq .Destination "/data"}}{{.Name}}{{end}}{{end}}'
+      volumes=$(docker inspect --format "$format" $(docker compose ps --quiet s2 s3))
+      docker compose kill s2 s3
+      docker compose rm --force s2 s3
+      docker volume rm $volumes`);
+
+    await deployment.runBlock('Recover from one server');
+
+    await deployment.cluster.untilAllOnline();
+    await deployment.shell('rm ~/shop/closed');
+    await untilAccepted(5);
+    t.diagnostic(await assertBalanced(WORKER_SLOTS));
+  });
+
   test('every block of commands has run', () => {
     for (const heading of RECOVERY_SECTIONS)
       for (const index of blocksOf(heading).keys()) assert.ok(deployment.blocksRun.has(`${heading} ${index}`), heading);

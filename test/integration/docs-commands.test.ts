@@ -196,7 +196,6 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   'docs/disaster-recovery.md': [
     { prefix: 'export CARILLON_TOKEN', skipped: NEEDS_ROOT },
     { prefix: 'sudo', skipped: NEEDS_ROOT },
-    { prefix: 'docker compose', skipped: NEEDS_DOCKER },
     { prefix: 'carillon health --json', skipped: NEEDS_ROOT },
     {
       prefix: 'carillon restore',
