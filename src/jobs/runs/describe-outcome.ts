@@ -17,7 +17,8 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   expired: 'it is after the end of the schedule (expires_at, max_runs)',
   'upstream-failed': 'a job that it depends on failed, was missed or was cancelled in the same workflow run',
   limit: 'a shared limit did not have enough free units in time (start_within)',
-  'window-passed': 'there was no leader, or no node was reachable, until it was more than a minute late',
+  'window-passed':
+    'there was no leader, or no node was reachable, until it was more than a minute late; or the clock jumped past it',
   parents: 'a job that it depends on (after) did not finish with the required outcome in time',
   'no-target': 'no node had a free slot for it in time (start_within)',
   restored: 'it was due after the backup that the cluster was restored from, or its run was waiting then',
