@@ -20,6 +20,7 @@ export const FEATURES = {
   'event-headers': [12, 'Runs receive the headers of NATS messages'],
   'exception-groups': [12, 'Error groups use exception messages'],
   'exit-codes': [15, '`success_exit_codes` and `no_retry_exit_codes`'],
+  'expired-retries': [16, 'A run records that its retry missed the start deadline'],
   'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
   'freeing-space': [13, 'A purge can delete payloads, and on low disk space `keep_runs_for` needs no further run'],
   'full-disks': [14, 'Nodes that take no work because of a full disk are recorded'],

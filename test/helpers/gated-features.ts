@@ -103,6 +103,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'cluster-problems',
   'event-headers',
   'exception-groups',
+  'expired-retries',
   'failure-trends',
   'forwarded-event-keys',
   'full-disks',

@@ -15,7 +15,7 @@ import {
 } from '../../jobs/runs/describe-outcome.ts';
 import { rangesClause, streamWarningsClause } from '../../jobs/runs/describe-ranges.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
-import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { describeExpiredRetry, describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -38,7 +38,6 @@ import {
   indexHeader,
   wallClockIn,
 } from '../request.ts';
-import { expiredRetrySuffix } from '../runs/expired-retry.ts';
 import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
@@ -275,9 +274,8 @@ function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
   const { run, executions } = found;
   if (run.state === 'missed') return `it did not run: ${describeMiss(run.reason, lacking)}`;
   if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was cancelled before it started';
-  const last = executions.at(-1);
-  const expired = last === undefined ? '' : expiredRetrySuffix(job, run, last);
-  if (isFinished(run.state)) return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}${expired}`;
+  if (isFinished(run.state))
+    return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}${describeExpiredRetry(run)}`;
   if (run.state === 'running') return runningText(executions);
   if (run.state === 'delayed' && run.beginsMs !== undefined) return `it waits until ${writeInstant(run.beginsMs)}`;
   return `it waits ${describeWait(run.reason, lacking)}`;

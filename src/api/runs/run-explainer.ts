@@ -3,7 +3,6 @@
  * the holders of shared limits are read once per response.
  */
 import type { Clock } from '../../base/clock.ts';
-import { START_WITHIN_MS_MIN } from '../../jobs/fields/run-fields.ts';
 import type { Units } from '../../jobs/placement/concurrency-limit.ts';
 import { shortageAmong } from '../../jobs/placement/live-shortage.ts';
 import { rateAllows, writeRate } from '../../jobs/placement/rate-limit.ts';
@@ -12,14 +11,13 @@ import { type Blocker, shortageBlocker } from '../../jobs/runs/blockers.ts';
 import { describeEnding, describeReason } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type ExhaustedLimit, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
-import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { describeExpiredRetry, describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { missingParents } from '../../jobs/triggers.ts';
 import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import type { Backend } from '../backend.ts';
 import { isOpen } from '../view-json.ts';
-import { expiredRetrySuffix } from './expired-retry.ts';
 import type { RunFilter } from './list-runs.ts';
 
 const TURN = 'waits for its turn: earlier runs of its job, or with its concurrency key, are still active';
@@ -56,11 +54,9 @@ export class RunExplainer {
     if (state === 'missed') return describeMiss(reason, await this.lacking(run));
     if (state === 'succeeded' || state === 'running') return '';
     if (telling === undefined) return describeReason(reason);
-    const hasWaited = (run.finishedMs ?? 0) - (telling.finishedMs ?? 0) >= START_WITHIN_MS_MIN;
-    const job = telling.state === 'lost' || hasWaited ? (await this.#job(run.job))?.job : undefined;
-    if (job === undefined) return endingOf(telling);
-    const notRetried = describeLostRetry(withRunOptions(job, run.options), { ...telling, outcome: telling.state });
-    return endingOf(telling) + notRetried + expiredRetrySuffix(job, run, telling);
+    if (run.hasExpiredRetry === true) return `${endingOf(telling)}${describeExpiredRetry(run)}`;
+    const lost = telling.state === 'lost' ? await this.#job(run.job) : undefined;
+    return `${endingOf(telling)}${lost === undefined ? '' : describeLostRetry(withRunOptions(lost.job, run.options), { ...telling, outcome: telling.state })}`;
   }
 
   /** The `why` and `blocked_by` fields of a run's response. */

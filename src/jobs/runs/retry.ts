@@ -50,6 +50,11 @@ export function describeLostRetry(
   return `; a lost attempt is tried again only ${job.retry === null ? 'with on_lost: retry' : 'if retry.on names lost'}`;
 }
 
+/** Returns a suffix that explains why a run failed with retries left, or ''. */
+export function describeExpiredRetry({ hasExpiredRetry }: { readonly hasExpiredRetry?: true }): string {
+  return hasExpiredRetry === true ? '; a retry did not start in time (start_within)' : '';
+}
+
 /** `attempt` is the number of attempts on this target that may have started, so refused attempts do not count. */
 export function decideRetry(
   ended: { readonly outcome: ExecutionOutcome; readonly attempt: number; readonly retryInMs?: RetryHint } & RetryFields,

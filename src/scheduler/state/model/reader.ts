@@ -144,6 +144,7 @@ export function runView(row: RunRow): RunView {
   if (row.change !== undefined) optional.change = row.change;
   if (row.options !== undefined) optional.options = row.options;
   if (row.by !== undefined) optional.by = row.by;
+  if (row.hasExpiredRetry !== undefined) optional.hasExpiredRetry = row.hasExpiredRetry;
   if (row.stoppedBy !== undefined) optional.stoppedBy = row.stoppedBy;
   if (row.updatedBy !== undefined) optional.updatedBy = row.updatedBy;
   if (row.retriedAs !== undefined) optional.retriedAs = row.retriedAs;

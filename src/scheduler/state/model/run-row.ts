@@ -91,6 +91,8 @@ export interface RunNotes {
   /** Its scheduled time was already done or in progress when it was requested. */
   readonly isRerun?: true;
   readonly position?: HistoryPosition;
+  /** A retry was due, but missed its start deadline. From feature level 16. */
+  readonly hasExpiredRetry?: true;
   /** A `slow` notification has been sent. */
   readonly isSlow?: true;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */

@@ -102,6 +102,7 @@ export interface RunView extends Attributed {
   /** The run needs parent runs that end at or after this time. */
   readonly needsSinceMs?: number;
   readonly workflow?: WorkflowContext;
+  readonly hasExpiredRetry?: true;
   readonly stoppedBy?: Caller;
   readonly updatedBy?: Caller;
   /** The run that retries it. */

@@ -14,12 +14,13 @@ import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { RESTORE_PAUSE } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
-import { hasEnded, type RunNotes, stateOf, type Wait, type WaitId } from '../model/run-row.ts';
+import { hasEnded, type RunNotes, type RunRow, stateOf, type Wait, type WaitId } from '../model/run-row.ts';
 import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
 import { endTargetWait, type FoundWait, findWait, setWait } from '../queue/job-queue.ts';
 import { passTurn } from '../queue/key-turns.ts';
@@ -64,10 +65,14 @@ export function abandonWait(applying: ApplyContext, found: FoundWait, outcome?: 
   const { ordinal, attempt } = wait;
   if (ordinal === null) return endRun(applying, run, 'missed', missReason(applying, found));
   endTargetWait(applying, run, ordinal);
-  settleTarget(applying, run, outcome ?? (isSkippedTarget(applying, found) ? 'left-out' : 'failed'), [
-    ordinal,
-    attempt - 1,
-  ]);
+  const end = outcome ?? (isSkippedTarget(applying, found) ? 'left-out' : 'failed');
+  settleTarget(applying, end === 'failed' ? withExpiredRetry(applying.state, found) : run, end, [ordinal, attempt - 1]);
+}
+
+function withExpiredRetry(state: State, { run, wait }: FoundWait): RunRow {
+  // `tries` omits the attempts that used up no retry.
+  const isRetry = wait.tries > 0 || (run.targets === 1 && run.hasStarted === true);
+  return isRetry && hasFeature(state, 'expired-retries') ? { ...run, hasExpiredRetry: true } : run;
 }
 
 /** Ends a run or target that was waiting in a backup, for whatever reason: the earlier cluster may have run it. */
