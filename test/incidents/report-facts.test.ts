@@ -58,3 +58,22 @@ test("a cluster problem's incident includes the time for which the problem had t
 
   assert.ok(Math.abs((scene.open()[0]?.sinceMs ?? 0) - foundMs) < 1_000);
 });
+
+for (const [title, receivers, later, count] of [
+  ['one more failure after the first receiver', {}, 1, /^At least 1 failed run$/m],
+  ['two more failures after the first receiver', {}, 2, /^At least 2 failed runs$/m],
+  ['two more failures after a switch to incidents', { team: {} }, 2, /^6 failed runs$/m],
+] as const)
+  test(`the count is true with ${title}`, async () => {
+    const scene = await Scene.start({ receivers });
+    await scene.job();
+    await scene.runWith(undefined);
+    for (let run = 0; run < 4; run += 1) await scene.runWith('no database');
+
+    scene.addReceiver('team', { on: 'incident' });
+    await scene.cluster.runFor(5_000);
+    for (let run = 0; run < later; run += 1) await scene.runWith('no database');
+    await scene.pass(0.5);
+
+    assert.match(scene.texts().at(-1) ?? '', count);
+  });

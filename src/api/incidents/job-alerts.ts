@@ -20,6 +20,7 @@ import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { DropWatch } from './dropped-failures.ts';
 import { failureAlerts, type JobAlert } from './failure-alerts.ts';
+import { UncountedFailures } from './uncounted-failures.ts';
 
 export interface Round {
   readonly reader: DiskReader;
@@ -58,6 +59,7 @@ export class JobAlerts {
   readonly #described = new Map<AttentionKind, { readonly problem: DescribedProblem; readonly atMs: number }>();
   readonly #latest = new Map<Alert['kind'], Readonly<{ key: string; occurrence: unknown; seenMs: number }>>();
   readonly #drops = new DropWatch();
+  readonly #uncounted = new UncountedFailures();
 
   async find(job: TroubledJob, round: Round): Promise<readonly Alert[]> {
     const { entry, status, problems } = job;
@@ -65,7 +67,7 @@ export class JobAlerts {
     this.#foundMs = new Map(others.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? round.monotonicMs]));
     const isAcknowledged = problems.find(isOfFailures)?.taken !== undefined || isInMaintenance(status, round.nowMs);
     const drops = this.#drops.alerts(status, isAcknowledged, round.nowMs);
-    const found = [...failedRuns(job, round), ...drops, ...pastMisses(job, round)];
+    const found = [...failedRuns(job, round, this.#uncounted), ...drops, ...pastMisses(job, round)];
     for (const problem of others) found.push(...(await this.#ofProblem(problem, round)));
     // The missed times of queue schedules stay listed for weeks, during which they must not hide other problems.
     const reported = found.filter(
@@ -133,7 +135,7 @@ function isOfFailures({ kind }: JobProblem): boolean {
   return kind === 'failed-run' || kind === 'unretried-failures';
 }
 
-function failedRuns(job: TroubledJob, round: Round): readonly JobAlert[] {
+function failedRuns(job: TroubledJob, round: Round, uncounted: UncountedFailures): readonly JobAlert[] {
   const { entry, status, problems } = job;
   const { nowMs } = round;
   const problem = problems.find(isOfFailures);
@@ -151,7 +153,7 @@ function failedRuns(job: TroubledJob, round: Round): readonly JobAlert[] {
       isAcknowledged: problem?.taken !== undefined || isInMaintenance(status, nowMs),
       nextMs: isPaused ? Number.POSITIVE_INFINITY : entry.nextMs,
       isQueue,
-    }),
+    }).map((alert) => uncounted.mark(alert, entry.uid, status, round.reader)),
   );
 }
 
