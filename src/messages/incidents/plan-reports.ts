@@ -148,7 +148,7 @@ function refreshed({ incident, unsent }: TrackedIncident, current: Incident | un
   };
 }
 
-/** By job: whether its only other trouble is stray failures. A problem that is not reported yet counts too. */
+/** By job: whether its only other trouble is stray failures. A problem that is not reported yet counts too, but past drops do not. */
 function troublesOf(
   open: readonly TrackedIncident[],
   groups: ReadonlyMap<string, readonly Alert[]>,
@@ -159,7 +159,8 @@ function troublesOf(
     if (incident.kind === STRAY_FAILURES) for (const job of incident.names) add(job, true);
   for (const alerts of groups.values())
     for (const { job, kind, state } of alerts)
-      if (job !== undefined && state !== 'past') add(job, kind === STRAY_FAILURES || state === 'stray');
+      if (job !== undefined && state !== 'past' && kind !== DROPPED_FAILURES)
+        add(job, kind === STRAY_FAILURES || state === 'stray');
   return troubles;
 }
 

@@ -5,7 +5,7 @@
  */
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { type Alert, firstNames, incidentOf, STRAY_FAILURES } from './alerts.ts';
-import type { Incident, IncidentChange } from './report.ts';
+import { DROPPED_FAILURES, type Incident, type IncidentChange } from './report.ts';
 
 export interface TrackedIncident {
   /** As of its latest change. */
@@ -106,8 +106,9 @@ function withNews(tracked: TrackedIncident, current: Incident, nowMs: number): T
 
 /** The few jobs that keep an incident open must not hide the next outage of all the others. */
 function hasShrunk({ incident, unsent }: TrackedIncident, alerts: readonly Alert[]): boolean {
+  if (incident.kind === STRAY_FAILURES || incident.kind === DROPPED_FAILURES) return false;
   const left = alerts.filter(({ job }) => job !== undefined).length;
-  return unsent === null && incident.kind !== STRAY_FAILURES && left > 0 && left <= incident.jobs / 2;
+  return unsent === null && left > 0 && left <= incident.jobs / 2;
 }
 
 function withFewerJobs(tracked: TrackedIncident, incident: Incident, nowMs: number): TrackedIncident {
@@ -140,5 +141,7 @@ function relapsesAfter({ incident, goneMs, relapses }: TrackedIncident, nowMs: n
 /** The alert of a cluster problem already lasts until the problem has stayed away. */
 function quietMsOf({ incident, relapses }: TrackedIncident): number {
   if (incident.jobs === 0) return 0;
+  // A job stays at its limit, so its next failure is likely to drop another run.
+  if (incident.kind === DROPPED_FAILURES) return QUIET_MS[relapses + 1] ?? QUIET_MS_MAX;
   return incident.kind === STRAY_FAILURES ? HOUR_MS : (QUIET_MS[relapses] ?? QUIET_MS_MAX);
 }
