@@ -8,6 +8,7 @@
 
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import { JumpGuard } from '../base/jump-guard.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
 import { type BackupStore, backupName, NameTakenError } from './backup-store.ts';
 import type { BackupCatalog, StoredBackup } from './catalog.ts';
@@ -74,6 +75,7 @@ export function startBackupSchedule(options: ScheduleOptions): () => void {
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #signal: AbortSignal;
+  readonly #jumpGuard: JumpGuard;
   /** The newest backup that this leader has verified. A file alone proves nothing: its verification may have failed. */
   #newest: StoredBackup | undefined;
   /** When the next missing backup is or was due; null if not computed. */
@@ -91,11 +93,13 @@ export class BackupSchedule {
   constructor(options: ScheduleOptions, signal: AbortSignal) {
     this.#options = options;
     this.#signal = signal;
+    this.#jumpGuard = new JumpGuard(options.clock);
   }
 
   /** Takes a backup if one is due, and resolves when it is done. Never rejects. */
   async poll(): Promise<void> {
     const { isLeader, hadJobs, clock } = this.#options;
+    const isJumpPending = this.#jumpGuard.pendingMs(clock.now()) > 0;
     const wasClockAhead = Math.max(this.#newest?.atMs ?? 0, this.#retryAtMs - RETRY_MS) > clock.now();
     if (!isLeader() || !hadJobs() || wasClockAhead) {
       this.#newest = undefined;
@@ -103,6 +107,9 @@ export class BackupSchedule {
       this.#retryAtMs = 0;
       this.#deletions.expected = [];
       this.#options.onOutcome?.(undefined);
+    } else if (isJumpPending) {
+      // A backup would be dated in the future, and displace a real one. The metrics keep their last values.
+      return;
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
       await this.#attempt().catch((error: unknown) => this.#fail(error));
     } else if (!this.#isDue() && !this.#isWorking && clock.now() >= this.#removalRetryAtMs) {
@@ -174,7 +181,10 @@ export class BackupSchedule {
   #expect(backups: readonly StoredBackup[]): void {
     const { keep, everyMs, isLeader } = this.#options;
     const { atMs: verifiedMs = 0 } = this.#newest ?? {};
-    if (isLeader()) this.#deletions.expected = scheduledAmong(backups, everyMs).slice(0, keep).filter(({ atMs }) => atMs <= verifiedMs);
+    if (isLeader())
+      this.#deletions.expected = scheduledAmong(backups, everyMs)
+        .slice(0, keep)
+        .filter(({ atMs }) => atMs <= verifiedMs);
   }
 
   async #findVerified(backups: readonly StoredBackup[], signal: AbortSignal): Promise<StoredBackup | undefined> {
@@ -245,6 +255,9 @@ export class BackupSchedule {
     if (hasNewest && this.#isDue()) this.#lostInRow = 0;
     if (loss !== undefined && hasNewest) onLoss?.(loss);
     else if (loss !== undefined) this.#onNewestLost(loss);
+    const listed = [...listing.own, ...listing.others].find(({ name }) => name === this.#newest?.name);
+    // The file has changed since its verification, so the next poll verifies it again.
+    if (listed !== undefined && listed.bytes !== this.#newest?.bytes) [this.#newest, this.#dueMs] = [undefined, null];
     return listing.own.filter(({ atMs }) => atMs <= clock.now());
   }
 

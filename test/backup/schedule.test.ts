@@ -305,6 +305,38 @@ describe('scheduled backups', () => {
     // The unreadable file might be another cluster's, so it does not prevent a new backup.
     assert.deepEqual([...files.keys()], [OLDER, NEWER, 'carillon-dev-20260105T010000Z.jsonl.gz']);
   });
+
+  test('a clock jump causes a backup only once it has lasted a minute', async () => {
+    const { clock, files, poll, metric } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
+    await poll();
+    clock.skewMs = 48 * HOUR_MS;
+
+    for (const waitMs of [45_000, 15_000]) {
+      await poll();
+      assert.deepEqual([[...files.keys()], metric('carillon_backup_late_seconds')], [[NEWER], 0]);
+      clock.advance(waitMs);
+    }
+    await poll();
+
+    assert.deepEqual([...files.keys()], ['carillon-dev-20260107T000100Z.jsonl.gz']);
+  });
+
+  test('the newest backup is reported and replaced if it is truncated later', async () => {
+    const { clock, files, poll, notifications, losses, readBack } = setup(Date.UTC(2026, 0, 5));
+    await poll();
+    files.set(NEWER, BACKUP.length - 20);
+    readBack(BACKUP.subarray(0, -20));
+
+    clock.advance(60_000);
+    await poll();
+    await poll();
+    assert.match(notifications.join(), /did not pass verification/);
+    readBack(BACKUP);
+    clock.advance(300_000);
+    await poll();
+
+    assert.deepEqual([[...files.keys()], losses], [['carillon-dev-20260105T000600Z.jsonl.gz'], []]);
+  });
 });
 
 function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false } = {}) {

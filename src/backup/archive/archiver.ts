@@ -11,6 +11,7 @@
  */
 import { pauseOn, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { JumpGuard } from '../../base/jump-guard.ts';
 import type { SeriesSets } from '../../base/telemetry.ts';
 import { type BaseOptions, storeBase } from './base-backup.ts';
 import { BaseChecks } from './base-checks.ts';
@@ -84,6 +85,7 @@ export class Archiver {
   /** Outlasts a leadership, so that a hanging store never holds more than one call of each task. */
   readonly #running = new Map<Task, Promise<void>>();
   readonly #endCheck: EndCheck;
+  readonly #jumpGuard: JumpGuard;
   #leadership: Leadership | undefined;
   /** The shipper of the previous leadership, for as long as `stop` may use it. */
   #former: { readonly shipper: Shipper; readonly untilMs: number } | undefined;
@@ -92,6 +94,7 @@ export class Archiver {
   constructor(options: ArchiverOptions) {
     this.#options = options;
     this.#endCheck = new EndCheck(options);
+    this.#jumpGuard = new JumpGuard(options.clock);
     this.#startedMs = options.clock.now();
   }
 
@@ -151,7 +154,9 @@ export class Archiver {
 
   /** Starts the tasks that are due, and resolves when those have ended. Never rejects. */
   async tick(): Promise<void> {
-    const { retainLog, appliedIndex, metrics } = this.#options;
+    const { retainLog, appliedIndex, metrics, clock } = this.#options;
+    // The guard needs frequent readings to see when a jump starts and ends.
+    this.#jumpGuard.pendingMs(clock.now());
     const leadership = this.#followLeadership();
     if (this.#recentIndexes.push(appliedIndex()) > RETAINED_TICKS) this.#recentIndexes.shift();
     retainLog((leadership === undefined ? this.#recentIndexes[0] : leadership.shipper?.index) ?? 0);
@@ -270,9 +275,9 @@ export class Archiver {
       await inventory.checkSegments();
       leadership.scrub ??= new SegmentScrub(this.#options.reportedDamage());
       for (const file of await leadership.scrub.step(timeline, shipper.baseIndex)) {
-inventory.explain(file.first);
+        inventory.explain(file.first);
         if (file.last > shipper.baseIndex) shipper.recordGap(file.last, `${pathOf(file)} is damaged`);
-}
+      }
     }
     // Where scheduled backups are no bases, retention needs a base backup for each of them.
     const { uuid, loggedMs = 0 } = scheduled.own[0]?.head ?? {};
@@ -282,6 +287,8 @@ inventory.explain(file.first);
       shipper.index > shipper.baseIndex
     )
       shipper.replayMs = Math.max(shipper.replayMs, REPLAY_MS_MAX + 1);
+    // A brief clock jump must not expire the log.
+    if (this.#jumpGuard.pendingMs(this.#options.clock.now()) > 0) return;
     const onFloor = (index: number): void => {
       inventory.floor = Math.max(inventory.floor, index);
       shipper.unbrokenAfter = Math.max(shipper.unbrokenAfter, index);

@@ -44,6 +44,8 @@ export class ArchivedCluster {
   retainedAfter = 0;
   /** The log acts as if it were compacted up to here. */
   compactedIndex = 0;
+  /** How far the archiver's wall clock is ahead. */
+  skewMs = 0;
   #elapsedMs = 0;
 
   private constructor(folder: string) {
@@ -75,7 +77,10 @@ export class ArchivedCluster {
     const catalog = new BackupCatalog(store, { ...owner, formerClusters: () => [] });
     return new Archiver({
       ...{ ...owner, store, log: silentLog, keep: 14, everyMs: 0, keepMs: null },
-      clock: Object.assign(new SystemClock(), { now: () => cluster.nowMs, monotonic: () => this.#elapsedMs }),
+      clock: Object.assign(new SystemClock(), {
+        now: () => cluster.nowMs + this.skewMs,
+        monotonic: () => this.#elapsedMs,
+      }),
       metrics: {
         replace: (_name, [sample]) => {
           this.lagSeconds = sample?.value;

@@ -123,6 +123,22 @@ test('the log is kept back to the oldest scheduled backup, or for backup-log-kee
   assert.deepEqual(await archived.replayed(), last);
 });
 
+test('retention follows a clock jump only once it has lasted a minute', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  archived.archiver = archived.newArchiver({ everyMs: 3_600_000, keepMs: 3_600_000 });
+  const early = await archived.ship();
+  await archived.ship();
+  await archived.takeScheduled();
+  await archived.tick(10);
+
+  archived.skewMs = 7_200_000;
+  await archived.tick(15);
+  assert.deepEqual(await archived.replayed({ untilMs: early.loggedMs }), early);
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(archived.files('log'), []);
+});
+
 test("retention removes a predecessor's timeline, but never another cluster's", SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
   const folderOf = (uuid: string): string => join(archived.folder, 'archive', `test.${uuid}`);
