@@ -43,9 +43,9 @@ export async function rerunWarnings(
 ): Promise<readonly string[]> {
   const { count, unknown, doneTimes } = reruns ?? (await context.backend.backfills.reruns(wanted));
   if (wanted.isMissingOnly) {
-const isUnknown = unknown > 0 || ('name' in wanted && (await hasForgottenTimes(context, wanted, doneTimes)));
+    const isUnknown = unknown > 0 || ('name' in wanted && (await hasForgottenTimes(context, wanted, doneTimes)));
     return [...(await missingWarnings(context)), ...(isUnknown ? [UNKNOWN_RESULT_WARNING] : [])];
-}
+  }
   return count === 0
     ? []
     : [

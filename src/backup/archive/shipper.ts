@@ -182,9 +182,9 @@ export class Shipper {
       const files = await this.timeline.segments(folder);
       const listed = new Set(files.map(({ last }) => last));
       if (expected.some(({ last }) => !listed.has(last))) {
-this.#options.onLoss?.('recent segments of the archive');
-this.inventory.explain(folder);
-}
+        this.#options.onLoss?.('recent segments of the archive');
+        this.inventory.explain(folder);
+      }
       const stored = new Set(files.map(({ last, bytes }) => `${last} ${bytes}`));
       const lost = expected.findLast(({ last, bytes }) => !stored.has(`${last} ${bytes}`));
       if (lost !== undefined) this.recordGap(lost.last, 'a segment of the archive has vanished or changed');
@@ -255,7 +255,8 @@ this.inventory.explain(folder);
   }
 
   recordGap(index: number, why: string): void {
-    if (this.hasBase && index >= this.baseIndex) this.#options.log.warn(`continuous backup needs a new base backup: ${why}`);
+    if (this.hasBase && index >= this.baseIndex)
+      this.#options.log.warn(`continuous backup needs a new base backup: ${why}`);
     this.unbrokenAfter = Math.max(this.unbrokenAfter, index);
   }
 }

@@ -137,21 +137,25 @@ test("each review reads a further part of the earlier leaders' segments", SLOW, 
 
 for (const kind of ['base', 'log'] as const)
   for (const isNeeded of [true, false])
-    test(`a deleted ${kind} file of an earlier leader is reported${isNeeded ? ', and replaced' : ''}`, SLOW, async (t) => {
-      const archived = await ArchivedCluster.start(t);
-      for (let count = 0; count < 3; count += 1) await archived.ship();
-      if (!isNeeded) await archived.takeScheduled();
-      archived.archiver = archived.newArchiver({ everyMs: 3_600_000 });
-      const last = await archived.ship();
-      await archived.tick(REVIEW_TICKS);
+    test(
+      `a deleted ${kind} file of an earlier leader is reported${isNeeded ? ', and replaced' : ''}`,
+      SLOW,
+      async (t) => {
+        const archived = await ArchivedCluster.start(t);
+        for (let count = 0; count < 3; count += 1) await archived.ship();
+        if (!isNeeded) await archived.takeScheduled();
+        archived.archiver = archived.newArchiver({ everyMs: 3_600_000 });
+        const last = await archived.ship();
+        await archived.tick(REVIEW_TICKS);
 
-      rmSync(archived.files(kind)[kind === 'log' ? 1 : 0] ?? '');
-      await archived.tick(4 * REVIEW_TICKS);
+        rmSync(archived.files(kind)[kind === 'log' ? 1 : 0] ?? '');
+        await archived.tick(4 * REVIEW_TICKS);
 
-      assert.deepEqual(await archived.replayed(), last);
-      assert.equal(archived.losses.length, 1);
-      assert.equal(archived.files('base').length, Number(kind === 'log') + Number(isNeeded));
-    });
+        assert.deepEqual(await archived.replayed(), last);
+        assert.equal(archived.losses.length, 1);
+        assert.equal(archived.files('base').length, Number(kind === 'log') + Number(isNeeded));
+      },
+    );
 
 test('steady deletion of the oldest segments is reported once', SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);

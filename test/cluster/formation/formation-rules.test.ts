@@ -384,7 +384,8 @@ const CASES: readonly Case[] = [
     expected: { type: 'join', clusterUuid: NEW, voters: [1, 3].map(idOf) },
   },
   {
-    title: "an empty server with a voter's name is advised to restore its directory, or to replace the voter once there is a quorum",
+    title:
+      "an empty server with a voter's name is advised to restore its directory, or to replace the voter once there is a quorum",
     self: 4,
     name: 's3',
     peers: [member(1, TRIO)],

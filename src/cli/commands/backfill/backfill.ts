@@ -65,7 +65,10 @@ export function addBackfill(job: Command): void {
       'backfill only scheduled times that were missed or lost in a node failure, as listed by carillon job missed',
     );
   addMissedOptions(backfill)
-    .option('--refuse-unknown', "fail if it is no longer known whether one of the job's own times has run; requires a job name and --missing")
+    .option(
+      '--refuse-unknown',
+      "fail if it is no longer known whether one of the job's own times has run; requires a job name and --missing",
+    )
     .option('--wait-workflow', 'also wait for the jobs that depend on each run; --parallel then counts workflow runs')
     .option(
       '--input <name=value>',
@@ -106,7 +109,8 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
     session.note(`--to ${to} means 00:00; to include that day, use --to '${to} 23:59'`);
   if (flags.key !== undefined && missing !== true) throw new CodedError('invalid', '--key requires --missing');
   if (flags.asScheduled && missing !== true) throw new CodedError('invalid', '--as-scheduled requires --missing');
-  if (flags.refuseUnknown && (missing !== true || name === undefined)) throw new CodedError('invalid', '--refuse-unknown requires a job name and --missing');
+  if (flags.refuseUnknown && (missing !== true || name === undefined))
+    throw new CodedError('invalid', '--refuse-unknown requires a job name and --missing');
   const query = { ...flags, name, from: from ?? '24h' };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');
