@@ -120,13 +120,15 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
   const { method, key, query = {}, body = new Uint8Array(0), signal } = request;
   const { AwsV4Signer } = await import('aws4fetch');
   const path = key.split('/').map(encodeURIComponent).join('/');
+  // The signature has %20 for a space, and a store may read + as a plus sign.
+  const search = String(new URLSearchParams(query)).replaceAll('+', '%20');
   if (signingKeys.size > SIGNING_KEYS_MAX) signingKeys.clear();
   const signer = new AwsV4Signer({
     ...account,
     service: 's3',
     cache: signingKeys,
     method,
-    url: `${base}/${path}?${new URLSearchParams(query)}`,
+    url: `${base}/${path}?${search}`,
     headers: { ...request.headers, ...(request.isExclusive && { 'If-None-Match': '*' }), ...checksumsOf(method, body) },
   });
   const { url, headers } = await signer.sign();

@@ -36,20 +36,33 @@ test('requests to a store share a connection', async (t) => {
   assert.equal(ports.size, 1);
 });
 
+test('a space in a query is sent as it is signed, since a store may read + as a plus sign', async (t) => {
+  const { store, urls } = await storeWith(t, [page('a', true, 'b c+d'), page('b', false, '')]);
+
+  await store.at('my backups').list('');
+
+  assert.equal(urls[1], '/bucket/?list-type=2&prefix=my%20backups%2F&continuation-token=b%20c%2Bd');
+});
+
 function page(key: string, isTruncated: boolean, token: string): string {
   const end = `<IsTruncated>${isTruncated}</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`;
   return `<ListBucketResult>${end}<Contents><Key>${key}</Key><Size>1</Size></Contents></ListBucketResult>`;
 }
 
-async function storeWith(t: TestContext, pages: readonly string[]): Promise<{ store: TreeStore; ports: Set<unknown> }> {
+async function storeWith(
+  t: TestContext,
+  pages: readonly string[],
+): Promise<{ store: TreeStore; ports: Set<unknown>; urls: unknown[] }> {
   const ports = new Set<unknown>();
+  const urls: unknown[] = [];
   let requests = 0;
   const server = createServer((request, response) => {
     ports.add(request.socket.remotePort);
+    urls.push(request.url);
     response.writeHead(requests < 5 ? 200 : 403).end(pages[requests++] ?? pages.at(-1));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { store: openS3Store('s3://bucket', { ...S3_VARIABLES, AWS_ENDPOINT_URL: endpoint }), ports };
+  return { store: openS3Store('s3://bucket', { ...S3_VARIABLES, AWS_ENDPOINT_URL: endpoint }), ports, urls };
 }
