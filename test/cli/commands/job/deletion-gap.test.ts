@@ -102,3 +102,21 @@ for (const [fields, expected] of [
   test(`restoring a job with ${JSON.stringify(fields)} counts only times that would have run`, SLOW, async () => {
     assert.match((await restored(fields)).warnings, expected);
   });
+
+test('the printed command includes a time that was still waiting for its jitter at the deletion', SLOW, async () => {
+  const { cli, ok, warnings } = await restored({ jitter: '1m' });
+  const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
+
+  const { out, error } = await cli(command);
+
+  assert.deepEqual(out.match(/^\S+/gm), ['12:01', '12:02', '12:03', '12:04'].map(at));
+  assert.doesNotMatch(error, /history.*is gone/);
+  assert.equal(await ok(command), '');
+});
+
+test('the printed command omits a time whose jitter had elapsed before the deletion', SLOW, async () => {
+  const { ok, warnings } = await restored({ jitter: '2s' });
+  const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
+
+  assert.deepEqual((await ok(command)).match(/^\S+/gm), ['12:02', '12:03', '12:04'].map(at));
+});
