@@ -11,6 +11,7 @@ const at = (time: string): string => `2026-01-01T${time}:00Z`;
 async function restored(fields: object = {}, names: readonly string[] = ['a']) {
   const world = await virtualCli();
   const { cli, cluster, post, settle } = world;
+  if ('calendars' in fields) await cli('calendar put holidays -', '2025-12-31\n2030-01-01\n');
   cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
   const job = {
     command: 'true',
@@ -120,3 +121,15 @@ test('the printed command omits a time whose jitter had elapsed before the delet
 
   assert.deepEqual((await ok(command)).match(/^\S+/gm), ['12:02', '12:03', '12:04'].map(at));
 });
+
+test(
+  'the printed command includes a time that a calendar had moved before it waited for its jitter',
+  SLOW,
+  async () => {
+    const moved = { schedule: '1,2 12 31 12 *', calendars: ['holidays'], on_closed: 'next', jitter: '1m' };
+    const { ok, warnings } = await restored(moved);
+    const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
+
+    assert.deepEqual((await ok(command)).match(/^\S+/gm), ['12:01', '12:02'].map(at));
+  },
+);
