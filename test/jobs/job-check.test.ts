@@ -412,5 +412,6 @@ test("a timezone that the schedule's own time zone overrides causes a warning", 
     "the schedule's own time zone Asia/Tokyo overrides the timezone Europe/Paris: to use Europe/Paris, remove the time zone from the schedule",
   ]);
   assert.deepEqual(warningsIn('Asia/Tokyo'), []);
+  assert.deepEqual(warningsIn('asia/tokyo'), []);
   assert.deepEqual(warningsIn(''), []);
 });

@@ -140,7 +140,7 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
   }
   if (schedule.type === 'cron') {
     const zoneName = zoneOf(schedule, job.timezone, context.defaultZone);
-    if (job.timezone !== '' && job.timezone !== zoneName)
+    if (job.timezone !== '' && context.zones.table(job.timezone)?.zone !== timing.zone.zone)
       warnings.push(
         `the schedule's own time zone ${zoneName} overrides the timezone ${job.timezone}: to use ${job.timezone}, remove the time zone from the schedule`,
       );
