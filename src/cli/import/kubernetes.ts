@@ -117,7 +117,9 @@ function retryFields(job: Fields, notes: string[]): Fields {
   const seconds = numberIn(job, 'activeDeadlineSeconds');
   const retries = numberIn(job, 'backoffLimit') ?? 6;
   if (seconds !== undefined && retries > 0)
-    notes.push(`activeDeadlineSeconds covers all attempts together, but timeout applies to each of ${retries + 1}`);
+    notes.push(
+      `activeDeadlineSeconds covers all attempts together, but timeout applies to each of the ${retries + 1} attempts`,
+    );
   // A Job that has exceeded its deadline is not retried.
   const outcomes = seconds === undefined ? {} : { on: ['failed', 'lost'] };
   return {
