@@ -74,6 +74,22 @@ test('a backlog behind a pause without an end is shown early, and later reported
   assert.deepEqual([scene.open(), scene.heard(), scene.heard('eager')], [[], [], []]);
 });
 
+test('an acknowledged failure does not hide the backlog behind the pause that followed it', async () => {
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
+  await scene.queue({ retries: 0 });
+  const worker = scene.worker('throwing');
+  await scene.enqueue(5);
+  await scene.pass(1);
+  await scene.ok('POST /v1/jobs/work/take?kind=unretried-failures');
+  await scene.ok('POST /v1/jobs/work/pause?reason=outage');
+  worker.mode = 'working';
+  await scene.enqueue(5);
+
+  await scene.pass(19);
+
+  assert.match(scene.texts().join('\n'), /paused, with 5 runs waiting/);
+});
+
 test('a paused backlog is no problem at level 15, where older servers would apply its acknowledgement differently', async () => {
   const scene = await Scene.start({ level: 15 });
   await scene.queue();

@@ -42,7 +42,6 @@ const DESCRIBED_MS = 15_000;
 /** A problem opens no incident of its own while the job has one of these. */
 const EXPLANATIONS: Readonly<Partial<Record<Alert['kind'], readonly Alert['kind'][]>>> = {
   'unattended-backlog': ['missed', 'missed-deadline'],
-  'paused-backlog': ['failed-run'],
   'slow-run': ['missed-deadline'],
   'growing-backlog': ['failing-attempts', 'unattended-backlog', 'slow-run', 'missed', 'missed-deadline'],
 };
