@@ -99,3 +99,12 @@ async function tryReadHead(store: BackupStore, name: string): Promise<Pick<Store
     return { readError: `${name}: ${messageOf(error)}` };
   }
 }
+
+export function isFull({ head }: StoredBackup): boolean {
+  return head?.isJobsOnly !== true;
+}
+
+/** The schedule takes only the first full backup of each interval, so the others are manual. Both lists are newest first. */
+export function scheduledAmong(backups: readonly StoredBackup[], everyMs: number): readonly StoredBackup[] {
+  return backups.filter(isFull).filter(({ atMs }, at, full) => (full[at + 1]?.atMs ?? -1) < atMs - (atMs % everyMs));
+}

@@ -11,7 +11,7 @@ import { messageOf } from '../base/errors.ts';
 import { JumpGuard } from '../base/jump-guard.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
 import { type BackupStore, backupName, NameTakenError } from './backup-store.ts';
-import type { BackupCatalog, StoredBackup } from './catalog.ts';
+import { type BackupCatalog, isFull, type StoredBackup, scheduledAmong } from './catalog.ts';
 import { DeletionCheck } from './deletions.ts';
 import { verifyStored } from './verify-stored.ts';
 
@@ -283,13 +283,4 @@ export class BackupSchedule {
     show('carillon_backup_bytes', atMs === null ? undefined : bytes);
     show('carillon_backup_late_seconds', Math.max(0, nowMs - (this.#dueMs ?? nowMs)) / 1_000);
   }
-}
-
-function isFull({ head }: StoredBackup): boolean {
-  return head?.isJobsOnly !== true;
-}
-
-/** The schedule takes only the first full backup of each interval, so the others are manual. Both lists are newest first. */
-function scheduledAmong(backups: readonly StoredBackup[], everyMs: number): readonly StoredBackup[] {
-  return backups.filter(isFull).filter(({ atMs }, at, full) => (full[at + 1]?.atMs ?? -1) < atMs - (atMs % everyMs));
 }

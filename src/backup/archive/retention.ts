@@ -1,7 +1,7 @@
 /** Removes the part of the archive that precedes the oldest scheduled backup. */
 import type { Clock } from '../../base/clock.ts';
 import type { TreeStore } from '../backup-store.ts';
-import type { BackupListing } from '../catalog.ts';
+import { type BackupListing, scheduledAmong } from '../catalog.ts';
 import type { BaseChecks } from './base-checks.ts';
 import { readSpan } from './span.ts';
 import { type ArchiveFile, type Base, listTimelines, type Timeline } from './timeline.ts';
@@ -36,11 +36,12 @@ export async function applyRetention(
   const lineage = [timeline.name.uuid, ...formerUuids()];
   // A backup that cannot be read may be this cluster's. It is never deleted, so it counts only until it would have been.
   const unreadable = scheduled.others.filter(({ head }) => head === undefined);
-  const newest = [...scheduled.own, ...unreadable].sort((left, right) => right.atMs - left.atMs).slice(0, keep);
-  const times = [...scheduled.own, ...newest].map(({ head, atMs }) => head?.loggedMs ?? atMs);
+  const all = [...scheduled.own, ...unreadable].sort((left, right) => right.atMs - left.atMs);
+  const times = [...scheduled.own, ...all.slice(0, keep)].map(({ head, atMs }) => head?.loggedMs ?? atMs);
   const oldestMs = times.length === 0 ? 0 : Math.min(...times);
   // If scheduled backups are missing, the archive's own base backups still cover their period.
-  const coveredMs = Math.max(oldestMs - (keep - newest.length) * everyMs, bases[0]?.loggedMs ?? 0);
+  const missing = Math.max(0, keep - scheduledAmong(all, everyMs).length);
+  const coveredMs = Math.max(oldestMs - missing * everyMs, bases[0]?.loggedMs ?? 0);
   const fromMs = Math.max(Math.min(oldestMs, coveredMs), clock.now() - (keepMs ?? Infinity));
   const floor = await checks.lastIntact(bases.filter(({ loggedMs }) => loggedMs <= fromMs));
   if (floor === undefined) return;

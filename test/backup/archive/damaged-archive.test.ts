@@ -78,18 +78,24 @@ test('retention keeps what precedes a damaged base backup that is no longer the 
   assert.deepEqual(await archived.replayed({ untilMs: between.loggedMs }), between);
 });
 
-test('a backup shortens the history only once backup-keep backups exist', SLOW, async (t) => {
+test('a backup shortens the history only once backup-keep scheduled backups exist', SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
   archived.archiver = archived.newArchiver({ keep: 2, everyMs: 3_600_000 });
   const early = await archived.ship();
   await archived.ship();
 
-  await archived.takeScheduled();
-  await archived.tick(REVIEW_TICKS);
-  assert.deepEqual(await archived.replayed({ untilMs: early.loggedMs }), early);
+  // The second backup of an interval is a manual one.
+  for (let backups = 0; backups < 2; backups += 1) {
+    await archived.takeScheduled();
+    await archived.tick(REVIEW_TICKS);
+    assert.deepEqual(await archived.replayed({ untilMs: early.loggedMs }), early);
+    await archived.ship();
+  }
+  archived.cluster.jump(3_600_000);
   await archived.ship();
   await archived.takeScheduled();
-  await archived.tick(REVIEW_TICKS);
+  // Retention waits for a minute after a clock jump.
+  await archived.tick(2 * REVIEW_TICKS);
 
   assert.deepEqual(archived.files('base'), []);
 });
