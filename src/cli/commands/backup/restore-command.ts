@@ -50,7 +50,7 @@ export function restoreCommand(): Command {
       '--start-empty',
       'restore nothing, and let a cluster with await-restore accept writes; the backups are kept',
     )
-    .option('--all-jobs', 'like --job for each job in the backup')
+    .option('--all-jobs', 'like --job for each job in the backup, except the built-in job of carillon exec')
     .option('--merge', 'with --job: add to a job that has been created again, and keep its definition')
     .option('--dry-run', 'with --job: show what would be restored, and change nothing')
     .option('--yes', 'with --job: do not ask for confirmation on a terminal')
