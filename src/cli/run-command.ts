@@ -41,6 +41,10 @@ Client commands print an error and exit with status 125 if the request fails.`,
     program.addCommand(devCommand(version)).addCommand(serverCommand(version)).addCommand(agentCommand(version));
     if (!isNode) await registerClientCommands(program);
   }
+  if (!isNode)
+    program.hook('preAction', async (_program: Command, command: Command): Promise<void> => {
+      (await import('./commands/common/session.ts')).failOnIncompleteOutput(command.opts());
+    });
   arrangeHelp(program, process.argv.includes('-h'));
   await program.parseAsync();
 }

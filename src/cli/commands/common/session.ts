@@ -99,15 +99,19 @@ const NAMES: OptionNames = {
 /** Servers adapt to older CLI versions, which send `carillon-cli`, `carillon` or no user agent. */
 const USER_AGENT = 'carillon-cli/2';
 
-/** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
-export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
+/** Exits with status 125 if stdout cannot take all of the output, unless its reader has closed the pipe. */
+export function failOnIncompleteOutput(flags: Pick<ClientFlags, 'json'>): void {
   completeShortWrites();
-  process.stderr.on('error', ignoreClosedPipe);
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') return;
     fail(new CodedError('invalid', `the output is incomplete: ${error.message}`), flags);
     process.exit(CLIENT_FAILED);
   });
+}
+
+/** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
+export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
+  process.stderr.on('error', ignoreClosedPipe);
   const isJson = flags.json === true;
   const reporter = createReporter(isJson);
   const where = connectionFlags(flags);
