@@ -56,12 +56,16 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   const askedMs = readAskedTime(request, clock);
   const time = await backend.fires.at(request.name, askedMs);
   if (time === undefined) throw unknownJob(request.name);
-  const subject = { view, clock, clusterMs: clusterNow(context), recent };
+  const closedMs = askedMs === null ? await latestClosedMs(context, view.job, clock.nowMs) : null;
+  const subject = { view, clock, clusterMs: clusterNow(context), recent, ...(closedMs !== null && { closedMs }) };
   const run = time.run ?? (hasTimes(view.job) || askedMs !== null ? null : await newestRun(context, request.name));
   const explainer = new RunExplainer(context, [view]);
   const why = await writeWhy(context, subject, { ...time, run, askedMs }, explainer);
   const answer = [
     why.answer,
+    closedMs === null
+      ? ''
+      : `; its latest scheduled time, ${formatInJobZone(subject, closedMs)}, was skipped: ${FIRE_WORDS.calendar}`,
     keyedSchedulesText(request.name, time, clock.nowMs),
     view.natsProblem === undefined ? '' : `; ${view.natsProblem}`,
     rangesClause(request.name, view.streamLedger, clock.nowMs),
@@ -72,6 +76,14 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   ].join('');
   const body = { ...why, answer, ...writeDeliveries(view, clock.nowMs) };
   return { status: 200, headers: indexHeader(time.index), body };
+}
+
+/** Returns the latest scheduled time if a calendar has skipped it. Such times are recorded only with the job's next run. */
+async function latestClosedMs({ backend }: ApiContext, job: Job, nowMs: number): Promise<number | null> {
+  if (!job.calendars) return null;
+  let time = await backend.fires.at(job.name, Math.floor(nowMs / 1_000) * 1_000);
+  if (time?.outcome === 'not-due' && time.previousMs !== null) time = await backend.fires.at(job.name, time.previousMs);
+  return time?.outcome === 'undecided' && time.reason === 'calendar' ? time.atMs : null;
 }
 
 function keyedSchedulesText(name: string, { keyed }: KeyedSchedules, nowMs: number): string {
@@ -209,6 +221,8 @@ interface ExplainContext {
   /** Decides whether a pause has ended. */
   readonly clusterMs: number;
   readonly recent: readonly RecentStep[];
+  /** The latest scheduled time, if a calendar has skipped it and no outcome is recorded yet. */
+  readonly closedMs?: number;
 }
 
 /** Formats a time in the job's zone, so that it can be compared with the schedule. */
@@ -236,7 +250,8 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime & KeyedSch
     return `${time.keyed ? 'its own' : 'it has no scheduled times: its'} schedule is ${job.schedule}${streamText(job)}${newestText(subject, run, lacking)}`;
   if (atMs === null && time.nextMs === null && wasCreatedTooLate(subject.view))
     return `it will not run: its time (${job.schedule}) had already passed when the job was created`;
-  if (atMs === null) return `it has not been due yet${blockedText(subject)}${nearest(subject, time)}`;
+  if (atMs === null)
+    return `it has ${subject.closedMs === undefined ? 'not been due' : 'had no scheduled run'} yet${blockedText(subject)}${nearest(subject, time)}`;
   switch (outcome) {
     case 'not-due': {
       if (atMs < createdMs)

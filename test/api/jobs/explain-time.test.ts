@@ -192,6 +192,25 @@ test('the explanation of a scheduled time that was moved by a calendar mentions 
   assert.equal(answer, `it will not be due then; ${moved}; the next one is 2026-01-03T09:00:00+01:00`);
 });
 
+test('without a time, the explanation mentions a latest time that a calendar has skipped but not yet recorded', async () => {
+  const answerAfter = async (minutes: number) => {
+    const explain = await setupHourlyJob({}, (machine) => {
+      machine.submit({ type: 'set-record', kind: 'calendar', name: 'uk', value: { closed: ['01-01'] } });
+      machine.put({ name: 'a', schedule: '0 * * * *', timezone: 'Europe/Berlin', calendars: ['uk'] });
+      machine.nowMs = NOON_MS + minutes * MINUTE_MS;
+    });
+    return (await explain()).answer;
+  };
+
+  const next = 'the next one is 2026-01-02T00:00:00+01:00';
+  assert.equal(await answerAfter(30), `it has not been due yet; ${next}`);
+  for (const minutes of [120, 150])
+    assert.equal(
+      await answerAfter(minutes),
+      `it has had no scheduled run yet; ${next}; its latest scheduled time, 2026-01-01T15:00:00+01:00, was skipped: one of its calendars excludes that time`,
+    );
+});
+
 test('within a skipped period, scheduled times are explained with the skip reason, and all other times as not due', async () => {
   const explain = await setupHourlyJob({ disabled: true }, (machine) => {
     machine.nowMs = NOON_MS + 200 * MINUTE_MS;
