@@ -153,13 +153,14 @@ export class BackupSchedule {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { store, clock, everyMs, log } = this.#options;
+    const { store, clock, everyMs, isLeader, log } = this.#options;
     // Another leader may have taken a backup meanwhile.
     const backups = (await this.#list()).filter(isFull);
     this.#newest =
       backups.find(({ name }) => name === this.#newest?.name) ?? (await this.#findVerified(backups, signal));
     this.#expect(backups);
-    if (!this.#isDue()) return;
+    // A verification can outlast the leadership, and the new leader takes the same backup.
+    if (!isLeader() || !this.#isDue()) return;
     const nowMs = clock.now();
     // This interval's unverified backup is verified again, so that retries do not fill the store.
     const backup = backups.find(({ atMs }) => atMs >= nowMs - (nowMs % everyMs)) ?? (await this.#take(nowMs, signal));

@@ -88,6 +88,18 @@ describe('scheduled backups', () => {
     assert.deepEqual(losses, []);
   });
 
+  test('a leader that steps down while it reads the store leaves the backup to its successor', async () => {
+    const { files, poll, hangListings, stepDown } = setup(Date.UTC(2026, 0, 5));
+    const listing = hangListings();
+    const polled = poll();
+
+    stepDown();
+    listing.release();
+    await polled;
+
+    assert.deepEqual([...files.keys()], []);
+  });
+
   test('a failed removal of old backups is reported, and retried after five minutes', async (t) => {
     const { clock, files, poll, store, removals } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
     files.set(OLDER, BACKUP.length);
@@ -398,6 +410,9 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
       poll: () => schedule.poll(),
       becomeLeader: () => {
         isLeader = true;
+      },
+      stepDown: () => {
+        isLeader = false;
       },
     };
   };
