@@ -22,6 +22,8 @@ export interface S3Server {
   /** The parts of uploads that are neither completed nor aborted. */
   readonly parts: Map<string, Map<number, Buffer>>;
   readonly requests: string[];
+  /** The number of connections accepted so far. */
+  connections(): number;
   /** Error responses for the next requests. `extra` is added after the code and message. */
   readonly failures: Failure[];
   close(): Promise<void>;
@@ -112,11 +114,16 @@ export async function startS3Server(): Promise<S3Server> {
     const [status, body, headers = {}] = respond(request, await buffer(request));
     response.writeHead(status, { ...headers }).end(body);
   });
+  let connections = 0;
+  server.on('connection', () => {
+    connections += 1;
+  });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
     variables: { ...S3_VARIABLES, AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` },
     ...{ objects, parts, requests, failures },
+    connections: () => connections,
     async close() {
       server.close();
       server.closeAllConnections();

@@ -73,7 +73,9 @@ for (const scheme of ['http', 'https']) {
 
     // Each of these requests has its own connection. Shutdown may interrupt one between the proxy and the server.
     assert.ok(proxiedTo(url) >= web.requests.length, tinyproxy.requests().join('\n'));
-    assert.ok(proxiedTo(s3Url) >= s3.requests.length, tinyproxy.requests().join('\n'));
+    // Requests to the store share connections, and the proxy logs a tunnel only once.
+    const s3Count = scheme === 'http' ? s3.requests.length : s3.connections();
+    assert.ok(s3Count > 0 && proxiedTo(s3Url) >= s3Count, tinyproxy.requests().join('\n'));
     assert.equal(proxiedTo(node.url), 0);
     assert.match(out + error, new RegExp(`http://127.0.0.1:${tinyproxy.port}.*requests use a proxy`));
     assert.doesNotMatch(out + error, /hunter2/);
