@@ -117,7 +117,7 @@ const KUBERNETES: readonly Example[] = [
   cronJob(
     '`activeDeadlineSeconds`',
     { job: { activeDeadlineSeconds: 9 } },
-    { fields: { timeout: '9s', retry: { ...RETRY, on: ['failed', 'lost'] } }, warnings: [/each of 7/] },
+    { fields: { timeout: '9s', retry: { ...RETRY, on: ['failed', 'lost'] } }, warnings: [/each of the 7 attempts/] },
   ),
   cronJob('pod policies', { job: { completions: 3, parallelism: 1 } }, { warnings: [/: completions: .*whole Job/] }),
   cronJob('pod policies', { job: { completions: 3, backoffLimit: 0 } }),
