@@ -7,6 +7,7 @@
  * `SEEDS=1000 FROM=1 node --test dist/test/cluster/formation/formation-faults.test.js` runs more; a failure prints its seed.
  */
 import assert from 'node:assert/strict';
+import { quorumCaveat } from '../../../src/cluster/discovery/lost-quorum.ts';
 import { type Random, randomInteger, seededRandom } from '../../../src/base/random.ts';
 import { bySize } from '../../helpers/size.ts';
 import { test } from '../../helpers/slow.ts';
@@ -121,7 +122,8 @@ async function followLoggedAdvice(world: World, servers: TestNode[], invariants:
 
 /** The server started too late or lost its directory, and waits for an operator to add it. */
 function isWaitingToBeAdded({ lines }: TestNode): boolean {
-  return /^cluster demo exists \(3 servers: .*carillon cluster (add|replace) s\d$/.test(lines.at(-1) ?? '');
+  const advice = (lines.at(-1) ?? '').replace(quorumCaveat(3, 2), '');
+  return /^cluster demo exists \(3 servers: .*carillon cluster (add|replace) s\d$/.test(advice);
 }
 
 /** These scenarios have no duplicate nodes, so only one rejection is expected. */
