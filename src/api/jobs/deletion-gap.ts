@@ -55,6 +55,14 @@ function gapAfterMs({ backend, clock }: ApiContext, view: JobView, { atMs, job, 
   return nextDue(waiting) === lastMs && lastMs + delayMs(job, waiting) > atMs ? lastMs - 1 : atMs;
 }
 
+export function describeDeletedTime(context: ApiContext, view: JobView, deletion: Deletion, atMs: number): string {
+  if (atMs > deletion.atMs) return 'it did not exist then';
+  const afterMs = gapAfterMs(context, view, deletion);
+  return afterMs < deletion.atMs && atMs === afterMs + 1
+    ? 'it did not run, because it was still waiting for its jitter'
+    : 'its history of that time is gone';
+}
+
 /** The suffix for `job why` about a time before the job's creation. */
 export async function backfillText(context: ApiContext, name: string, atMs: number): Promise<string> {
   if ((await countBackfilled(context, name, [atMs])) > 0) return '; it has since been backfilled';
@@ -144,7 +152,8 @@ async function gapWarnings(
     times.push(nextDue({ ...source, cursorMs: times.at(-1) ?? afterMs }) ?? toMs);
   if (count === 0 || (await countBackfilled(context, job.name, times)) === count) return [];
   const passed = `${pluralize(count, 'scheduled time')} passed while job ${job.name} was deleted`;
-  if (job.maxRuns !== null) return [`${passed}; a backfill could exceed max_runs`];
+  if (job.maxRuns !== null)
+    return [`${passed}, unless it had already reached max_runs; a backfill could exceed max_runs`];
   // The command would repeat every time whose run is gone.
   if (await context.backend.backfills.hasDroppedRuns(job.name)) return [`${passed}; ${UNKNOWN_BACKFILL}`];
   const command = `carillon job backfill ${shellQuote(job.name)} --missing --skipped --refuse-unknown --from ${writeInstant(afterMs + 1)} --to ${writeInstant(toMs)}`;

@@ -44,7 +44,7 @@ import { inParentheses, stepsOf } from '../runs/run-steps.ts';
 import { isOpen, writeInstantOrNull } from '../view-json.ts';
 import { describeDeliveries, writeDeliveries } from '../webhooks/describe-deliveries.ts';
 import type { RecentStep } from '../workflows/recent-steps.ts';
-import { backfillText, hasTimes, lastDeletion, UNTIMED_SCHEDULES } from './deletion-gap.ts';
+import { backfillText, describeDeletedTime, hasTimes, lastDeletion, UNTIMED_SCHEDULES } from './deletion-gap.ts';
 import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
 
 export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -56,16 +56,13 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   const askedMs = readAskedTime(request, clock);
   const time = await backend.fires.at(request.name, askedMs);
   if (time === undefined) throw unknownJob(request.name);
-  const closedMs = askedMs === null ? await latestClosedMs(context, view.job, clock.nowMs) : null;
-  const subject = { view, clock, clusterMs: clusterNow(context), recent, ...(closedMs !== null && { closedMs }) };
+  const timeAt = (atMs: number) => backend.fires.at(request.name, atMs);
+  const subject = { view, clock, clusterMs: clusterNow(context), recent, timeAt };
   const run = time.run ?? (hasTimes(view.job) || askedMs !== null ? null : await newestRun(context, request.name));
   const explainer = new RunExplainer(context, [view]);
   const why = await writeWhy(context, subject, { ...time, run, askedMs }, explainer);
   const answer = [
     why.answer,
-    closedMs === null
-      ? ''
-      : `; its latest scheduled time, ${formatInJobZone(subject, closedMs)}, was skipped: ${FIRE_WORDS.calendar}`,
     keyedSchedulesText(request.name, time, clock.nowMs),
     view.natsProblem === undefined ? '' : `; ${view.natsProblem}`,
     rangesClause(request.name, view.streamLedger, clock.nowMs),
@@ -79,10 +76,10 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
 }
 
 /** Returns the latest scheduled time if a calendar has skipped it. Such times are recorded only with the job's next run. */
-async function latestClosedMs({ backend }: ApiContext, job: Job, nowMs: number): Promise<number | null> {
-  if (!job.calendars) return null;
-  let time = await backend.fires.at(job.name, Math.floor(nowMs / 1_000) * 1_000);
-  if (time?.outcome === 'not-due' && time.previousMs !== null) time = await backend.fires.at(job.name, time.previousMs);
+async function latestClosedMs({ view, clock, timeAt }: ExplainContext): Promise<number | null> {
+  if (!view.job.calendars) return null;
+  let time = await timeAt(Math.floor(clock.nowMs / 1_000) * 1_000);
+  if (time?.outcome === 'not-due' && time.previousMs !== null) time = await timeAt(time.previousMs);
   return time?.outcome === 'undecided' && time.reason === 'calendar' ? time.atMs : null;
 }
 
@@ -112,6 +109,7 @@ export async function writeWhy(
   const overlapping = reason === 'overlap' && atMs !== null ? await overlappingRunText(context, subject, atMs) : '';
   const lacking = await explainer.lacking(run?.run ?? { job: job.name, state: 'missed', reason });
   const steps = run === null ? [] : stepsOf(run, lacking);
+  const closedMs = askedMs === null ? await latestClosedMs(subject) : null;
   return {
     job: job.name,
     time: atMs === null ? null : writeInstant(atMs),
@@ -121,12 +119,15 @@ export async function writeWhy(
     ...(isMadeUp ? { made_up: true } : {}),
     answer: [
       (outcome === 'not-due' && (await deletionText(context, subject, atMs))) ||
-        describeOutcome(subject, time, lacking),
+        describeOutcome(subject, { ...time, closedMs }, lacking),
       await retryText(context, subject, run, explainer),
       overlapping,
       isMadeUp ? '; it has since been backfilled' : '',
       askedMs === null ? stateNow(subject, time) : '',
       quarantineText(subject),
+      closedMs === null
+        ? ''
+        : `; its latest scheduled time, ${formatInJobZone(subject, closedMs)}, was skipped: ${FIRE_WORDS.calendar}`,
     ].join(''),
     steps: steps.map((step) => ({
       at: writeInstant(step.atMs),
@@ -153,7 +154,7 @@ async function deletionText(context: ApiContext, subject: ExplainContext, atMs: 
   if (atMs === null || atMs >= createdMs || subject.scheduleKey !== undefined || !hasTimes(job)) return '';
   const deletion = await lastDeletion(context, job.name);
   if (deletion === undefined) return '';
-  const what = atMs > deletion.atMs ? 'it did not exist then' : 'its history of that time is gone';
+  const what = describeDeletedTime(context, subject.view, deletion, atMs);
   const repair = await backfillText(context, job.name, atMs);
   return `${what}: it was deleted at ${formatInJobZone(subject, deletion.atMs)}, and created again at ${formatInJobZone(subject, createdMs)}${repair}`;
 }
@@ -221,8 +222,7 @@ interface ExplainContext {
   /** Decides whether a pause has ended. */
   readonly clusterMs: number;
   readonly recent: readonly RecentStep[];
-  /** The latest scheduled time, if a calendar has skipped it and no outcome is recorded yet. */
-  readonly closedMs?: number;
+  readonly timeAt: (atMs: number) => Promise<ScheduledTime | undefined>;
 }
 
 /** Formats a time in the job's zone, so that it can be compared with the schedule. */
@@ -237,7 +237,11 @@ function streamText({ natsStream, natsSubjects }: ExplainContext['view']['job'])
   return `; it runs for each message in stream ${natsStream}${filter}`;
 }
 
-function describeOutcome(subject: ExplainContext, time: ScheduledTime & KeyedSchedules, lacking: WaitContext): string {
+function describeOutcome(
+  subject: ExplainContext,
+  time: ScheduledTime & KeyedSchedules & { readonly closedMs: number | null },
+  lacking: WaitContext,
+): string {
   const { atMs, outcome, reason, run } = time;
   const { job, createdMs, paused } = subject.view;
   const { nowMs } = subject.clock;
@@ -251,7 +255,7 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime & KeyedSch
   if (atMs === null && time.nextMs === null && wasCreatedTooLate(subject.view))
     return `it will not run: its time (${job.schedule}) had already passed when the job was created`;
   if (atMs === null)
-    return `it has ${subject.closedMs === undefined ? 'not been due' : 'had no scheduled run'} yet${blockedText(subject)}${nearest(subject, time)}`;
+    return `it has ${time.closedMs === null ? 'not been due' : 'had no scheduled run'} yet${blockedText(subject)}${nearest(subject, time)}`;
   switch (outcome) {
     case 'not-due': {
       if (atMs < createdMs)

@@ -88,7 +88,8 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
   }
   const time = await reads.time(row, askedMs);
   const view = asJob(reads.queue, row, clusterNow(context));
-  const subject = { view, clock, clusterMs: clusterNow(context), recent: [], scheduleKey: row.key };
+  const timeAt = (atMs: number) => reads.time(row, atMs);
+  const subject = { view, clock, clusterMs: clusterNow(context), recent: [], scheduleKey: row.key, timeAt };
   const why = await writeWhy(context, subject, { ...time, askedMs }, new RunExplainer(context, [reads.queue]));
   const isHeldBack = reads.fullSinceMs !== undefined && row.nextMs !== null && row.nextMs <= clock.nowMs;
   const outcome = time.outcome === 'ran' && time.run === null ? RUN_UNKNOWN : why.answer;

@@ -239,6 +239,16 @@ test("a queue schedule's history and explanation give the run for each scheduled
   assert.equal(await get('/why?key=b', 'detail'), "queue mail has no schedule 'b'");
 });
 
+test("a queue schedule's explanation mentions a latest time that a calendar has skipped", async () => {
+  const { cluster, send, put, get } = await setup({ command: 'cat' });
+  await send('PUT', '/v1/calendars/holidays', { closed: ['01-01'] });
+  await put([{ key: 'a', schedule: '*/10 * * * * *', calendars: ['holidays'] }]);
+
+  await cluster.runFor(25_000);
+
+  assert.match(String(await get('/why?key=a', 'answer')), /^it has had no scheduled run yet.*was skipped: .*calendars/);
+});
+
 test('an old scheduled time of a queue schedule is still listed as `ran`, but its result is reported as unknown', async () => {
   const { cluster, put, get } = await setup({ command: 'cat' });
   await put([{ key: 'a', schedule: '@every 1s' }]);

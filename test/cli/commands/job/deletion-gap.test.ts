@@ -115,6 +115,12 @@ test('the printed command includes a time that was still waiting for its jitter 
   assert.equal(await ok(command), '');
 });
 
+test('`job why` says that a time was still waiting for its jitter at the deletion', SLOW, async () => {
+  const { ok } = await restored({ jitter: '1m' });
+
+  assert.match(await ok(`job why a ${at('12:01')}`), /it did not run, because it was still waiting for its jitter/);
+});
+
 test('the printed command omits a time whose jitter had elapsed before the deletion', SLOW, async () => {
   const { ok, warnings } = await restored({ jitter: '2s' });
   const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);

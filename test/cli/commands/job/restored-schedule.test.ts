@@ -28,7 +28,7 @@ test('no backfill is suggested that would exceed max_runs', SLOW, async () => {
   const warnings = await restoreAfter(3 * MINUTE_MS, { max_runs: 1 });
 
   assert.doesNotMatch(warnings, /carillon job backfill/);
-  assert.match(warnings, /3 scheduled times passed.*could exceed max_runs/);
+  assert.match(warnings, /3 scheduled times passed.*, unless it had already reached max_runs; a backfill could exceed/);
 });
 
 test('restoring a definition warns if its single time is recent enough to run again', SLOW, async () => {
