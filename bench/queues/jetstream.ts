@@ -7,6 +7,7 @@ import { freePort } from '../../test/helpers/free-port.ts';
 import { findNatsServer } from '../../test/helpers/nats-server.ts';
 import { ChildGroup } from '../child-group.ts';
 import { type SystemUnderTest, waitFor } from '../harness.ts';
+import { importLibraries } from './peers.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const START_MS_MAX = 30_000;
@@ -32,14 +33,15 @@ export async function startJetStream(program: string): Promise<SystemUnderTest> 
     await writeFile(file, JSON.stringify({ server_name: name, listen, http, jetstream, cluster }, null, 2));
     group.start(name, [program, '--config', file]);
   }
+  const urls = servers.map(({ listen }) => `nats://${listen}`);
   const isReady = async (): Promise<boolean> =>
-    (await Promise.all(servers.map(({ http }) => isLeaderOfFullCluster(http)))).includes(true);
+    (await Promise.all(servers.map(({ http }) => isLeaderOfFullCluster(http)))).includes(true) &&
+    (await Promise.all(urls.map(canCreateStream))).every(Boolean);
   if (!(await waitFor(isReady, START_MS_MAX))) {
     const stderrTail = group.stderrTail();
     await group.close();
     throw new Error(`JetStream did not start:\n${stderrTail}`);
   }
-  const urls = servers.map(({ listen }) => `nats://${listen}`);
   return { urls, processes: NAMES.map((name) => group.measured(name)), children: group, close: () => group.close() };
 }
 
@@ -57,5 +59,21 @@ async function isLeaderOfFullCluster(monitor: string): Promise<boolean> {
   } catch {
     // It is not listening yet.
     return false;
+  }
+}
+
+/** For a moment after the election, a request for a replicated stream can be refused or go unanswered. */
+async function canCreateStream(url: string, index: number): Promise<boolean> {
+  const { connect, jetstreamManager } = await importLibraries();
+  const connection = await connect({ servers: [url] });
+  try {
+    const { streams } = await jetstreamManager(connection, { checkAPI: false });
+    const name = `probe-${index}`;
+    await streams.add({ name, storage: 'file', num_replicas: NAMES.length });
+    return await streams.delete(name);
+  } catch {
+    return false;
+  } finally {
+    await connection.close();
   }
 }

@@ -144,7 +144,7 @@ interface Libraries {
     connection: object,
     options: object,
   ): Promise<{
-    readonly streams: { add(config: object): Promise<unknown> };
+    readonly streams: { add(config: object): Promise<unknown>; delete(name: string): Promise<boolean> };
     readonly consumers: {
       add(stream: string, config: object): Promise<unknown>;
       update(stream: string, name: string, config: object): Promise<unknown>;
