@@ -77,9 +77,8 @@ function commitOf(): string {
     execFileSync('git', ['-C', ROOT, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   try {
     const commit = git('rev-parse', '--short=12', 'HEAD');
-    return git('status', '--porcelain', '--', ':!bench/results', ':!*.md', ':!*.svg') === ''
-      ? commit
-      : `${commit} with changes`;
+    const outputs = [':!bench/results', ':!bench/study/*.json', ':!*.md', ':!*.svg'];
+    return git('status', '--porcelain', '--', ...outputs) === '' ? commit : `${commit} with changes`;
   } catch {
     return 'unknown';
   }
