@@ -19,19 +19,17 @@ import { cellOf, filledTable, formatFigure, listOf, type Measurement, type Shown
 
 interface Passage {
   readonly from: readonly ResultName[];
-  /** The last argument of `write`, if it exists. */
-  readonly supplement?: ResultName;
   readonly write: (...results: Result[]) => string;
 }
 
 export const PASSAGES: Readonly<Record<string, Passage>> = {
   'failover-headline': { from: ['failover'], write: failoverHeadline },
-  speed: { from: ['lateness', 'dkron', 'queues'], supplement: 'payloads', write: speedTable },
+  speed: { from: ['lateness', 'dkron', 'queues', 'payloads'], write: speedTable },
   dkron: { from: ['lateness', 'dkron'], write: dkronSection },
   queues: { from: ['queues'], write: queueSection },
   payloads: section('payloads', payloadTables),
   'slow-disk': section('slow-disk', payloadTables),
-  patterns: { from: ['patterns'], supplement: 'patterns-slow-disk', write: patternSection },
+  patterns: { from: ['patterns', 'patterns-slow-disk'], write: patternSection },
   schedules: { from: ['schedules'], write: scheduleSection },
   celery: section('celery', celeryTables),
   delayed: section('delayed', delayedTables),
@@ -63,7 +61,7 @@ function failoverHeadline(result: Result): string {
   and ${median('SIGSTOP')} ms if the leader freezes.`;
 }
 
-function speedTable(lateness: Result, manual: Result, queues: Result, payloads?: Result): string {
+function speedTable(lateness: Result, manual: Result, queues: Result, payloads: Result): string {
   const dkron = (title: string, result: Result, label: string, measure: Shown): string[] => [
     title,
     formatFigure(result, `Carillon, ${label}`, measure),
@@ -90,12 +88,9 @@ function speedTable(lateness: Result, manual: Result, queues: Result, payloads?:
     ...loads
       .filter(([, row]) => figureOf(queues, rowLabel('node', row)))
       .map(([title, row]) => bullmq(title, queues, ROWS[row])),
+    bullmq(`queued runs with ${TEN_KILOBYTES}`, payloads, TEN_KILOBYTES),
   ];
   const { carillon, cores } = manual.machine;
-  if (payloads !== undefined) {
-    const version = payloads.machine.carillon === carillon ? '' : ` (version ${payloads.machine.carillon})`;
-    rows.push(bullmq(`queued runs with ${TEN_KILOBYTES}${version}`, payloads, TEN_KILOBYTES));
-  }
   return `Each system has three servers, which share ${cores} cores with the load. Both queues sync every run to disk on two of them;
 for that, BullMQ is made to [wait for a replica](bench/METHODS.md#the-replicated-redis).
 
@@ -175,8 +170,8 @@ function payloadTables(result: Result): string[] {
   ];
 }
 
-function patternSection(fast: Result, slow?: Result): string {
-  const disks = Object.entries<Result>({ 'Fast disk': fast, ...(slow && { 'Slow disk': slow }) });
+function patternSection(fast: Result, slow: Result): string {
+  const disks = Object.entries<Result>({ 'Fast disk': fast, 'Slow disk': slow });
   const columns = [
     ['Carillon', 'node'],
     ['BullMQ', 'bullmq'],

@@ -6,9 +6,6 @@ import type { Figure, Measure } from '../figure.ts';
 import { versionOf } from '../machine.ts';
 import type { Report } from '../report.ts';
 
-/** These may be absent, or of another version than the rest: each passage that shows them states their version. */
-export const SUPPLEMENTS = ['payloads', 'slow-disk', 'patterns', 'patterns-slow-disk'] as const;
-
 /** The values of `--save`. */
 export const RESULT_NAMES = [
   'lateness',
@@ -21,7 +18,10 @@ export const RESULT_NAMES = [
   'etcd',
   'failover',
   'jobs',
-  ...SUPPLEMENTS,
+  'payloads',
+  'slow-disk',
+  'patterns',
+  'patterns-slow-disk',
 ] as const;
 export type ResultName = (typeof RESULT_NAMES)[number];
 
@@ -67,12 +67,8 @@ export function measured(result: Result, label: string, measure: Measure): numbe
   return value;
 }
 
-export function originOf(result: Result): string {
-  return `Carillon ${result.machine.carillon} on ${machineOf(result)}`;
-}
-
-export function machineOf({ machine: { cpu, cores, node } }: Result): string {
-  return `${cores} cores (${cpu}) with Node.js ${node.slice(1)}`;
+export function originOf({ machine: { carillon, cpu, cores, node } }: Result): string {
+  return `Carillon ${carillon} on ${cores} cores (${cpu}) with Node.js ${node.slice(1)}`;
 }
 
 function fileOf(name: ResultName): string {

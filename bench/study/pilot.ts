@@ -54,8 +54,8 @@ export const pilot: Part<WorkloadResult> = {
       summary: '',
       text: `## Choice of factors
 
-The levels of the CPU and memory limits were chosen with the pilot runs below, which
-vary one limit at a time on Carillon. The low memory limit is the lowest that was tried. The pilot uses ${CLUSTER_SIZE.servers} servers, ${CLUSTER_SIZE.agents} agents and
+The pilot runs below vary the CPU and memory limits one at a time on Carillon, around the levels that the next
+section uses. The low memory limit is the lowest that was tried. The pilot uses ${CLUSTER_SIZE.servers} servers, ${CLUSTER_SIZE.agents} agents and
 the overload workload, compressed to ${3 * STAGE_SECONDS} s.
 
 ${table(head, rows).join('\n')}`,

@@ -54,7 +54,7 @@ function reportOf(chapters: readonly Chapter[], results: readonly StoredResult[]
 
 ## The study
 
-**The figures are from Carillon ${listDistinct(results.map(({ version }) => version))}**, unless a section states another version.
+**The figures are from Carillon ${listDistinct(results.map(({ version }) => version))}.**
 
 Carillon and Dkron are both distributed job schedulers: servers agree through Raft on what is due, and agents run the jobs.
 The study compares them under the same workloads, each with three servers and two agents on [one machine](#method).`,

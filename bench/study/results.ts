@@ -1,9 +1,9 @@
 /** Stores results by part and cell in `bench/study/results/`, so that an interrupted study can resume. */
 import { execFileSync } from 'node:child_process';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
-import { cpus } from 'node:os';
-import { join } from 'node:path';
+import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { projectRoot } from '../../test/helpers/project-root.ts';
+import { describeMachine, type Machine } from '../machine.ts';
 
 export interface StoredResult {
   readonly key: string;
@@ -17,7 +17,11 @@ export interface StoredResult {
   readonly error?: string;
 }
 
-export const MACHINE = `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node ${process.versions.node}`;
+export const MACHINE = machineName(describeMachine());
+
+export function machineName({ cpu, cores, node }: Machine): string {
+  return `${cpu}, ${cores} cores, Node ${node.slice(1)}`;
+}
 
 /** Uncommitted changes in `src` count as a separate version. */
 export function sourceCommit(): string {
@@ -30,6 +34,12 @@ export function sourceCommit(): string {
 export async function readResults(part: string): Promise<readonly StoredResult[]> {
   const text = await readFile(fileOf(part), 'utf8').catch(() => '[]');
   return JSON.parse(text) as readonly StoredResult[];
+}
+
+/** By part. */
+export async function readAllResults(): Promise<ReadonlyMap<string, readonly StoredResult[]>> {
+  const parts = (await readdir(FOLDER)).filter((file) => file.endsWith('.json')).map((file) => basename(file, '.json'));
+  return new Map(await Promise.all(parts.map(async (part) => [part, await readResults(part)] as const)));
 }
 
 export async function saveResult(part: string, result: StoredResult): Promise<void> {

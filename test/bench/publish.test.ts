@@ -4,16 +4,17 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Figure, failureFigure } from '../../bench/figure.ts';
 import { chartsIn } from '../../bench/publish/charts.ts';
+import { requireOneOrigin } from '../../bench/publish/origins.ts';
 import { fillPage, PAGES } from '../../bench/publish/pages.ts';
 import { PASSAGES } from '../../bench/publish/passages.ts';
-import { RESULT_NAMES, type Result, readResults, SUPPLEMENTS } from '../../bench/publish/results.ts';
+import { RESULT_NAMES, type Result, readResults } from '../../bench/publish/results.ts';
 import type { Section } from '../../bench/report.ts';
 import { Rounds } from '../../bench/rounds.ts';
 import { dueLabel } from '../../bench/schedules/due-at-once.ts';
 import { costs } from '../../bench/study/costs.ts';
 import type { Part } from '../../bench/study/part.ts';
 import { reliability } from '../../bench/study/reliability.ts';
-import { readResults as readStudyResults } from '../../bench/study/results.ts';
+import { readAllResults, readResults as readStudyResults } from '../../bench/study/results.ts';
 import { speed } from '../../bench/study/speed.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
@@ -26,17 +27,9 @@ function resultWith(figures: readonly Figure[]): Result {
   return { ...dkron, sections: [{ ...(dkron.sections[0] as Section), figures }] };
 }
 
-test('every published benchmark has a stored result', () => {
-  // Both results of `patterns` share one passage.
-  const unmeasured: readonly string[] = SUPPLEMENTS.filter((name) =>
-    read('bench/README.md').includes(
-      `<!-- generated: ${name.replace('-slow-disk', '')} -->\n\nNo result is stored yet.\n\n<!-- end -->`,
-    ),
-  );
-  assert.deepEqual(
-    Object.keys(results),
-    RESULT_NAMES.filter((name) => !unmeasured.includes(name)),
-  );
+test('every published benchmark has a stored result, of the same version and machine as the study', async () => {
+  assert.deepEqual(Object.keys(results), RESULT_NAMES);
+  requireOneOrigin(results, await readAllResults());
 });
 
 test('the READMEs contain every generated passage, as the stored results give it', () => {
@@ -81,24 +74,31 @@ test('each chart shows the figures of its table', () => {
 });
 
 test('results of different versions or machines are not published together', () => {
-  for (const change of [{ carillon: '0.1.0' }, { cpu: 'another' }, { cores: 999 }]) {
-    const queues = { ...dkron, machine: { ...dkron.machine, ...change } };
-    assert.throws(() => fillPage('', { dkron, queues }), /not of one version and machine/);
-  }
+  for (const name of RESULT_NAMES)
+    for (const change of [{ carillon: '0.1.0' }, { cpu: 'another' }, { cores: 999 }, { node: 'v1.0.0' }]) {
+      const changed = { ...results, [name]: { ...dkron, machine: { ...dkron.machine, ...change } } };
+      assert.throws(() => requireOneOrigin(changed, new Map()), /not of one version and machine/);
+    }
 });
 
-test('a payload result of another version says so in the speed table, and one of another machine is refused', () => {
+test('the benchmarks are not published with a study of another version or machine', async () => {
+  const [stored = assert.fail()] = await readStudyResults('costs');
+  for (const change of [{ version: '0.1.0' }, { machine: 'another' }])
+    assert.throws(
+      () => requireOneOrigin({ dkron }, new Map([['costs', [stored, { ...stored, ...change }]]])),
+      /not of one version and machine.*study costs: .*(0\.1\.0|another)/s,
+    );
+});
+
+test('the payload result fills its table and a row of the speed table', () => {
   const rounds = new Rounds('payloads');
   rounds.add('Carillon, one node: 10 kB payloads', { perSecond: 300 });
   rounds.add('BullMQ: 10 kB payloads', { perSecond: 400 });
-  const payloads = { ...resultWith(rounds.medians()), machine: { ...dkron.machine, carillon: '9.0.0' } };
 
-  const page = fillPage(PAGES.map(read).join(), { ...results, payloads });
+  const page = fillPage(PAGES.map(read).join(), { ...results, payloads: resultWith(rounds.medians()) });
 
-  assert.ok(page.includes('| queued runs with 10 kB payloads (version 9.0.0) | not measured (one node: 300/s) |'));
+  assert.ok(page.includes('| queued runs with 10 kB payloads | not measured (one node: 300/s) |'));
   assert.ok(page.includes('| 10 kB payloads | 300/s | 400/s | 0.75 (0.75) |'));
-  const elsewhere = { ...payloads, machine: { ...dkron.machine, cores: 999 } };
-  assert.throws(() => fillPage('', { dkron, payloads: elsewhere }), /not of one version and machine/);
 });
 
 test('the usage patterns of both disks share one table', () => {
