@@ -101,6 +101,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'clock-jumps',
   'backup-problems',
   'cluster-problems',
+  'deletion-gaps',
   'event-headers',
   'exception-groups',
   'expired-retries',

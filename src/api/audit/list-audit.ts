@@ -9,6 +9,7 @@ import {
   type AuditList,
   type AuditRow,
   type ChangeStamp,
+  type DeletionStamp,
 } from '../../scheduler/state/model/audit-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -180,7 +181,7 @@ export interface VersionView extends ChangeStamp {
   readonly job: Job;
   readonly isCurrent: boolean;
   /** Set if this version ended with the job's deletion. */
-  readonly deleted?: ChangeStamp;
+  readonly deleted?: DeletionStamp;
 }
 
 /** The current and retained versions of an existing or recently deleted job, newest first. */

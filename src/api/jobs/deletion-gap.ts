@@ -8,12 +8,11 @@ import { fullJob, type Job } from '../../jobs/job.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import type { Period } from '../../jobs/runs/backfill-rules.ts';
 import { nextDue } from '../../jobs/schedule/catch-up.ts';
-import { countInstants, previousInstant } from '../../jobs/schedule/next.ts';
+import { countInstants } from '../../jobs/schedule/next.ts';
 import { unanchoredIntervalMs } from '../../jobs/schedule/schedule.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { timelinePeriods } from '../../jobs/schedule/timeline.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
-import { delayMs } from '../../scheduler/leader/planning/chain.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { countTimes } from '../fires/allowed-periods.ts';
@@ -22,8 +21,8 @@ import type { ApiContext } from '../request.ts';
 interface Deletion {
   readonly atMs: number;
   readonly job: Job;
-  /** When that definition was saved. */
-  readonly savedMs: number;
+  /** No scheduled time after this instant had a run. */
+  readonly gapAfterMs: number;
 }
 
 /** The warnings must fit in one header. */
@@ -40,27 +39,14 @@ export function hasTimes(job: Job): boolean {
 
 export async function lastDeletion({ backend }: ApiContext, name: string): Promise<Deletion | undefined> {
   const version = (await backend.audit.versions(name)).versions.find(({ deleted }) => deleted !== undefined);
-  return version?.deleted && { atMs: version.deleted.atMs, job: version.job, savedMs: version.atMs };
+  if (version?.deleted === undefined) return undefined;
+  const { atMs, dueMs } = version.deleted;
+  return { atMs, job: version.job, gapAfterMs: dueMs === undefined ? atMs : dueMs - 1 };
 }
 
-/** The gap starts after this instant. It includes a time that was still waiting for its jitter at the deletion. */
-function gapAfterMs({ backend, clock }: ApiContext, view: JobView, { atMs, job, savedMs }: Deletion): number {
-  if (job.jitterMs === null || job.schedule !== view.job.schedule || job.timezone !== view.job.timezone) return atMs;
-  const origin = { defaultZone: view.zone, nowMs: clock.now(), anchorMs: view.anchorMs, before: view };
-  const source = backend.schedules.preview(job, origin, savedMs);
-  const lastMs = previousInstant(source.schedule, source.context, atMs) ?? 0;
-  // An edit during the jitter has already created the run.
-  if (lastMs <= savedMs) return atMs;
-  const waiting = { ...source, cursorMs: lastMs - 1 };
-  return nextDue(waiting) === lastMs && lastMs + delayMs(job, waiting) > atMs ? lastMs - 1 : atMs;
-}
-
-export function describeDeletedTime(context: ApiContext, view: JobView, deletion: Deletion, atMs: number): string {
+export function describeDeletedTime(deletion: Deletion, atMs: number): string {
   if (atMs > deletion.atMs) return 'it did not exist then';
-  const afterMs = gapAfterMs(context, view, deletion);
-  return afterMs < deletion.atMs && atMs === afterMs + 1
-    ? 'it did not run, because it was still waiting for its jitter'
-    : 'its history of that time is gone';
+  return atMs > deletion.gapAfterMs ? 'it had not yet started a run for that time' : 'its history of that time is gone';
 }
 
 /** The suffix for `job why` about a time before the job's creation. */
@@ -82,7 +68,7 @@ export async function hasForgottenTimes(
   if (view === undefined || oldestMs >= view.createdMs) return false;
   if (await backfills.hasDroppedRuns(name)) return true;
   const deletion = await lastDeletion(context, name);
-  return deletion !== undefined && oldestMs <= gapAfterMs(context, view, deletion);
+  return deletion !== undefined && oldestMs <= deletion.gapAfterMs;
 }
 
 async function countBackfilled({ backend }: ApiContext, name: string, times: readonly number[]): Promise<number> {
@@ -113,7 +99,7 @@ export async function unrecordedWarnings(
   for (const view of views.filter(({ job, createdMs }) => createdMs > period.fromMs && hasTimes(job))) {
     const deletion = await lastDeletion(context, view.job.name);
     if (deletion === undefined) continue;
-    if (period.fromMs <= gapAfterMs(context, view, deletion)) erased.push(view.job.name);
+    if (period.fromMs <= deletion.gapAfterMs) erased.push(view.job.name);
     gaps.push(...(await gapWarnings(context, view, deletion, period)));
   }
   const names = `${erased.slice(0, JOBS_SHOWN_MAX).join(', ')}${erased.length > JOBS_SHOWN_MAX ? ' and others' : ''}`;
@@ -133,7 +119,7 @@ async function gapWarnings(
   period: Period,
 ): Promise<readonly string[]> {
   const { job, zone, createdMs, anchorMs = createdMs } = view;
-  const afterMs = Math.max(gapAfterMs(context, view, deletion), period.fromMs - 1);
+  const afterMs = Math.max(deletion.gapAfterMs, period.fromMs - 1);
   const toMs = Math.min(createdMs - 1, period.toMs);
   if (afterMs >= toMs || deletion.job.disabled || !hasTimes(deletion.job)) return [];
   const hasRestarted = unanchoredIntervalMs(job.schedule) !== undefined && anchorMs > deletion.atMs;

@@ -154,7 +154,7 @@ async function deletionText(context: ApiContext, subject: ExplainContext, atMs: 
   if (atMs === null || atMs >= createdMs || subject.scheduleKey !== undefined || !hasTimes(job)) return '';
   const deletion = await lastDeletion(context, job.name);
   if (deletion === undefined) return '';
-  const what = describeDeletedTime(context, subject.view, deletion, atMs);
+  const what = describeDeletedTime(deletion, atMs);
   const repair = await backfillText(context, job.name, atMs);
   return `${what}: it was deleted at ${formatInJobZone(subject, deletion.atMs)}, and created again at ${formatInJobZone(subject, createdMs)}${repair}`;
 }
@@ -273,8 +273,10 @@ function describeOutcome(
       return `it did not run: ${describeMiss(reason, lacking)}`;
     case 'open':
     case 'ran':
-      if (run === null) return 'it ran, but the result is unknown because its run is no longer retained (keep_runs)';
-      return runText(job, run, lacking);
+      if (run !== null) return runText(job, run, lacking);
+      return outcome === 'ran' && subject.scheduleKey !== undefined
+        ? 'it enqueued a run, whose result is unknown: only the latest times link to their runs, while these are retained'
+        : 'it ran, but the result is unknown because its run is no longer retained (keep_runs)';
   }
 }
 

@@ -74,9 +74,6 @@ async function listFires(context: ApiContext, request: ApiRequest): Promise<ApiR
   };
 }
 
-const RUN_UNKNOWN =
-  'it enqueued a run, whose result is unknown: only the latest times link to their runs, while these are retained';
-
 async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const reads = await readsOf(context, request);
   const row = requireSchedule(reads, request);
@@ -92,8 +89,7 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
   const subject = { view, clock, clusterMs: clusterNow(context), recent: [], scheduleKey: row.key, timeAt };
   const why = await writeWhy(context, subject, { ...time, askedMs }, new RunExplainer(context, [reads.queue]));
   const isHeldBack = reads.fullSinceMs !== undefined && row.nextMs !== null && row.nextMs <= clock.nowMs;
-  const outcome = time.outcome === 'ran' && time.run === null ? RUN_UNKNOWN : why.answer;
-  const answer = `${outcome}${isHeldBack ? '; the backlog of the queue is full, so the schedule is waiting for room' : ''}`;
+  const answer = `${why.answer}${isHeldBack ? '; the backlog of the queue is full, so the schedule is waiting for room' : ''}`;
   return { status: 200, headers: indexHeader(reads.index), body: { ...why, answer } };
 }
 

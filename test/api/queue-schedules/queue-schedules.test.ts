@@ -1,5 +1,6 @@
 /** The operations on a queue's schedules, against a real server on a virtual clock. */
 import assert from 'node:assert/strict';
+import { DAY_MS, MINUTE_MS } from '../../../src/base/time-units.ts';
 import { describeTriggers, nextRunTime } from '../../../src/jobs/dependencies.ts';
 import { responseMismatches } from '../../helpers/response-schema.ts';
 import { test } from '../../helpers/slow.ts';
@@ -247,6 +248,20 @@ test("a queue schedule's explanation mentions a latest time that a calendar has 
   await cluster.runFor(25_000);
 
   assert.match(String(await get('/why?key=a', 'answer')), /^it has had no scheduled run yet.*was skipped: .*calendars/);
+});
+
+test("a queue schedule's explanation mentions a skipped latest time even if its last run is gone", async () => {
+  const { cluster, send, put, get } = await setup({ command: 'cat', keep_runs: 1 });
+  await send('PUT', '/v1/calendars/holidays', { closed: ['01-02'] });
+  await put([{ key: 'a', schedule: '5 13 * * *', calendars: ['holidays'] }]);
+  await cluster.runFor(6 * MINUTE_MS);
+  await send('POST', '/v1/jobs/mail/run');
+  await cluster.runFor(1_000);
+
+  cluster.jump(DAY_MS);
+  await cluster.runFor(1_000);
+
+  assert.match(String(await get('/why?key=a', 'answer')), /whose result is unknown.*was skipped: .*calendars/);
 });
 
 test('an old scheduled time of a queue schedule is still listed as `ran`, but its result is reported as unknown', async () => {

@@ -8,7 +8,7 @@
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { MINUTE_MS } from '../../../base/time-units.ts';
 import { type Job, shortJob } from '../../../jobs/job.ts';
-import type { Applied, ApplyContext } from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, statusRow } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import { commandRules } from '../core/writes.ts';
@@ -19,8 +19,10 @@ import {
   type AuditList,
   type AuditNote,
   type ChangeStamp,
+  type DeletionStamp,
 } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../model/settings.ts';
@@ -143,10 +145,12 @@ export function keepVersion(applying: ApplyContext, before: JobRow, job: Job): P
 
 /** Stores a deleted job's last version. The versions are dropped when the deletion's audit row expires. */
 export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext, before: JobRow): void {
-  addVersion(state, before, { index, atMs: loggedMs, ...signature });
+  const { nextMs } = statusRow(state, before.uid);
+  const isDue = nextMs !== null && nextMs <= loggedMs && hasFeature(state, 'deletion-gaps');
+  addVersion(state, before, { index, atMs: loggedMs, ...signature, ...(isDue && { dueMs: nextMs }) });
 }
 
-function addVersion(state: State, before: JobRow, deleted?: ChangeStamp): void {
+function addVersion(state: State, before: JobRow, deleted?: DeletionStamp): void {
   const { name } = before.job;
   const { first, next } = state.get(keys.versions(name)) ?? { first: 1, next: 1 };
   const version = { type: 'version', ...lastChangeOf(before), job: shortJob(before.job) } as const;

@@ -67,12 +67,17 @@ export interface ChangeStamp extends Attributed {
   readonly atMs: number;
 }
 
+export interface DeletionStamp extends ChangeStamp {
+  /** The oldest scheduled time that was due but had no outcome yet, for example because of jitter. */
+  readonly dueMs?: number;
+}
+
 /** `version/<name>/<n>`: an earlier definition of a job. */
 export interface VersionRow extends ChangeStamp {
   readonly type: 'version';
   readonly job: ShortJob;
   /** Set if this version ended with the job's deletion. */
-  readonly deleted?: ChangeStamp;
+  readonly deleted?: DeletionStamp;
 }
 
 /** `versions/<name>`: retained versions are numbered from `first` to `next` (exclusive). */

@@ -7,8 +7,8 @@ import { virtualCli } from '../../virtual-cli.ts';
 const SLOW = { slow: true } as const;
 const at = (time: string): string => `2026-01-01T${time}:00Z`;
 
-/** Prunes the jobs just after 12:01, and restores them with the printed commands just after 12:04. */
-async function restored(fields: object = {}, names: readonly string[] = ['a']) {
+/** Prunes the jobs just after 12:01 plus any earlier downtime, and restores them with the printed commands three minutes later. */
+async function restored(fields: object = {}, names: readonly string[] = ['a'], downtimeMs = 0) {
   const world = await virtualCli();
   const { cli, cluster, post, settle } = world;
   if ('calendars' in fields) await cli('calendar put holidays -', '2025-12-31\n2030-01-01\n');
@@ -22,7 +22,10 @@ async function restored(fields: object = {}, names: readonly string[] = ['a']) {
     ...fields,
   };
   for (const name of names) await post('/v1/jobs', { name, ...job });
-  await cluster.runFor(MINUTE_MS + 5_000);
+  await cluster.runFor(MINUTE_MS);
+  if (downtimeMs > 0) cluster.jump(downtimeMs);
+  await cluster.runFor(5_000);
+  const firesAtDeletion = await world.ok(`job fires ${names[0]}`);
   const { error } = await cli('apply -f - --prune --label team=db --yes', '[]');
   cluster.jump(3 * MINUTE_MS);
   await settle();
@@ -30,7 +33,7 @@ async function restored(fields: object = {}, names: readonly string[] = ['a']) {
   assert.equal(commands.length, names.length, error);
   let warnings = '';
   for (const command of commands) warnings += (await cli(command)).error;
-  return { ...world, warnings };
+  return { ...world, warnings, firesAtDeletion };
 }
 
 test('a restore prints a command that runs exactly the times of the deletion, once', SLOW, async () => {
@@ -115,10 +118,19 @@ test('the printed command includes a time that was still waiting for its jitter 
   assert.equal(await ok(command), '');
 });
 
-test('`job why` says that a time was still waiting for its jitter at the deletion', SLOW, async () => {
+test('`job why` says that a time had no run yet if it was still waiting for its jitter', SLOW, async () => {
   const { ok } = await restored({ jitter: '1m' });
 
-  assert.match(await ok(`job why a ${at('12:01')}`), /it did not run, because it was still waiting for its jitter/);
+  assert.match(await ok(`job why a ${at('12:01')}`), /it had not yet started a run for that time/);
+});
+
+test('a time that was caught up without its jitter is not part of the gap', SLOW, async () => {
+  const { ok, warnings, firesAtDeletion } = await restored({ jitter: '1m' }, ['a'], MINUTE_MS);
+  const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
+
+  assert.match(firesAtDeletion, /12:02.* ran /);
+  assert.match(await ok(`job why a ${at('12:02')}`), /its history of that time is gone/);
+  assert.deepEqual((await ok(command)).match(/^\S+/gm), ['12:03', '12:04', '12:05'].map(at));
 });
 
 test('the printed command omits a time whose jitter had elapsed before the deletion', SLOW, async () => {

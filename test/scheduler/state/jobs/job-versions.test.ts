@@ -93,3 +93,19 @@ test('a completed ephemeral job leaves no versions', () => {
   assert.equal(machine.uid('job'), undefined);
   assert.equal(machine.state.has(keys.versions('job')), false);
 });
+
+for (const [featureLevel, minutes, isRecorded] of [
+  [16, 90, true],
+  [16, 0, false],
+  [15, 90, false],
+] as const)
+  test(`at level ${featureLevel}, deleting an hourly job after ${minutes} minutes without a run records ${isRecorded ? 'its' : 'no'} due time`, () => {
+    const machine = setup();
+    machine.state.meta = { ...machine.state.meta, featureLevel };
+    const { nextMs } = machine.status(machine.put({ schedule: '@hourly' }));
+    machine.nowMs += minutes * MINUTE_MS;
+
+    machine.submit({ type: 'delete-job', name: 'job' });
+
+    assert.equal(versions(machine).at(-1)?.deleted?.dueMs, isRecorded ? (nextMs ?? assert.fail()) : undefined);
+  });
