@@ -81,15 +81,15 @@ interface Submission {
 async function submit(nats: NatsConnection, name: string): Promise<Submission> {
   const options = { timeout: 10_000, headers: headers() };
   options.headers.set('Nats-Msg-Id', randomUUID());
+  // Without a payload, servers before 0.16 refuse a limited token's request during a leadership transfer.
+  const body = JSON.stringify({ name, wait: false, payload: 1 });
   let sends = 0;
   const send = () => {
     sends += 1;
-    return nats
-      .request('carillon.carillon.api.job.run', JSON.stringify({ name, wait: false }), options)
-      .catch((error) => {
-        if (error instanceof TimeoutError || error instanceof RequestError) return pause(SUBMIT_MS, undefined);
-        throw error;
-      });
+    return nats.request('carillon.carillon.api.job.run', body, options).catch((error) => {
+      if (error instanceof TimeoutError || error instanceof RequestError) return pause(SUBMIT_MS, undefined);
+      throw error;
+    });
   };
   try {
     const reply = await until('a server responds', send, 30_000);

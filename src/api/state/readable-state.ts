@@ -5,6 +5,7 @@
 import type { ActorRef } from '../../actors/actor.ts';
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JobAnswer, StoredAnswer } from '../../scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
@@ -24,6 +25,8 @@ export interface ReadableStateOptions {
 
 /** How long after start-up reads wait for a leader. Servers that start together elect one sooner. */
 const START_MS = 5_000;
+/** How long linearizable reads wait for an election, as writes do. Later reads of the same outage fail at once. */
+const ELECTION_MS = 3_000;
 const POLL_MS = 50;
 const REMOVED = 'this server is no longer a cluster member, so its data is stale: ask another server';
 
@@ -32,6 +35,8 @@ export class ReadableState {
   readonly #startedMs: number;
   #isConfirmed = false;
   #confirming: Promise<number | undefined> | undefined;
+  /** Every new leader appends an entry, so the applied index identifies an outage. */
+  #outage: { readonly index: number; readonly untilMs: number } | undefined;
 
   constructor(options: ReadableStateOptions) {
     this.#options = options;
@@ -56,13 +61,15 @@ export class ReadableState {
       const index = await this.confirm();
       if (index !== undefined) return index;
     }
-    return awaitStored(state, reader, clock, isLinearizable);
+    const read = (): Promise<number> => awaitStored(state, reader, clock, isLinearizable);
+    return isLinearizable ? this.#outlastElection(read) : read();
   }
 
   /** Reads a job from the state machine, without waiting for a flush. */
   async job(name: string, isLinearizable: boolean): Promise<JobAnswer> {
     this.mustBeMember();
-    return readJob(this.#options.state, name, isLinearizable);
+    const read = (): Promise<JobAnswer> => readJob(this.#options.state, name, isLinearizable);
+    return isLinearizable ? this.#outlastElection(read) : read();
   }
 
   /** Returns the confirmed index, or undefined if there is no leader. */
@@ -81,10 +88,36 @@ export class ReadableState {
         this.#isConfirmed = true;
         return index;
       } catch (error) {
-        if (!(error instanceof CodedError) || error.code !== 'no-leader') throw error;
+        if (!isNoLeader(error)) throw error;
         if (clock.monotonic() - this.#startedMs >= START_MS) return undefined;
         await pauseOn(clock, POLL_MS);
       }
     }
   }
+
+  async #outlastElection<Value>(read: () => Promise<Value>): Promise<Value> {
+    const { clock } = this.#options;
+    let untilMs: number | undefined;
+    for (;;) {
+      try {
+        return await read();
+      } catch (error) {
+        if (!isNoLeader(error)) throw error;
+        untilMs ??= this.#electionDeadlineMs();
+        if (clock.monotonic() >= untilMs) throw error;
+        await pauseOn(clock, POLL_MS);
+      }
+    }
+  }
+
+  #electionDeadlineMs(): number {
+    const { reader, clock } = this.#options;
+    const index = reader.get(keys.meta)?.appliedIndex ?? 0;
+    if (this.#outage?.index !== index) this.#outage = { index, untilMs: clock.monotonic() + ELECTION_MS };
+    return this.#outage.untilMs;
+  }
+}
+
+function isNoLeader(error: unknown): boolean {
+  return error instanceof CodedError && error.code === 'no-leader';
 }
