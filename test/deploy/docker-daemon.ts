@@ -105,7 +105,17 @@ export async function startDockerDaemon({ isDetached = false } = {}): Promise<Do
     }
     return docker.run('docker', ['version']).catch(() => undefined);
   });
+  if (process.env['CARILLON_DOCKER_CACHE']) await removeLeftovers(docker);
   return docker;
+}
+
+/** An interrupted run leaves its containers in the cache, from where they would restart and take the ports. */
+async function removeLeftovers(docker: DockerDaemon): Promise<void> {
+  for (const [kind, ...flags] of [['container', '--all'], ['volume']] as const) {
+    const ids = (await docker.run('docker', [kind, 'ls', '--quiet', ...flags])).match(/\S+/g);
+    if (ids !== null) await docker.run('docker', [kind, 'rm', '--force', ...ids]);
+  }
+  await docker.run('docker', ['network', 'prune', '--force']);
 }
 
 const run = promisify(execFile);
