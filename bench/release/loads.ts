@@ -71,7 +71,8 @@ export const LOADS: Readonly<Record<string, Load>> = {
   },
 };
 
-const SAME_SECOND: Bursts = { executor: 'http', jobs: 100, seconds: [0, 1, 2, 3, 4] };
+/** A burst can take more than a second on one core, and a run that still waits for a slot at the job's next time is missed. */
+const SAME_SECOND: Bursts = { executor: 'http', jobs: 100, seconds: [0, 3, 6, 9, 12] };
 const OWN_PRIORITY = getPriority();
 const CLIENTS = 32;
 const BURST_SLOTS = 256;
