@@ -31,6 +31,7 @@ function commandOf(build: Build): readonly [string, ...string[]] {
 export class MixedCluster extends Cluster {
   readonly killed = new Set<string>();
   readonly #httpPorts = new Map<string, number>();
+  readonly #builds = new Map<string, Build>();
 
   static async withNats(nats: 'external' | 'built-in'): Promise<MixedCluster> {
     const options = { name: CLUSTER, expect: 3, token: randomBytes(32).toString('hex'), serverArgs: [] };
@@ -66,6 +67,7 @@ export class MixedCluster extends Cluster {
   async launch(name: string, build: Build): Promise<SpawnedNode> {
     const port = this.#httpPorts.get(name) ?? (await freePort());
     this.#httpPorts.set(name, port);
+    this.#builds.set(name, build);
     return this.spawn('server', name, ['--http-addr', `127.0.0.1:${port}`, '--tag', `on=${name}`], commandOf(build));
   }
 
@@ -86,6 +88,8 @@ export class MixedCluster extends Cluster {
 
   override async stop(name: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<ProcessResult> {
     const exit = await super.stop(name, signal);
+    // The released build crashes if it stops during a LevelDB compaction. The upgrade must survive that too.
+    if (exit.signal === 'SIGSEGV' && this.#builds.get(name) === 'released') return exit;
     if (signal === 'SIGTERM') assert.equal(exit.code ?? exit.signal, 0, `the exit code of ${name} after SIGTERM`);
     return exit;
   }
