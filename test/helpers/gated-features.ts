@@ -106,6 +106,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'exception-groups',
   'expired-retries',
   'failure-trends',
+  'faithful-restores',
   'forwarded-event-keys',
   'full-disks',
   'held-responses',

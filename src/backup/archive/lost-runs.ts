@@ -14,6 +14,7 @@
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { Entry } from '../../raft/model/raft-protocol.ts';
+import { idIndex } from '../../scheduler/state/cluster/id-index.ts';
 import { findStatus, jobNamed } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { Command } from '../../scheduler/state/model/command.ts';
@@ -125,9 +126,9 @@ class LossWatch {
     this.after = (events) => {
       const purge = isPurge ? findStatus(state, uid)?.purge : undefined;
       if (!isLive) this.loss ??= { file, fates, reachesDeletion: events.some(deletes) };
-      else if (purge?.index === entry.index && purge.runs > 0)
+      else if (purge?.index === idIndex(state.meta) && purge.runs > 0)
         this.loss = this.loss
-          ? { nextPurgeIndex: purge.index, ...this.loss }
+          ? { nextPurgeIndex: entry.index, ...this.loss }
           : { file, fates, purge, reachesDeletion: true };
       if (!events.some((event) => event.type === 'answered' && event.result.type === 'refused')) noteTakeovers();
       for (const event of events) this.#noteProgress(state, event);
