@@ -88,7 +88,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
     name: names.take(
       `${options.host ? `${slug(options.host)}-` : ''}${nameOfCommand(own) || slug(entry.comment) || 'job'}`,
     ),
-    displayname: titleOf(entry.comment),
+    displayname: titleOf(entry.ownComment),
     schedule,
     // Intervals and `@reboot` have no time zone.
     timezone: schedule.startsWith('@every') || isTimeless ? undefined : zone,

@@ -60,6 +60,8 @@ export function slug(text: string, charactersMax = NAME_CHARACTERS_MAX): string 
 
 export class NameAllocator {
   readonly #taken: Set<string>;
+  /** By wanted name, the number to try next. Names are never released, so lower numbers stay taken. */
+  readonly #nextNumbers = new Map<string, number>();
 
   constructor(taken: Iterable<string> = []) {
     this.#taken = new Set(taken);
@@ -72,7 +74,9 @@ export class NameAllocator {
   take(wanted: string): string {
     const name = wanted === '' ? 'job' : wanted;
     let own = name;
-    for (let count = 2; this.#taken.has(own); count += 1) own = `${name}-${count}`;
+    let number = this.#nextNumbers.get(name) ?? 2;
+    for (; this.#taken.has(own); number += 1) own = `${name}-${number}`;
+    this.#nextNumbers.set(name, number);
     this.#taken.add(own);
     return own;
   }

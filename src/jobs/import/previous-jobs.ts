@@ -32,10 +32,16 @@ export function matchPrevious({ jobs, crontab }: Imported, previous: readonly Pr
   const own = new Set(isOf([undefined, crontab]));
   const kept = new Map<ImportedJob, string>();
   for (const keyOf of [lineOf, commandOf]) {
-    const keys = new Map([...own].map((job) => [job, keyOf(job.document)]));
-    for (const job of jobs.filter((other) => !kept.has(other))) {
+    // Each list is reversed, so that `pop` returns the earliest job.
+    const byKey = new Map<string, PreviousJob[]>();
+    for (const job of [...own].reverse()) {
       const key = keyOf(job.document);
-      const same = [...own].find((other) => keys.get(other) === key);
+      const same = byKey.get(key) ?? [];
+      same.push(job);
+      byKey.set(key, same);
+    }
+    for (const job of jobs.filter((other) => !kept.has(other))) {
+      const same = byKey.get(keyOf(job.document))?.pop();
       if (same === undefined) continue;
       kept.set(job, String(same.document['name']));
       own.delete(same);

@@ -4,7 +4,7 @@ import { checkJobs } from '../../../src/cli/commands/import/run-import.ts';
 import { type CrontabOptions, importCrontab } from '../../../src/jobs/import/crontab.ts';
 import { splitCommand } from '../../../src/jobs/import/crontab-command.ts';
 import { hasUserColumn } from '../../../src/jobs/import/crontab-lines.ts';
-import { nameOfCommand } from '../../../src/jobs/import/job-names.ts';
+import { NameAllocator, nameOfCommand } from '../../../src/jobs/import/job-names.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { test } from '../../helpers/slow.ts';
 import { carillon } from '../cli.ts';
@@ -278,4 +278,29 @@ test('a line that needs a working directory gets a warning if none is known', ()
   const isWarned = (line: string) => read(`@daily ${line}`).jobs[0]?.notes.join().includes('--home');
 
   assert.deepEqual([...warned, ...others].filter(isWarned), warned);
+});
+
+test('a section banner is no display name', () => {
+  const titleBelow = (comments: string): unknown => jobOf(`${comments}\n30 2 * * * /bin/dump\n`)['displayname'];
+  const banners = ['# ===== BACKUPS =====', '# --- BACKUPS', '##### BACKUPS #####', '## Backups ##', '# ── Backups ──'];
+
+  for (const banner of banners) {
+    assert.equal(titleBelow(`${banner}\n# Dump the shop`), 'Dump the shop', banner);
+    assert.equal(titleBelow(`# End of reports\n${banner}`), undefined, banner);
+  }
+  assert.equal(titleBelow('##########\n# BACKUPS\n##########\n# Dump the shop'), 'Dump the shop');
+  assert.equal(titleBelow('# ------\n# Dump the shop\n# ------'), 'Dump the shop');
+  assert.equal(titleBelow('# --force is needed\n#\n# for C++'), '--force is needed for C++');
+});
+
+test('a job that is named after its comment keeps the name that earlier releases gave it', () => {
+  assert.equal(jobOf('# === CHECKS ===\n# Touch\n30 2 * * * cd /srv\n')['name'], 'checks-touch');
+});
+
+test('a name that is taken gets the lowest free number', () => {
+  const names = new NameAllocator(['a-3']);
+
+  const taken = ['a', 'a', 'a-5', 'a', 'a', 'a-2', '', ''].map((name) => names.take(name));
+
+  assert.deepEqual(taken, ['a', 'a-2', 'a-5', 'a-4', 'a-6', 'a-2-2', 'job', 'job-2']);
 });
