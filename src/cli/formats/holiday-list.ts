@@ -9,7 +9,7 @@ import { CLOSURE_SYNTAX, readCalendar } from '../../jobs/schedule/calendar.ts';
 import { dayText } from '../../jobs/schedule/closed-period.ts';
 import { closedHoursIn, dayCountIn, HOURS_ADVICE, mayQualifyDate } from './holiday-extent.ts';
 import { type Row, rowsOf } from './table-rows.ts';
-import { datesIn, type WrittenDate } from './written-date.ts';
+import { datesIn, hasMonthName, type WrittenDate } from './written-date.ts';
 
 export interface HolidayList {
   readonly closed: readonly string[];
@@ -52,6 +52,10 @@ const OTHER_COLUMN = /\b(?:created|updated|modified|reminder)\b/;
 const NAME_COLUMN = /\b(?:name|holiday|feiertag|bezeichnung|subject|title|summary|event|description)\b/;
 const FLAG_COLUMN = /\b(?:holiday|feiertag|off|work\w*|business|closed|open)\b/;
 const STATUS_COLUMN = /\b(?:status|type|hours|time|days|duration|end|until)\b/;
+const PLACE_COLUMN =
+  /\b(?:(?:location|region|state|province|canton|office|site|subdivision)s?|countr(?:y|ies)|count(?:y|ies)|cit(?:y|ies)|(?:bundes)?land|kanton|(?:stand)?ort)\b/;
+/** Found in a holiday's name or date, but not in a column name. */
+const HOLIDAY_WORDS = /\d|(?<!\b(?:first|last|start|end|closed)) (?:day|tag)\b/;
 const WEEKDAY = /\b(?:mon|tues?|wed(?:nes)?|thu(?:rs?)?|fri|sat(?:ur)?|sun)(?:day)?\b\.?/i;
 const YEAR = /\b(?:19|20)\d\d\b/;
 const RANGE_MARK = /^\s*(?:\.{1,3}|[-–—~]|to|until|through|bis)\s*$/i;
@@ -99,12 +103,23 @@ function convert(text: string, what: string): { entries: (Place & { closure: str
     return readings.map((reading: Reading) => ({ ...row, ...reading }));
   });
   if (rows.every(isComment)) throw new CodedError('invalid', `${what} has no dates`);
-  const titles = above.filter((row) => row !== headerRow || !header.some(isDateColumn));
+  const skipped = above.filter((row) => row !== headerRow || !isAboveDates(header, rows));
+  const skippedAs = (row: Row): string =>
+    row === headerRow ? 'header: if it is a holiday, write its date as 2026-12-25' : 'title';
   const warnings = [
-    ...titles.map((row) => `line ${row.line}: skipped ${quoted(row)} as a title`),
+    ...skipped.map((row) => `line ${row.line}: skipped ${quoted(row)} as a ${skippedAs(row)}`),
     ...describeIgnored(entries, headerRow?.cells ?? []),
   ];
   return { entries, warnings: warnings.map((warning) => `${what}, ${warning}`) };
+}
+
+/** Whether a header clearly labels a column that has dates. `Company Day,3 Febuary` is rather a misspelt holiday. */
+function isAboveDates(header: readonly string[], rows: readonly Row[]): boolean {
+  const isLabel = (name: string): boolean =>
+    isDateColumn(name) && !HOLIDAY_WORDS.test(name.replace(YEAR, '')) && !hasMonthName(name);
+  // A year alone labels the columns of several years, but `Easter 2031` does not.
+  const labels = header.map((name) => isLabel(name) && (isLabel(name.replace(YEAR, '')) || !/\p{L}{3}/u.test(name)));
+  return rows.some(({ cells }) => entriesOf(withJoinedDate(cells, header)).some(({ column }) => labels[column]));
 }
 
 /** One warning for each ignored column, and for each name that may qualify its date. */
@@ -126,7 +141,8 @@ function describeIgnored(entries: readonly (Place & Reading)[], header: readonly
   const ignoredColumns = [...columns].map(([column, { line, values }]) => {
     const name = header[column] ? `'${header[column]}'` : column + 1;
     const more = values.size > EXAMPLES_MAX ? ` and ${values.size - EXAMPLES_MAX} more` : '';
-    return `from line ${line}: ignored ${[...values].slice(0, EXAMPLES_MAX).join(', ')}${more} in column ${name}`;
+    const effect = PLACE_COLUMN.test(columnName(header[column] ?? '')) ? ', so these days are closed everywhere' : '';
+    return `from line ${line}: ignored ${[...values].slice(0, EXAMPLES_MAX).join(', ')}${more} in column ${name}${effect}`;
   });
   return [...ignoredColumns, ...qualifiers];
 }
@@ -338,12 +354,21 @@ function withName(closure: string, unread: readonly string[], header: readonly s
   const informative = words.map((cell) =>
     /^[\s.,()]*$|^closed$/i.test(cell.replace(WEEKDAY, '').replace(YEAR, '')) ? '' : cell,
   );
-  const isStatus = STATUS_COLUMN.test(header[at] ?? '');
-  const ignored = informative.map((cell, column) => (column === at && !isStatus ? '' : cell));
+  const isName = mayHoldNames(header, at);
+  const ignored = informative.map((cell, column) => (column === at && isName ? '' : cell));
   const name = words[at];
   if (name === undefined) return { closure, ignored };
   const reading = { closure: `${closure} # ${name.slice(0, REMARK_MAX)}`, ignored };
-  return !isStatus && mayQualifyDate(unread[at] ?? '') ? { ...reading, qualifier: name } : reading;
+  return isName && mayQualifyDate(unread[at] ?? '') ? { ...reading, qualifier: name } : reading;
+}
+
+/** In a row without a name, the text of another column becomes the comment, but is still reported as ignored. */
+function mayHoldNames(header: readonly string[], column: number): boolean {
+  const own = header[column] ?? '';
+  if (STATUS_COLUMN.test(own) || (PLACE_COLUMN.test(own) && !/\bholiday\b/.test(own))) return false;
+  return (
+    NAME_COLUMN.test(own) || isDateColumn(own) || !header.some((name) => NAME_COLUMN.test(name) && !isDateColumn(name))
+  );
 }
 
 function trimMarks(text: string): string {
@@ -351,7 +376,11 @@ function trimMarks(text: string): string {
 }
 
 function columnNames({ cells }: Row): readonly string[] {
-  return cells.map((cell) => cell.replace(/(?<=[a-z])(?=[A-Z])|[_.-]/g, ' ').toLowerCase());
+  return cells.map(columnName);
+}
+
+function columnName(cell: string): string {
+  return cell.replace(/(?<=[a-z])(?=[A-Z])|[_.-]/g, ' ').toLowerCase();
 }
 
 function isDateColumn(name: string): boolean {

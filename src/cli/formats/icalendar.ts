@@ -39,9 +39,14 @@ const SHORT_DAY_MS = 23 * 3_600_000;
 const NEEDED =
   /^(?:BEGIN:|END:|SUMMARY[:;]|STATUS:|(?:UID|SEQUENCE|DTSTART|DTEND|DURATION|RRULE|RDATE|EXDATE|RECURRENCE-ID|TZID|TZOFFSETFROM|TZOFFSETTO|X-OBSERVANCE|X-MICROSOFT-CDO-ALLDAYEVENT)\b)/i;
 
-/** Google's description of a day that is no public holiday. In any language, its second line points to Google's settings. */
+/**
+ * Google's description of a day that is no public holiday. Its first line may list regions. In any language, its second
+ * line points to Google's settings.
+ */
 const OBSERVANCE =
-  /^DESCRIPTION(?:;[^:]*)?:(?:Observance\s*(?:\\n.*)?|[^\\]{1,30}\\n.{0,80}Google.{0,60}\s>\s.{1,80})$/;
+  /^DESCRIPTION(?:;[^:]*)?:(?:Observance(?: in .*|\s*(?:\\n.*)?)|(?:[^\\]|\\[,;]){1,2000}\\n.{0,80}Google.{0,60}\s>\s.{1,80})$/;
+/** How Google marks the name of a public holiday that only some regions have. */
+const REGIONAL = /\(r[eé]gional[^()]*\)\s*$/i;
 
 export const OBSERVANCE_CHOICES = ['skip', 'keep'] as const;
 export type Observances = (typeof OBSERVANCE_CHOICES)[number];
@@ -75,6 +80,12 @@ export async function closuresOf(
   if (observed.length > 0 && observances === undefined)
     warnings.push(
       `the closed days include ${pluralize(observed.length, 'observance')}, such as '${observed[0]}', which is not a public holiday: pass --observances skip or keep, or set observances in the job file`,
+    );
+  const regional = current.filter(({ event }) => REGIONAL.test(textOf(event, 'summary')));
+  const regionalNames = [...new Set(regional.map(({ event }) => summaryOf(event)))];
+  if (regionalNames.length > 0 && observances !== 'keep')
+    warnings.push(
+      `the closed days include ${pluralize(regionalNames.length, 'regional holiday')}, such as '${regionalNames[0]}', which closes its day everywhere: use a file for your region`,
     );
   // No backfill reaches before 1970.
   const occurrences = all

@@ -74,6 +74,11 @@ export function datesIn(text: string): readonly WrittenDate[] {
   return dates.sort((one, other) => one.index - other.index);
 }
 
+/** Finds only full names, in a text in lower case. */
+export function hasMonthName(text: string): boolean {
+  return text.split(/\P{L}+/u).some((word) => MONTHS.some((names) => names.includes(word)));
+}
+
 function monthNamed(name: string): number {
   return MONTHS.findIndex((names) => names.some((full) => full.startsWith(name.toLowerCase()))) + 1;
 }

@@ -115,7 +115,10 @@ test('a holiday with a duration in days becomes a date range of that many calend
 
 test('ignored columns are reported by name in a single warning', () => {
   const table = [
-    ['Land;Feiertag;Datum\nBY;A;06.01.2027\nBE;B;08.03.2027', "'BY', 'BE' in column 'Land'"],
+    [
+      'Land;Feiertag;Datum\nBY;A;06.01.2027\nBE;B;08.03.2027',
+      "'BY', 'BE' in column 'Land', so these days are closed everywhere",
+    ],
     ['Date,Status\n2027-12-24,Normal\n2027-12-25,Closed', "'Normal' in column 'Status'"],
     ['Date,Days\n2027-12-24,0.5', "'0.5' in column 'Days'"],
     ['Date,Working days\n2027-12-24,5', "'5' in column 'Working days'"],
@@ -176,4 +179,41 @@ test('an ambiguous or invalid line is rejected with its line number, its text an
     ['Date,Name', /^list has no dates$/],
   ] as const;
   for (const [text, message] of table) assert.throws(() => closedEntries(text), { code: 'invalid', message }, text);
+});
+
+test('a first row whose date cannot be read is named in a warning', () => {
+  const dates = [
+    '3 Febuary 2031',
+    '2031-02-O3',
+    '3rd Monday in February',
+    'last day of March',
+    'Easter 2031',
+    'TBD',
+    '',
+  ];
+  for (const separator of [',', ';', ' '])
+    for (const row of dates.map((date) => `Company Day${separator}${date}`.trim())) {
+      const { closed, warnings } = readHolidayList(`${row}\nChristmas${separator}25 December 2031`, 'list');
+
+      assert.deepEqual(closed, ['2031-12-25 # Christmas'], row);
+      assert.ok(warnings[0]?.startsWith(`list, line 1: skipped '${row}' as a `), `${row}: ${warnings}`);
+    }
+  assert.deepEqual(readHolidayList('Company Day,2031-02-03\nChristmas,25 December 2031', 'list').warnings, []);
+});
+
+test('a real header causes no warning', () => {
+  for (const header of ['Holiday,Date', 'Name,2031', 'Name,2031 Date', 'Name,First day', 'Name,Date (DD/MM/YYYY)'])
+    assert.deepEqual(readHolidayList(`${header}\nChristmas,25 December 2031`, 'list').warnings, [], header);
+});
+
+test('a column of locations causes a warning, also in a row or a table without names', () => {
+  for (const column of ['location', 'Region', 'Country Name', 'Bundesland'])
+    for (const text of [`date,${column}\n2031-04-14,North`, `date,description,${column}\n2031-04-14,,North`])
+      assert.deepEqual(readHolidayList(text, 'list'), {
+        closed: ['2031-04-14 # North'],
+        warnings: [`list, from line 2: ignored 'North' in column '${column}', so these days are closed everywhere`],
+      });
+  assert.deepEqual(readHolidayList('date,name,team\n2031-04-14,,Sales', 'list').warnings, [
+    "list, from line 2: ignored 'Sales' in column 'team'",
+  ]);
 });

@@ -218,3 +218,31 @@ test('a calendar file in another encoding is read as Windows-1252, with a warnin
     warnings: [`calendar file ${file} is not UTF-8, so it was read as Windows-1252`],
   });
 });
+
+test('an observance of some regions is an observance, however many regions it lists', async () => {
+  const regions = Array.from({ length: 12 }, (_, at) => `Region ${at}`).join('\\, ');
+  for (const description of [
+    `Gedenktag in ${regions}\\nWenn Sie Gedenktage ausblenden möchten\\, rufen Sie die Google Kalender-Einstellungen auf\u00a0> Feiertage in Österreich`,
+    `Observance in ${regions}\\nTo hide observances\\, go to Google Calendar Settings > Holidays in Canada`,
+    'Observance in Texas',
+  ]) {
+    const text = calendarOf(
+      `DTSTART;VALUE=DATE:20270319 | SUMMARY:Local day | DESCRIPTION:${description}`,
+      'DTSTART;VALUE=DATE:20271225 | SUMMARY:Christmas | DESCRIPTION:Public holiday',
+    );
+
+    assert.deepEqual((await closuresOf(text, 'the file', options, 'skip')).closed, ['2027-12-25 # Christmas']);
+    assert.match((await closuresOf(text, 'the file', options)).warnings.join(), /1 observance, such as 'Local day'/);
+  }
+});
+
+test('a public holiday of some regions is closed with a warning, unless all events are kept on purpose', async () => {
+  const text = calendarOf('DTSTART;VALUE=DATE:20270319 | SUMMARY:Family Day (regional holiday)');
+
+  for (const choice of [undefined, 'skip', 'keep'] as const) {
+    const { closed, warnings } = await closuresOf(text, 'the file', options, choice);
+
+    assert.deepEqual(closed, ['2027-03-19 # Family Day (regional holiday)']);
+    assert.equal(/1 regional holiday, such as 'Family Day/.test(warnings.join()), choice !== 'keep');
+  }
+});
