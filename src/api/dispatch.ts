@@ -60,6 +60,7 @@ import {
   wallClockIn,
   withWarnings,
 } from './request.ts';
+import { requestMonthWarnings } from './request-month-warnings.ts';
 import { BATCH_HANDLERS } from './runs/batch-handlers.ts';
 import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
@@ -90,10 +91,10 @@ export async function dispatchRequest(
   const { name } = operation;
   const startedMs = context.clock.monotonic();
   keepPayloadsOpaque(operation, request.body);
-  const answer = withWarnings(
-    await attempt(context, transport, operation, request),
-    ignoredWarnings(transport, operation, request),
-  );
+  const answer = withWarnings(await attempt(context, transport, operation, request), [
+    ...ignoredWarnings(transport, operation, request),
+    ...requestMonthWarnings(name, request),
+  ]);
   context.metrics.count('carillon_requests_total', { door: transport, operation: name, status: String(answer.status) });
   countRefusedRun(context.metrics, name, answer);
   context.metrics.observe('carillon_request_seconds', (context.clock.monotonic() - startedMs) / 1_000, {

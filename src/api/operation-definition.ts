@@ -13,6 +13,7 @@ import {
   type QueryParser,
   runId,
   runKey,
+  timeText,
   upToYears,
   wholeNumber,
   yesOrNo,
@@ -134,7 +135,7 @@ function parserOf(kind: Exclude<OptionKind, { readonly type: 'map' }>): QueryPar
   switch (kind.type) {
     // A time is resolved later, in the job's time zone.
     case 'time':
-      return plain;
+      return timeText;
     case 'duration':
       return kind.isPositive === true ? positiveUpToYears : upToYears;
     case 'key':

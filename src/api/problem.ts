@@ -2,6 +2,7 @@
 
 import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
+import { withMonthHint } from '../jobs/schedule/time/month-warnings.ts';
 import { type JsonOut, shorten, shortenValue } from './json.ts';
 import type { ApiResponse } from './request.ts';
 
@@ -174,7 +175,8 @@ export function problem(
 export const VALIDATION_ERRORS_MAX = 20;
 
 /** Builds an `invalid` error. Its message describes the first validation error, and it carries all of them. */
-export function invalid(subject: string, faults: readonly ValidationError[]): CodedError {
+export function invalid(subject: string, found: readonly ValidationError[]): CodedError {
+  const faults = found.map(withMonthHint);
   const [first] = faults;
   if (first === undefined) return new CodedError('invalid', `${subject} is not valid`);
   const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;

@@ -1,7 +1,7 @@
 import { listOf } from '../../base/json/shape.ts';
 import { type Role, TOKEN_ROLES } from '../../jobs/role.ts';
 import { type MapParam, type OperationDefinition, param } from '../operation-definition.ts';
-import { numberUpTo, oneOf, plain } from '../query-parsers.ts';
+import { numberUpTo, oneOf, plain, timeText } from '../query-parsers.ts';
 import { NEW_TOKEN, TOKEN, WHOAMI } from './schemas.ts';
 
 const TAGS: MapParam = { isMap: true, meaning: 'node tags that jobs and nodes in scope must have' };
@@ -55,7 +55,7 @@ export const ACCESS_OPERATIONS = {
         numberUpTo(1_000_000_000),
         'refuses its requests for runs that would wait, once the jobs in its scope have this many waiting or delayed runs; default: no cap',
       ),
-      expires: param(plain, '`90d`, `12h`, or a time; default: no expiry'),
+      expires: param(timeText, '`90d`, `12h`, or a time; default: no expiry'),
     },
     answer: NEW_TOKEN,
     status: 201,

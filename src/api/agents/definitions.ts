@@ -1,6 +1,6 @@
 import { listOf } from '../../base/json/shape.ts';
 import { type MapParam, type OperationDefinition, param } from '../operation-definition.ts';
-import { plain, yesOrNo } from '../query-parsers.ts';
+import { plain, timeText, yesOrNo } from '../query-parsers.ts';
 import { AGENT_IDENTITY, JOIN_TOKEN, NEW_JOIN_TOKEN, REVOKED_AGENT } from './schemas.ts';
 
 const TAGS: MapParam = { isMap: true, meaning: 'the tags of the agents that join with it; default: none' };
@@ -23,14 +23,14 @@ export const AGENT_OPERATIONS = {
       description: param(plain, 'what it is for'),
       tags: TAGS,
       any_tags: param(yesOrNo, '`true`: agents choose their own tags'),
-      expires: param(plain, '`30m`, `7d`, a time, or `never`; default: `1h`'),
+      expires: param(timeText, '`30m`, `7d`, a time, or `never`; default: `1h`'),
       uses: param(plain, 'how many agents may join with it, or `unlimited`; default: 1'),
       ephemeral: param(
         yesOrNo,
         '`true`: the identity of an offline agent expires, and a replacement may take its name',
       ),
       max_offline: param(
-        plain,
+        timeText,
         'how long an ephemeral agent may be offline before its identity expires; default: `10m`',
       ),
     },

@@ -37,6 +37,7 @@ import {
   past,
   plain,
   presence,
+  timeText,
   yesOrNo,
 } from '../query-parsers.ts';
 
@@ -173,7 +174,7 @@ export const JOB_OPERATIONS = {
     nats: 'job.pause',
     query: {
       reason: param(plain, 'a human-readable reason, at most 500 characters'),
-      until: param(plain, '`2h`, `06:00`, `Monday 06:00`, or a time; default: until resumed'),
+      until: param(timeText, '`2h`, `06:00`, `Monday 06:00`, or a time; default: until resumed'),
       metadata: LABELS,
       all: param(yesOrNo, '`true`: pause all jobs'),
       hold: param(
@@ -199,7 +200,7 @@ export const JOB_OPERATIONS = {
     http: ['POST /v1/jobs/:job/take'],
     nats: 'job.take',
     query: {
-      until: param(plain, '`2h`, `18:00`, or a time, at most a week ahead; default: `8h`, or no limit with `kind`'),
+      until: param(timeText, '`2h`, `18:00`, or a time, at most a week ahead; default: `8h`, or no limit with `kind`'),
       kind: param(oneWordOf(...ATTENTION_KINDS), 'only this problem, for as long as it lasts, even if runs succeed'),
       maintenance: param(
         yesOrNo,
@@ -288,7 +289,7 @@ export const JOB_OPERATIONS = {
     http: ['GET /v1/jobs/:job/preview', 'GET /v1/schedule/preview'],
     nats: 'schedule.preview',
     query: {
-      schedule: param(plain, 'the schedule expression, if no job is specified'),
+      schedule: param(timeText, 'the schedule expression, if no job is specified'),
       timezone: param(plain, 'the time zone; default: that of the job, or of the cluster'),
       from: param(instant, 'list times after this one; default: now'),
       count: param(numberUpTo(100), 'number of times, at most 100; default: 5'),

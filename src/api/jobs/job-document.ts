@@ -2,6 +2,7 @@
 import type { ValidationError } from '../../base/errors.ts';
 import { descriptionWarnings } from '../../jobs/fields/description-field.ts';
 import type { Field } from '../../jobs/fields/field.ts';
+import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../jobs/job-check.ts';
 import { JOB_DEFAULTS, JOB_FIELDS } from '../../jobs/job-fields.ts';
@@ -34,7 +35,11 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
     throw invalid('the body', [{ field: '', value: shortenValue(value), allowed, message: 'is not a job' }]);
   }
   const document = withFieldNames(value as Document);
-  const warnings = [...unknownFieldWarnings(document), ...descriptionWarnings(document['description'])];
+  const warnings = [
+    ...unknownFieldWarnings(document),
+    ...descriptionWarnings(document['description']),
+    ...documentMonthWarnings(document, context.programs),
+  ];
   const { name } = document;
   if (pathName !== undefined && typeof name === 'string' && document['name'] !== pathName) {
     warnings.push(

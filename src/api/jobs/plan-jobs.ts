@@ -3,6 +3,7 @@
  * that missing parents are left to the caller, who may create or delete them in another request.
  */
 
+import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAtLeast } from '../../jobs/role.ts';
@@ -69,7 +70,11 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const kept = staysDisabled ? { disabled: true } : {};
   const parents = triggersOf(job).parents.length === 0 ? {} : { parents: await storedAncestors(context, job) };
   if (stored !== undefined && changes.length === 0) {
-    const ignored = [...unknownFieldWarnings(fields), ...prepared.unsetDefaults];
+    const ignored = [
+      ...unknownFieldWarnings(fields),
+      ...prepared.unsetDefaults,
+      ...documentMonthWarnings(fields, context.programs),
+    ];
     return {
       ...version,
       outcome: 'unchanged',

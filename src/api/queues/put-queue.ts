@@ -6,6 +6,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { withoutImplied } from '../../jobs/defaults.ts';
+import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { isAtLeast } from '../../jobs/role.ts';
@@ -19,7 +20,7 @@ import { unknownFieldsError, withFieldNames } from '../jobs/unknown-fields.ts';
 import { parseJson, shorten, shortenValue, writeJson } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { withRawOptions, writeOptions } from '../raw-options.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader, withWarnings } from '../request.ts';
 import { type Fields, mergeFields, QUEUE_DEFAULTS } from './queue-document.ts';
 import type { SavedQueue } from './schemas.ts';
 
@@ -79,7 +80,8 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   // As in `plan`, a caller who cannot see secrets must not be able to confirm a guess.
   const changes = plannedChanges(before, prepared.full).filter(({ secret }) => mayEdit || secret !== true);
   const changed = before === undefined ? [] : changes.map(({ field }) => field);
-  if (before !== undefined && changed.length === 0) return unchanged(before);
+  if (before !== undefined && changed.length === 0)
+    return withWarnings(unchanged(before), documentMonthWarnings(given as JsonMap));
   if (!mayEdit) {
     const what = before === undefined ? `creating queue ${name}` : `changing ${changed.join(', ')} of queue ${name}`;
     throw denial(context, request, rights, what);

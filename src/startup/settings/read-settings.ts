@@ -7,6 +7,7 @@ import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { readProxyConfig } from '../../base/net/system-proxy-settings.ts';
+import { monthWarnings, withMonthHint } from '../../jobs/schedule/time/month-warnings.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { type NodeCommand, REQUIRED } from './definition.ts';
 import { misspelledHolds } from './level-hold.ts';
@@ -92,7 +93,14 @@ function effectiveDefault(
   return node === 'server' && joined !== undefined && isGiven('join') ? joined : wanted;
 }
 
-export function settingsError(faults: readonly ValidationError[]): CodedError {
+export function settingMonthWarnings(node: NodeCommand, given: SettingSources): readonly string[] {
+  return settingsFor(node).flatMap(([name, { placeholder }]) =>
+    placeholder === 'DURATION' ? monthWarnings(publicName(name), explicitValue(name, given)) : [],
+  );
+}
+
+export function settingsError(found: readonly ValidationError[]): CodedError {
+  const faults = found.map(withMonthHint);
   const lines = faults.map(({ field, value, allowed, message }) => {
     const shown = value === undefined ? '' : `${JSON.stringify(value)} `;
     return `${publicName(field)}: ${shown}${message}; allowed: ${allowed}`;

@@ -111,3 +111,9 @@ for (const [text, error] of [
     assert.equal(faults.length, 1, faults.join('\n'));
     assert.match(faults[0] ?? '', error);
   });
+
+test('a rate per M is a rate per minute, with a warning', async () => {
+  const { warnings } = await load('kind: limit\nname: a\nrate: 100/M');
+
+  assert.match(warnings.join(), /a.yaml:3: limit a: M in rate means 1 minute, not 1 month/);
+});
