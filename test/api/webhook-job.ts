@@ -10,6 +10,7 @@ import type { ExecuteItem } from '../../src/executors/protocol.ts';
 import { taskOfItem } from '../../src/executors/task-of-item.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { complete } from '../../src/scheduler/leader/complete.ts';
+import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
 import { callOf } from '../../src/scheduler/state/core/idempotency.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
@@ -35,7 +36,7 @@ export function webhookFixture(fields: Partial<Job> = {}) {
   const uid = put(fields);
   const { backend, call, context } = setup({ clock, deliveries: { add: (...args) => recorder.add(...args) } });
   const recorder = new DeliveryRecorder({ backend, clock, makeRequestId: () => machine.nextRequest() });
-  const view = () => jobView(machine.state, machine.job(uid));
+  const view = () => jobView(machine.state, jobNamed(machine.state, 'deploy') ?? assert.fail());
   backend.jobs.toRun = async (name) => (name === 'deploy' ? view() : undefined);
   backend.jobs.get = async () => ({ job: view(), index: 1 });
   backend.submit = async (submission) => {

@@ -1,4 +1,4 @@
-/** Requests that are repeated after retention has removed their runs. */
+/** Requests that are repeated after retention or a deletion has removed their runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acceptedEvent, startByEvents } from '../../../src/api/runs/start-by-event.ts';
@@ -124,4 +124,66 @@ test('repeated writes are reported as already accepted after their run, workflow
   }
   await cluster.runFor(500);
   assert.equal(await successes(), before);
+});
+
+/** Deletes the job with its runs, and creates it again, as an application does with its queue. */
+function recreate({ machine, uid }: ReturnType<typeof setupJob>) {
+  const { job } = machine.job(uid);
+  machine.submit({ type: 'delete-job', name: 'deploy' });
+  machine.put(job);
+}
+
+for (const size of [2, 500])
+  test(`a batch of ${size} runs that were deleted with their job is refused when it is repeated`, async () => {
+    const hook = setupJob();
+    const send = async () => (await hook.call('POST', '/v1/jobs/deploy/runs', Array(size).fill({}), KEY)).json;
+    assert.equal(at(await send(), 'refused'), 0);
+    recreate(hook);
+
+    const repeated = await send();
+
+    assert.equal(at(repeated, 'refused'), size);
+    assert.match(JSON.stringify(at(repeated, 'runs.0')), /not-found.*its job has been deleted since/);
+  });
+
+test('a repeated webhook delivery is refused if its run was deleted with the job', async () => {
+  const hook = setupJob();
+  await hook.deliver('a', { ...BEARER, ...KEY });
+  recreate(hook);
+
+  assert.equal((await hook.deliver('a', { ...BEARER, ...KEY })).status, 404);
+});
+
+for (const count of [1, 2])
+  test(`duplicate NATS messages fail if their runs were deleted with the job, in a group of ${count}`, async () => {
+    const hook = setupJob();
+    const { job } = hook.machine.job(hook.uid);
+    const events = ['a', 'b']
+      .slice(0, count)
+      .map((requestId) => ({ requestId, body: Buffer.from(requestId), by: { door: 'nats' } as const }));
+    await startByEvents(hook.context, job, events);
+    recreate(hook);
+
+    const outcomes = await startByEvents(hook.context, job, events);
+
+    assert.deepEqual(
+      outcomes.map(({ type }) => type),
+      Array(count).fill('failed'),
+    );
+  });
+
+test('the client and the CLI fail to repeat a single request whose run was deleted with the job', async (context) => {
+  const hook = setupJob();
+  const { backend, url, cli } = await serve();
+  Object.assign(backend, { submit: hook.backend.submit, jobs: hook.backend.jobs });
+  const client = await connect(url);
+  context.after(() => client.close());
+  await client.start('deploy', {}, { requestId: 'may' });
+  recreate(hook);
+
+  const enqueued = await cli(['queue', 'enqueue', 'deploy', '--request-id', 'may']);
+
+  assert.deepEqual([enqueued.code, enqueued.out], [125, '']);
+  await assert.rejects(client.start('deploy', {}, { requestId: 'may' }), /its job has been deleted since/);
+  await client.start('deploy', {}, { requestId: 'another' });
 });

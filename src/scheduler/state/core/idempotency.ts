@@ -9,7 +9,7 @@ import type { Writable } from '../../../base/defined-fields.ts';
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
-import { removedRunMessage } from '../../../jobs/runs/removed-run.ts';
+import { deletedRunMessage, removedRunMessage } from '../../../jobs/runs/removed-run.ts';
 import { readSequencedKey } from '../../../jobs/runs/sequenced-key.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type {
@@ -94,8 +94,16 @@ function operationOf(intent: Intent): string {
   return intent.disabled ? 'disable-job' : 'enable-job';
 }
 
-/** Returns the stored response to this request, or a refusal if the id was used with another body. */
-export function storedResponse(state: State, request: RequestKey, nowMs = state.meta.loggedMs): Result | undefined {
+/**
+ * Returns the stored response to this request, or a refusal if the id was used with another body. `describeDeleted` words
+ * the refusal of a single run whose job has been deleted.
+ */
+export function storedResponse(
+  state: State,
+  request: RequestKey,
+  nowMs = state.meta.loggedMs,
+  describeDeleted = deletedRunMessage,
+): Result | undefined {
   const { scope, callId, producer, sequence = 0 } = request;
   // Refusals are rare, and checking their count first saves a disk read for each new request.
   const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, nowMs));
@@ -107,7 +115,7 @@ export function storedResponse(state: State, request: RequestKey, nowMs = state.
   const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
   const row = isAnother ? refusal() : (own ?? refusal());
   if (row === undefined) return undefined;
-  return row.bodyHash === request.bodyHash ? rebuild(state, row, request) : REUSED_ID;
+  return row.bodyHash === request.bodyHash ? rebuild(state, row, request, describeDeleted) : REUSED_ID;
 }
 
 /** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
@@ -131,7 +139,12 @@ export function storeResponse(applying: ApplyContext, request: RequestKey, given
 }
 
 /** Rebuilds a response from the ids stored in the row and the current state. */
-function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result {
+function rebuild(
+  state: State,
+  row: RequestRow,
+  { callId }: RequestKey,
+  describeDeleted: typeof deletedRunMessage,
+): Result {
   const { answer } = row;
   if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
     return answer;
@@ -152,19 +165,23 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   const [uid, key] = partsOfRun(answer.run);
   const run = state.get(keys.run(uid, key));
   const job = jobRow(state, uid) as JobRow | undefined;
-  if (run === undefined || job === undefined) return noLongerKept(answer.run);
+  if (job === undefined) return notFound(describeDeleted(answer.run));
+  if (run === undefined) return notFound(removedRunMessage(answer.run));
   const isCopy = answer.callId === callId;
   return { type: 'run', job: jobView(state, job), run: runView(run), ...(isCopy ? {} : { isRepeated: true }) };
 }
 
 function rebuildRun(state: State, kept: { readonly run: string; readonly isRepeated?: true }): RunOutcome {
-  const run = state.get(keys.run(...partsOfRun(kept.run)));
-  if (run === undefined) return { ...noLongerKept(kept.run), removedRun: kept.run };
+  const [uid, key] = partsOfRun(kept.run);
+  // A deleted job's runs are removed gradually, so the row may still exist.
+  if (!state.has(keys.job(uid))) return notFound(deletedRunMessage(kept.run));
+  const run = state.get(keys.run(uid, key));
+  if (run === undefined) return { ...notFound(removedRunMessage(kept.run)), removedRun: kept.run };
   return { ...kept, type: 'run', run: runView(run) };
 }
 
-function noLongerKept(run: string): Refusal {
-  return { type: 'refused', code: 'not-found', message: removedRunMessage(run) };
+function notFound(message: string): Refusal {
+  return { type: 'refused', code: 'not-found', message };
 }
 
 /** A job that was not saved may be submitted again, like a refused request. */
@@ -174,8 +191,8 @@ function rebuildJob(state: State, stored: StoredJob | null): JobResult {
   return job === undefined ? deletedSince(stored) : { type: 'job', job: jobView(state, job), change: stored.change };
 }
 
-function deletedSince({ name }: Pick<StoredJob, 'name'>): Extract<Result, { type: 'refused' }> {
-  return { type: 'refused', code: 'not-found', message: `done, and job '${name}' has been deleted since` };
+function deletedSince({ name }: Pick<StoredJob, 'name'>): Refusal {
+  return notFound(`done, and job '${name}' has been deleted since`);
 }
 
 function nameOf(intent: Intent): string {
