@@ -23,6 +23,7 @@ const PURGE = object(
     remaining: integer('how many of them are not yet recorded as cancelled'),
     done: bool('whether all are recorded as cancelled'),
     started_at: time('when the purge was accepted'),
+    finished_at: optional(time('when the last run was recorded as cancelled')),
     deletes_payloads: optional(bool('true if it also deletes payloads')),
   },
   'Purge',

@@ -62,7 +62,7 @@ async function previewPurge(context: ApiContext, request: ApiRequest, only: Purg
 
 function writePurge({ job: { name }, purge }: JobView): Purge {
   if (purge === undefined) throw new CodedError('not-found', `job '${name}' has never been purged`);
-  const { only, runs, cancelled, sinceMs, cursor, evictsPayloads } = purge;
+  const { only, runs, cancelled, sinceMs, endedMs, cursor, evictsPayloads } = purge;
   const done = cursor === null;
   return {
     name,
@@ -71,6 +71,7 @@ function writePurge({ job: { name }, purge }: JobView): Purge {
     remaining: done ? 0 : Math.max(0, runs - cancelled),
     done,
     started_at: writeInstant(sinceMs),
+    ...(endedMs !== undefined && { finished_at: writeInstant(endedMs) }),
     ...(evictsPayloads && { deletes_payloads: true }),
   };
 }

@@ -46,6 +46,7 @@ import { releasedBody } from './released-requests.ts';
 import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
+import { requireCancelled } from './require-cancelled.ts';
 import { storeInOrder, storePayload } from './store-payload.ts';
 
 export const RUN_START_HANDLERS = {
@@ -234,6 +235,7 @@ async function runResponse(
   accepted: Extract<Submitted, { readonly type: 'run' }>,
   surprises: readonly string[],
 ): Promise<ApiResponse> {
+  if (intent.type === 'stop-run') await requireCancelled(context, accepted.run);
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
   const warnings: string[] =

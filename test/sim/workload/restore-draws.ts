@@ -17,19 +17,22 @@ export const RESTORE_DRAWS: Pick<IntentDraws, 'restore-runs'> = {
       const row = jobNamed(state, drawName(random));
       if (row === undefined) return undefined;
       const knowsLosses = hasFeature(state, 'lost-runs');
+      const isFaithful = hasFeature(state, 'faithful-restores');
       const ended = historyEntry(state, row.uid, statusRow(state, row.uid).finishedNext - 1);
       const runs = [1, 2].map(() =>
         restoredRun({
           phase: pick(random, ['waiting', 'delayed', 'failed'] as const),
           dueMs: nowMs + randomInteger(random, 0, 5_000),
           ...(chance(random, 0.3) && { key: 'restored' }),
+          ...(isFaithful && chance(random, 0.4) && { line: 'a', dueMs: nowMs - randomInteger(random, 0, 5_000) }),
           ...(knowsLosses && chance(random, 0.2) && { isSettled: true }),
           ...(knowsLosses && ended && chance(random, 0.4) && { original: `${row.uid}-${ended.run}` }),
         }),
       );
       const fields = { runs, position: pick(random, [0, 0, 2]), reachesDeletion: chance(random, 0.5) };
       const known = knowsLosses && chance(random, 0.3) && { knownRetries: randomInteger(random, 0, 1) };
-      return { type: 'restore-runs', name: row.job.name, ...restoreStep(row.uid, { ...fields, ...known }) };
+      const latest = isFaithful && chance(random, 0.3) && { hasLatestPayloads: true };
+      return { type: 'restore-runs', name: row.job.name, ...restoreStep(row.uid, { ...fields, ...known, ...latest }) };
     },
   },
 };

@@ -1,6 +1,7 @@
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 
-/** The command that retries all runs of a job that were cancelled since a time. */
-export function undoPurgeCommand(name: string, since: string): string {
-  return `carillon run retry --job ${shellQuote(name)} --phase cancelled --since ${since} --as-scheduled`;
+/** The command that retries all runs of a job that were cancelled in a period. */
+export function undoPurgeCommand(name: string, since: string, until?: string): string {
+  const period = `--since ${since}${until === undefined ? '' : ` --until ${until}`}`;
+  return `carillon run retry --job ${shellQuote(name)} --phase cancelled ${period} --as-scheduled`;
 }

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Purge } from '../../../api/queues/purge-definitions.ts';
+import { definedFields } from '../../../base/defined-fields.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
@@ -56,7 +57,7 @@ export function addPurge(queue: Command): void {
 
 export async function noteUndo({ ask, isJson, note, where }: Session, purge: Purge): Promise<void> {
   if (isJson || purge.runs === 0) return;
-  const command = undoPurgeCommand(purge.name, purge.started_at);
+  const command = undoPurgeCommand(purge.name, purge.started_at, purge.finished_at);
   // A retry would omit the runs that are not yet recorded as cancelled.
   const when = purge.done ? '' : 'once it is done, and ';
   if (!purge.deletes_payloads)
@@ -102,7 +103,7 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
   } finally {
     if (showsProgress) printProgress('');
   }
-  return { ...started, remaining: 0, done: true };
+  return { ...started, ...definedFields({ finished_at: last.finished_at }), remaining: 0, done: true };
 }
 
 export function purgeText({ name, runs, done }: Purge): string {

@@ -35,6 +35,8 @@ export interface RestoreRuns {
    * dropped may have been retried since. From feature level 16.
    */
   readonly knownRetries?: number;
+  /** The runs have all the updates that they got between the backup and the deletion. From feature level 17. */
+  readonly hasLatestPayloads?: boolean;
   readonly isLast?: boolean;
 }
 
@@ -53,7 +55,7 @@ export interface RestoredRun
     | 'afterBatch'
   > {
   readonly phase: 'waiting' | 'delayed' | 'failed' | 'partially-failed' | 'missed';
-  /** The purged run whose work it takes over. From feature level 16, as is the next field. */
+  /** The purged or deleted run whose work it takes over. From feature level 16, as is the next field. */
   readonly original?: string;
   /** Its work has been done since. It only keeps its position, so that an interrupted restore can resume. */
   readonly isSettled?: boolean;
@@ -83,6 +85,11 @@ export interface RestoredRun
 /** A uid alone could be that of another cluster's job. */
 export function restoreSourceOf({ uid, createdMs }: Pick<JobRow, 'uid' | 'createdMs'>): string {
   return `${uid}@${createdMs}`;
+}
+
+/** A source may continue with `^` for a rollback, `~` for a purge, and `+` for an addition to an earlier restore. */
+export function readSource(source: string): { readonly createdMs: number; readonly isDeletion: boolean } {
+  return { createdMs: Number.parseInt(source.slice(source.indexOf('@') + 1), 10), isDeletion: !/[~^]/.test(source) };
 }
 
 export const PLACEHOLDER_PREFIX = 'unfinished restore of ';

@@ -36,6 +36,8 @@ export interface RunRequest extends Attributed {
   readonly key?: string;
   /** Concurrency key. Empty in the job-wide queue of `queue-all`. */
   readonly line?: string;
+  /** Its position among the runs of its concurrency key: when it fell due. Defaults to `createdMs`. */
+  readonly linedUpMs?: number;
   /** The key of the queue schedule that enqueued it. */
   readonly schedule?: string;
   readonly batch?: string;
@@ -97,6 +99,8 @@ export interface RunNotes {
   readonly isSlow?: true;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
   readonly isStopped?: true;
+  /** A purge cancelled it, which may be undone. From feature level 17. */
+  readonly wasPurged?: true;
   /** Absent if another run replaced it. */
   readonly stoppedBy?: Caller;
   /** The last caller who updated or postponed the run by its key. */
@@ -112,8 +116,6 @@ export interface Run extends RunRequest, RunNotes {
   readonly group: string;
   /** Start deadline, if it has one. */
   readonly startByMs?: number;
-  /** Its position among the runs of its concurrency key: when it fell due. Defaults to `createdMs`. */
-  readonly linedUpMs?: number;
   /** The `index` of the last purge that began before the run changed its phase. */
   readonly sparedBy?: number;
   /** The number of nodes that it was assigned to. */

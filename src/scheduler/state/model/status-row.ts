@@ -163,6 +163,8 @@ export interface QueuePurge extends Attributed {
   readonly cancelled: number;
   /** The scan position, as `<index> <entry>`; null when the purge is done. */
   readonly cursor: string | null;
+  /** When it was done. From feature level 17. */
+  readonly endedMs?: number;
   /** A cancellation writes the run's row again, so without this a purge needs space instead of freeing it. */
   readonly evictsPayloads?: true;
   /** Disk space was low when it was requested. */
@@ -182,6 +184,8 @@ export interface JobRestore {
   readonly missed: number;
   /** Those of `runs` that were not needed any more. From feature level 16. */
   readonly skipped?: number;
+  /** As in `RestoreRuns`. */
+  readonly hasLatestPayloads?: true;
   readonly isDone: boolean;
 }
 

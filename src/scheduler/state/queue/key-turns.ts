@@ -18,7 +18,7 @@ import { missedUntilMs } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { behindEntry, behindPrefix, firstIn, headsOf, idsIn, SECTION } from '../model/run-index.ts';
-import type { Run, RunRequest, RunRow, Wait } from '../model/run-row.ts';
+import { type Run, type RunRequest, type RunRow, type Wait, waitsOn } from '../model/run-row.ts';
 import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
 import { type FoundWait, setWait, startWaiting } from './job-queue.ts';
 import { isKeyExhausted, limitsOfKey, nextTurnMs, startsOf } from './key-limits.ts';
@@ -62,6 +62,20 @@ export function reviewKey(applying: ApplyContext, job: JobRow, run: Run): void {
   for (const other of ahead.slice(0, TURNS_MAX).map((id) => runRow(state, id)))
     if (other.wait?.ordinal === null)
       setWait(applying, job, other, withRecheck(applying, job, other, other.wait, other.wait.fromMs));
+}
+
+/** For a run that has rejoined its key at an earlier position: takes the turn of a later run that has not started. */
+export function regainPlace(applying: ApplyContext, job: JobRow, run: RunRow): RunRow {
+  const { state } = applying;
+  if (run.line === undefined || !waitsOn(run, 'key')) return run;
+  const queue = queueOf(state, job, hashKey(run.line));
+  const last = queue.row.turns
+    .map((own) => runRow(state, `${job.uid}-${own}`))
+    .filter((other) => other.attempts === 0 && other.wait?.ordinal === null)
+    .reduce((later, other) => (behindEntry(other) > behindEntry(later) ? other : later), run);
+  if (last === run || last.wait === undefined) return run;
+  giveTurns(applying, revokeTurn(applying, queue, last, last.wait));
+  return runRow(state, run.id);
 }
 
 /** Call when a run has ended or is delayed again. */

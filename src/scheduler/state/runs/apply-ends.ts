@@ -51,7 +51,7 @@ import { correctFire } from '../stores/schedule-history.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { enterWorkflow, startsWorkflow } from '../workflows/membership.ts';
 import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
-import { settleUnit } from './record-repairs.ts';
+import { isOpenFailure, markSettled, settleUnit } from './record-repairs.ts';
 import { retainRun } from './retention.ts';
 
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
@@ -186,7 +186,9 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
   const run = job && state.get(keys.run(...partsOfRun(id)));
   if (job === undefined || run === undefined) return refused('not-found', noSuch('run', id));
   const { by } = applying.signature;
-  cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
+  // The caller is told that the run is cancelled, so undoing the purge must not bring it back.
+  if (run.wasPurged && isOpenFailure(state, id)) markSettled(applying, id, { isDiscarded: true });
+  else cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
   return {
     result: { type: 'run', job: jobView(state, job), run: runView(runRow(state, id)) },
     answer: { type: 'run', run: id },

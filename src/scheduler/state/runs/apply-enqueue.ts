@@ -47,6 +47,7 @@ import type { ParentRunEnd } from '../model/status-row.ts';
 import { unitOfTime } from '../model/unit-index.ts';
 import type { RunView } from '../model/views.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
+import { regainPlace } from '../queue/key-turns.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { approvalRefusal } from '../workflows/approvals.ts';
 import type { Lineage } from '../workflows/membership.ts';
@@ -80,6 +81,7 @@ interface Enqueued
   readonly lineage?: Lineage;
   readonly parents?: readonly ParentRunEnd[];
   readonly afterBatch?: RunRow['afterBatch'];
+  readonly linedUpMs?: number | undefined;
 }
 
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
@@ -373,12 +375,13 @@ function createRequestedRun(
   admitted: RunRequest,
   admission: Admission,
 ): RunRow {
-  const { scheduledAtMs, place, scope } = requested;
+  const { scheduledAtMs, place, scope, linedUpMs } = requested;
   if (place !== undefined && scheduledAtMs !== undefined) {
     if (!isRangeUnchanged(applying.state, row.uid, place)) throw new StaleCommand();
     splitForBackfill(applying, row.uid, scheduledAtMs, place);
   }
   const stored: Mutable<RunRequest & RunNotes> = { ...admitted };
+  if (linedUpMs !== undefined) stored.linedUpMs = linedUpMs;
   if (admitted.change !== undefined) stored.change = completePayload(applying, row.uid, admitted.change);
   if (scope !== undefined && isDeferred(admission)) stored.request = scope;
   if (requested.isRerun === true) stored.isRerun = true;
@@ -386,7 +389,7 @@ function createRequestedRun(
   const run = createRun(applying, row, stored, admission, lineage);
   if (admission.type !== 'start') countAdmitted(applying, 1);
   if (key !== undefined) acquireKey(applying, run.id, { key, ...definedFields({ keyForMs }) });
-  return run;
+  return linedUpMs === undefined ? run : regainPlace(applying, row, run);
 }
 
 function rootOf(requested: Enqueued, beginsMs: number): Lineage {

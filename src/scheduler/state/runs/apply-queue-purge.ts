@@ -91,7 +91,8 @@ export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   const purge = statusRow(state, uid).purge as QueuePurge;
   patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
   const kept = purge.evictsPayloads ? evictPayload(applying, run) : run;
-  cancelActiveRun(applying, purge.by === undefined ? kept : { ...kept, stoppedBy: purge.by });
+  const mark = hasFeature(state, 'faithful-restores') && { wasPurged: true as const };
+  cancelActiveRun(applying, { ...kept, ...mark, ...(purge.by !== undefined && { stoppedBy: purge.by }) });
   return true;
 }
 
@@ -108,7 +109,9 @@ function cancelSome(applying: ApplyContext, uid: string): void {
     const [index, from] = purge.cursor.split(' ') as ['runs' | 'timers', string];
     const entry = state.index(keys[index](uid)).first('', from);
     const following = index === 'runs' && purge.only === null ? 'timers ' : null;
-    patchStatus(state, uid, { purge: { ...purge, cursor: entry === undefined ? following : `${index} ${entry}\0` } });
+    const cursor = entry === undefined ? following : `${index} ${entry}\0`;
+    const end = cursor === null && hasFeature(state, 'faithful-restores') && { endedMs: applying.loggedMs };
+    patchStatus(state, uid, { purge: { ...purge, cursor, ...end } });
     const id = entry && (index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0]);
     const run = id === undefined ? undefined : findRun(state, id);
     if (run === undefined || !cancelIfPurged(applying, run)) continue;

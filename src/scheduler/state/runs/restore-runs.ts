@@ -34,7 +34,7 @@ import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { Run, RunRow } from '../model/run-row.ts';
 import type { JobRestore } from '../model/status-row.ts';
-import { isKeyBusy } from '../queue/key-turns.ts';
+import { isKeyBusy, regainPlace } from '../queue/key-turns.ts';
 import { setPause } from '../queue/pauses.ts';
 import { acquireKey } from '../queue/run-keys.ts';
 import { unpurgedRunWithKey } from './apply-enqueue.ts';
@@ -97,6 +97,7 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     runs: before.runs + added.length,
     missed,
     ...(skipped > 0 && { skipped }),
+    ...(step.hasLatestPayloads && hasFeature(state, 'faithful-restores') && { hasLatestPayloads: true as const }),
     isDone: step.isLast === true,
   };
   if (knowsLosses && after.isDone && step.backupMs < (state.meta.mergedBackupMs ?? Infinity))
@@ -105,9 +106,9 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   return appliedToJob(state, row);
 }
 
-/** The run may have been retried since the command read the archive. */
-function isLost({ phase, retriedAs, supersededBy }: RunRow): boolean {
-  return phase === 'cancelled' && (retriedAs ?? supersededBy) === undefined;
+/** The run may have been retried, or cancelled by its ID, since the command read the archive. */
+function isLost({ phase, retriedAs, supersededBy, wasPurged, isDiscarded }: RunRow): boolean {
+  return phase === 'cancelled' && (retriedAs ?? supersededBy) === undefined && !(wasPurged && isDiscarded);
 }
 
 /** A recreated job that has read the stream keeps its own position. */
@@ -153,9 +154,15 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
     acquireKey(applying, run.id, { key, ...(reservedMs > loggedMs && { keyForMs: reservedMs - loggedMs }) });
   // An earlier time would mark it as a run that a restore of the whole cluster has left behind.
   const dueMs = Math.max(givenMs, (state.meta.restored?.untilMs ?? 0) + 1);
-  if (phase === 'delayed') return followAdmission(applying, row, run, { type: 'delay', untilMs: dueMs });
+  const keepsPlace = run.line !== undefined && hasFeature(state, 'faithful-restores');
+  if (phase === 'delayed' && !(keepsPlace && dueMs <= loggedMs))
+    return followAdmission(applying, row, run, { type: 'delay', untilMs: dueMs });
   const due = run.line === undefined ? run : { ...run, linedUpMs: Math.min(dueMs, loggedMs) };
-  return followAdmission(applying, row, due, { type: 'wait', on: isKeyBusy(applying, row, due) ? 'key' : 'slot' });
+  const waiting = followAdmission(applying, row, due, {
+    type: 'wait',
+    on: isKeyBusy(applying, row, due) ? 'key' : 'slot',
+  });
+  return keepsPlace ? regainPlace(applying, row, waiting) : waiting;
 }
 
 function withAttempt(run: Run, attempt: RestoredRun['attempt']): Run {

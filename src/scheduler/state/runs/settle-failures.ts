@@ -14,6 +14,7 @@ import type { BulkAction } from '../model/bulk-action.ts';
 import { COMMAND_ITEMS_MAX, type RetryPlaces } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
+import { missedUntilMs } from '../model/meta-fields.ts';
 import { failedRepairOf, isSuperseded, workOfRun } from '../model/owed-work.ts';
 import { overlapRefusal, type RetryTiming, retryTiming } from '../model/retry-timing.ts';
 import { keys } from '../model/row-keys.ts';
@@ -202,6 +203,7 @@ export function submitRetry(
       ...(change === undefined ? {} : { change }),
       schedule: run.type === 'run' ? run.schedule : undefined,
       afterBatch: run.type === 'run' ? run.afterBatch : undefined,
+      linedUpMs: run.type === 'run' && timing ? formerPlace(applying.state, run, timing) : undefined,
       ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
       ...(fills && { place: time.place }),
       ...(parents === undefined ? {} : { parents }),
@@ -214,6 +216,13 @@ export function submitRetry(
   // The other run may have another payload, so the failure stays.
   const { id, key = '' } = outcome.run;
   return { type: 'refused', code: 'conflict', message: `run ${id} holds the key '${unescapeKey(key)}'` };
+}
+
+/** The position within its concurrency key that the retry of a purged run gets back, if it is due. */
+function formerPlace({ meta }: State, run: RunRow, { atMs }: RetryTiming): number | undefined {
+  if (!run.wasPurged || run.line === undefined || atMs !== undefined) return undefined;
+  // An earlier time would mark it as a run that a restore of the whole cluster has left behind.
+  return Math.max(run.linedUpMs ?? run.createdMs, missedUntilMs(meta));
 }
 
 function retryOptions(state: State, nowMs: number, run: RunRow, timing?: RetryTiming): EnqueueOptions {

@@ -106,6 +106,10 @@ export const ADMINISTRATION_STEPS: Steps = {
     restoredRun({ original: 'dropped' }),
     restoredRun({ isSettled: true }),
   ]),
+  'ordered-restore': jobRestore(levelOf('faithful-restores'), [
+    restoredRun({ line: 'ann', dueMs: 2 }),
+    restoredRun({ line: 'ann', phase: 'delayed' }),
+  ]),
   import: {
     operations: ['restore-jobs', 'note-results'],
     async run(team) {
