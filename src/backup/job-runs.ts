@@ -1,5 +1,6 @@
 /** Extracts one job's active runs and kept failures from a backup's state, in the order in which to restore them. */
 import { definedFields } from '../base/defined-fields.ts';
+import { isSameJson } from '../base/json/same-json.ts';
 import { hashKey, partsOfRun } from '../jobs/ids.ts';
 import { CAUSE, isRequestedCause } from '../jobs/run.ts';
 import { statusRow } from '../scheduler/state/core/apply-context.ts';
@@ -13,7 +14,7 @@ import type { StateSource } from '../scheduler/state/model/reader.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { listingsOfRun } from '../scheduler/state/model/run-index.ts';
-import { findAttempt } from '../scheduler/state/model/run-lookup.ts';
+import { findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
 import { reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
 import type { Storage } from '../store/storage.ts';
@@ -28,9 +29,16 @@ export const INTERRUPTED = { phase: 'missed', reason: RESTORED } as const;
 export interface RunChoice extends Pick<Loss, 'purge' | 'fates'> {
   /** Other states, whose runs the job has already. */
   readonly restored?: readonly BackupState[];
-  /** Whether the cluster knows `isSettled`. Otherwise settled runs return as missed. */
+  /** The one among them whose runs were restored without their later updates. */
+  readonly outdated?: BackupState | undefined;
+  /** Whether the cluster knows `isSettled` and `original`. Otherwise settled runs return as missed. */
   readonly canSkip?: boolean;
+  /** The job still exists, and may have reused the IDs of the lost runs. */
+  readonly isRollback?: boolean;
 }
+
+/** The runs that return as missed for a reason that the operator must know before retrying them. */
+export type RunDoubts = Record<'running' | 'updated', number>;
 
 /** Sorts the runs into `sorted`. The order depends only on the backup, so a restore can resume. */
 export async function sortJobRuns(
@@ -38,17 +46,20 @@ export async function sortJobRuns(
   uid: string,
   { rows, sorted }: Record<'rows' | 'sorted', Storage>,
   choice: RunChoice = {},
-): Promise<void> {
+): Promise<RunDoubts> {
+  const doubts = { running: 0, updated: 0 };
   for await (const page of pagesOf(rows, keys.run(uid, ''))) {
     const entries = page.flatMap(({ value }) => {
       const run = decodeRow<RunRow>(value);
       const restored = lostRun(state, run, choice);
-      return restored === undefined
-        ? []
-        : { key: `${uid}/${orderOf(run)} ${run.group} ${run.id}`, value: Buffer.from(JSON.stringify(restored)) };
+      if (restored === undefined) return [];
+      if (!restored.isSettled && run.phase === 'running') doubts.running += 1;
+      if (!restored.isSettled && isUpdatedSince(choice.outdated, run)) doubts.updated += 1;
+      return { key: `${uid}/${orderOf(run)} ${run.group} ${run.id}`, value: Buffer.from(JSON.stringify(restored)) };
     });
     if (entries.length > 0) await putRows(sorted, entries);
   }
+  return doubts;
 }
 
 export async function* sortedRuns(sorted: Storage, uid: string): AsyncGenerator<RestoredRun> {
@@ -71,20 +82,26 @@ function dueTimeOf({ phase, beginsMs, linedUpMs, createdMs }: RunRow): number {
 function lostRun(
   state: BackupState,
   run: RunRow,
-  { purge, fates, restored = [], canSkip }: RunChoice,
+  { purge, fates, restored = [], outdated, canSkip, isRollback }: RunChoice,
 ): RestoredRun | undefined {
   if (purge && (hasEnded(run) || run.phase === 'running' || (purge.only ?? run.phase) !== run.phase)) return undefined;
-  if (restored.some((other) => other.get(keys.run(...partsOfRun(run.id))) !== undefined)) return undefined;
-  const found = restoredRun(state, run);
+  const isUpdated = isUpdatedSince(outdated, run);
+  if (!isUpdated && restored.some((other) => findRun(other, run.id) !== undefined)) return undefined;
+  const found = restoredRun(state, fates?.latest(run) ?? run);
   if (found === undefined) return undefined;
-  const fate = fates?.get(run.id);
+  const fate = fates?.of(run.id);
   if (fate === 'settled' && canSkip)
     return { phase: 'missed', cause: found.cause, dueMs: 0, scheduledAtMs: null, isSettled: true };
   // A backfill or a workflow retry can do a run's work without mentioning the run.
   const mayBeRepaired = purge !== undefined && (run.scheduledAtMs !== null || run.workflow !== undefined);
   const mayRetryRestored = restored.length > 0 && (run.isRepair ?? run.retriesFailure) === true;
-  const isUncertain = fate !== undefined || mayBeRepaired || mayRetryRestored;
-  return { ...found, ...(isUncertain && INTERRUPTED), ...(purge && { original: run.id }) };
+  const isUncertain = fate !== undefined || isUpdated || mayBeRepaired || mayRetryRestored;
+  return { ...found, ...(isUncertain && INTERRUPTED), ...(canSkip && !isRollback && { original: run.id }) };
+}
+
+function isUpdatedSince(earlier: BackupState | undefined, run: RunRow): boolean {
+  const before = earlier && findRun(earlier, run.id);
+  return before !== undefined && !isSameJson(before.change ?? null, run.change ?? null);
 }
 
 /** Returns undefined for a run whose work is done or was cancelled. */
@@ -102,12 +119,13 @@ function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
   if (hasEnded(run)) {
     const failure = keptFailure(state, uid, statusRow(state, uid), run.failure);
     if (failure === undefined || run.phase === 'succeeded' || run.phase === 'cancelled') return undefined;
-    if (failure.isInterrupted === true) return { ...request, ...INTERRUPTED };
+    if (failure.isInterrupted === true) return { ...request, ...INTERRUPTED, ...lastAttempt(state, run) };
     return { ...request, phase: run.phase, reason: run.reason, ...lastAttempt(state, run) };
   }
   if (run.isStopped === true || isPurged(state, run)) return undefined;
   // A running attempt outlives the deletion, and its result is not recorded.
-  if (run.phase === 'running' || !isRequested || waitsOn(run, 'overlap')) return { ...request, ...INTERRUPTED };
+  if (run.phase === 'running') return { ...request, ...INTERRUPTED, ...lastAttempt(state, run) };
+  if (!isRequested || waitsOn(run, 'overlap')) return { ...request, ...INTERRUPTED };
   const holder = key === undefined ? undefined : state.get(keys.key(uid, hashKey(key)));
   const reservedMs = holder?.run === own ? reservedUntilMs(holder, state.meta.loggedMs) : 0;
   return { ...request, phase: run.phase === 'delayed' ? 'delayed' : 'waiting', ...(reservedMs > 0 && { reservedMs }) };
@@ -129,6 +147,9 @@ function lastAttempt(state: BackupState, run: RunRow): Pick<RestoredRun, 'attemp
     outputTail,
     outputBytes,
   } = row;
-  const outcome = { state: row.state, reason, ...definedFields({ reasonCode }), exitCode, signal };
-  return { attempt: { node, nodeName, assignedMs, startedMs, finishedMs, ...outcome, outputTail, outputBytes } };
+  const outcome =
+    row.state === 'assigned'
+      ? ({ state: 'lost', reason: RESTORED, reasonCode: RESTORED, finishedMs: state.meta.loggedMs } as const)
+      : { state: row.state, reason, ...definedFields({ reasonCode }), finishedMs };
+  return { attempt: { node, nodeName, assignedMs, startedMs, ...outcome, exitCode, signal, outputTail, outputBytes } };
 }

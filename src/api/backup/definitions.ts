@@ -13,6 +13,7 @@ const JOB_RESTORES = object(
         missed: integer('those that are `missed: restored`'),
         skipped: optional(integer('those that were omitted, because their work had been done or retried')),
         backup_index: optional(integer('the log index of the backup')),
+        latest_payloads: optional(bool('true if the runs include the updates made after that index')),
         merged: bool('whether the job existed before the restore'),
         done: bool('whether the restore is complete'),
       }),

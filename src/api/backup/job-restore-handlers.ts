@@ -37,14 +37,17 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
 }
 
 function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {
-  const items = restores.map(({ source, runs, missed, skipped = 0, backupIndex, isMerged: merged, isDone: done }) => ({
-    source,
-    runs,
-    missed,
-    skipped,
-    backup_index: backupIndex,
-    merged,
-    done,
-  }));
+  const items = restores.map(
+    ({ source, runs, missed, skipped = 0, backupIndex, isMerged: merged, isDone: done, hasLatestPayloads }) => ({
+      source,
+      runs,
+      missed,
+      skipped,
+      backup_index: backupIndex,
+      latest_payloads: hasLatestPayloads,
+      merged,
+      done,
+    }),
+  );
   return { status: 200, headers: {}, body: { items } };
 }

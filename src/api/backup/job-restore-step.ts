@@ -150,6 +150,7 @@ const STEP = shapeOf<RunsStep>({
   ...{ uid: TEXT, source: TEXT, backupIndex: INTEGER, backupMs: NUMBER, reachesDeletion: bool(), isMerged: bool() },
   ...{ position: INTEGER, runs: listOf(RUN), isLast: optional(bool()) },
   knownRetries: optional(INTEGER),
+  hasLatestPayloads: optional(bool()),
   startedRuns: optional(INTEGER),
   stream: optional(object({ cursor: CURSOR, ledger: orNull(LEDGER) })),
 });

@@ -18,7 +18,7 @@ import { SystemClock } from '../../../src/base/system-clock.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import type { ExportAnswer } from '../../../src/raft/model/raft-protocol.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import { VirtualCluster } from '../../api/virtual-cluster.ts';
+import { type ClusterOptions, VirtualCluster } from '../../api/virtual-cluster.ts';
 import { CLUSTER_UUID } from '../../sim/runtime/members.ts';
 import { MemoryDatabase } from '../../store/memory-storage.ts';
 
@@ -29,7 +29,7 @@ export interface Moment {
 }
 
 export class ArchivedCluster {
-  readonly cluster = new VirtualCluster(1);
+  readonly cluster: VirtualCluster;
   readonly folder: string;
   readonly store: TreeStore;
   readonly losses: string[] = [];
@@ -48,15 +48,16 @@ export class ArchivedCluster {
   skewMs = 0;
   #elapsedMs = 0;
 
-  private constructor(folder: string) {
+  private constructor(folder: string, options: ClusterOptions) {
+    this.cluster = new VirtualCluster(1, options);
     this.folder = folder;
     this.store = openFolderStore(folder);
     this.archiver = this.newArchiver();
   }
 
   /** Resolves once the archive has a base backup with the queue `mail`. */
-  static async start(t: TestContext): Promise<ArchivedCluster> {
-    const archived = new ArchivedCluster(mkdtempSync(join(tmpdir(), 'carillon-archive-')));
+  static async start(t: TestContext, options: ClusterOptions = {}): Promise<ArchivedCluster> {
+    const archived = new ArchivedCluster(mkdtempSync(join(tmpdir(), 'carillon-archive-')), options);
     t.after(() => rmSync(archived.folder, { recursive: true, force: true }));
     await archived.cluster.start();
     // A new leader writes entries of its own.

@@ -4,6 +4,7 @@ import { findLosses, type Loss, type WantedJob } from '../../../backup/archive/l
 import { basesFor, type Replayed, replayAvailable } from '../../../backup/archive/replay.ts';
 import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.ts';
 import { pathOf } from '../../../backup/archive/timeline.ts';
+import { openBackup } from '../../../backup/backup-file.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
@@ -85,7 +86,12 @@ export async function locateLosses(
       },
     );
     if (seemsUndeleted(job) && !loss.reachesDeletion) throw notDeleted(session, job.name, otherTimelines(spans, span));
-    losses.set(job.name, loss);
+    // The deletion precedes `--as-of`. Only the later log shows whether its runs have been restored since.
+    const index = isCurrent && asOf !== undefined && loss.reachesDeletion && (await openBackup(loss.file)).head.index;
+    const later = index
+      ? await findLossesSince({ ...session, note: () => {} }, { ...request, asOf: `entry:${index}` }, findSpan, [job])
+      : undefined;
+    losses.set(job.name, later?.get(job.name) ?? loss);
   }
   return losses;
 }

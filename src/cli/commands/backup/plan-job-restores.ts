@@ -14,22 +14,26 @@ import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
-import { jobNamed } from '../../../scheduler/state/core/apply-context.ts';
+import { jobNamed, statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { readMeta } from '../../../scheduler/state/core/state.ts';
+import { payloadParts } from '../../../scheduler/state/events/stored-payloads.ts';
 import {
   PLACEHOLDER_PREFIX,
   placeholderName,
   type RestoredRun,
+  readSource,
   restoreSourceOf,
 } from '../../../scheduler/state/model/job-restore.ts';
 import type { RowSource } from '../../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import type { JobRow } from '../../../scheduler/state/model/rows.ts';
+import type { JobRestore } from '../../../scheduler/state/model/status-row.ts';
 import type { Storage } from '../../../store/storage.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import { isArchive, openBackupArgument } from './backup-argument.ts';
 import { locateLosses, locateRollback, notDeleted, type Rollback } from './locate-losses.ts';
+import { warnOfDoubts } from './restore-doubts.ts';
 import { type JobRestoreFlags, type Plan, restoreJob } from './restore-job.ts';
 import type { RestoreProgress } from './restore-runs.ts';
 import { withTemporaryStorages } from './temporary-storages.ts';
@@ -110,8 +114,8 @@ async function readTarget(session: Session, name: string): Promise<Target> {
   const deletions = (versions ?? []).filter((version) => version.deleted_at !== undefined);
   const deletedMs = deletions[0] && Date.parse(deletions[0].deleted_at ?? '');
   const items = restores?.items ?? [];
-  const restoredStates = items.flatMap(({ source, done, backup_index: index }) =>
-    done && index !== undefined ? { origin: source.split('+')[0] ?? '', index } : [],
+  const restoredStates = items.flatMap(({ source, done, backup_index: index, latest_payloads: isLatest = false }) =>
+    done && index !== undefined ? { origin: source.split('+')[0] ?? '', index, hasLatestPayloads: isLatest } : [],
   );
   const hasRestore = items.length > 0 || live?.displayname.startsWith(PLACEHOLDER_PREFIX) === true;
   return { name, live, hasRestore, liveUid: live?.uid, deletions, deletedMs, restores: items, restoredStates };
@@ -172,7 +176,14 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     isDone = true;
   }
   const canSkip = cluster.feature_level >= levelOf('lost-runs');
-  if (!isDone) await sortJobRuns(state, row.uid, { rows, sorted }, { ...loss, restored, canSkip });
+  const isOutdated = before.some((one) => one.index === restoredIndex && !one.hasLatestPayloads);
+  const outdated = isOutdated ? restored.at(-1) : undefined;
+  const choice = { ...loss, restored, outdated, canSkip, isRollback: rollback !== undefined };
+  const own = statusRow(state, row.uid).restores ?? [];
+  if (!isDone) {
+    const doubts = await sortJobRuns(state, row.uid, { rows, sorted }, choice);
+    warnOfDoubts(session, { ...loss, ...doubts, row, own, live: restores });
+  }
   const isMerged = earlier[0]?.merged ?? isRecreated;
   // A job that has read its stream from an earlier position has its own runs for these messages.
   const rereads =
@@ -189,9 +200,11 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     ...{ backup, state, row, live, isMerged, isDone, runs, isAddition: doneIndex > 0 },
     cause: purge ? 'purge' : rollback ? 'rollback' : 'deletion',
     knownRetries: loss.knownRetries,
+    partsOf: (id) => loss.fates?.partsOf(id) ?? payloadParts(state, uid, id),
+    hasLatestPayloads: loss.fates?.hasLatestPayloads === true && cluster.feature_level >= levelOf('faithful-restores'),
     source: doneIndex === 0 ? origin : `${origin}+${doneIndex}`,
     reachesDeletion:
-      purge !== undefined || (loss.reachesDeletion && isOwn && isLatestDeletion(session, row, deletions)),
+      purge !== undefined || (loss.reachesDeletion && isOwn && isLatestDeletion(session, row, own, deletions)),
   };
 }
 
@@ -210,9 +223,21 @@ async function loadRestored(
 }
 
 /** Otherwise an earlier restore may have run the backlog, and its record was deleted with that job. */
-function isLatestDeletion(session: Session, row: JobRow, [latest, earlier]: readonly Version[]): boolean {
+function isLatestDeletion(
+  session: Session,
+  row: JobRow,
+  own: readonly JobRestore[],
+  deletions: readonly Version[],
+): boolean {
+  const [latest, earlier, third] = deletions;
   const isLatest = latest?.version === lastChangeOf(row).index;
-  if (isLatest && earlier !== undefined)
+  // The job that `earlier` deleted is the only other one that was created since `third`.
+  const sinceMs = Date.parse(third?.deleted_at ?? '') || 0;
+  const isUndone = own.some(({ source, isDone }) => {
+    const { createdMs, isDeletion } = readSource(source);
+    return isDone && isDeletion && createdMs >= sinceMs;
+  });
+  if (isLatest && earlier !== undefined && !isUndone)
     session.note(
       `a job of this name was also deleted at ${earlier.deleted_at}: pass that time as --as-of to select it`,
     );

@@ -41,6 +41,9 @@ export interface Plan {
   /** After a purge or a rollback to a disk snapshot, the job still exists, so only its runs return. */
   readonly cause: 'deletion' | 'purge' | 'rollback';
   readonly knownRetries: number | undefined;
+  readonly hasLatestPayloads: boolean;
+  /** Returns the parts of a large payload. */
+  readonly partsOf: (id: string) => readonly string[];
   /** The job was restored from an earlier state already. */
   readonly isAddition: boolean;
   readonly backup: Backup;
@@ -124,9 +127,10 @@ async function restore(session: Session, plan: Plan, flags: JobRestoreFlags): Pr
     backupMs: backup.head.loggedMs,
     isMerged,
     ...(knownRetries !== undefined && { knownRetries }),
+    ...(plan.hasLatestPayloads && { hasLatestPayloads: true }),
   };
   const senderTo = (uid: string): RunSender =>
-    new RunSender(session, state, row, { ...fields, uid, reachesDeletion: reachesDeletion || keepWaiting });
+    new RunSender(session, plan.partsOf, row, { ...fields, uid, reachesDeletion: reachesDeletion || keepWaiting });
   if (plan.cause !== 'deletion') {
     const sender = senderTo((live ?? row).uid);
     await sender.send({});

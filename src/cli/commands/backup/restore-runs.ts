@@ -1,31 +1,30 @@
 /** Sends the runs of a single-job restore in steps, after those that the cluster already has. */
 import { randomUUID } from 'node:crypto';
 import type { JobRestoreStep, RunsStep } from '../../../api/backup/job-restore-step.ts';
-import type { BackupState } from '../../../backup/job-runs.ts';
 import { STEP_BYTES } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
-import { payloadParts } from '../../../scheduler/state/events/stored-payloads.ts';
 import { RESTORED_RUNS_MAX, type RestoredRun } from '../../../scheduler/state/model/job-restore.ts';
 import type { JobRow } from '../../../scheduler/state/model/rows.ts';
 import { answerOf, type Session } from '../common/session.ts';
 
 export type RestoreProgress = AnswerOf<'job-restores'>['items'][number];
+type PayloadReader = (id: string) => readonly string[];
 type SharedFields = Omit<RunsStep, 'position' | 'runs'>;
 
 const PROGRESS_EVERY = 10_000;
 
 export class RunSender {
   readonly #session: Session;
-  readonly #state: BackupState;
+  readonly #partsOf: PayloadReader;
   readonly #row: JobRow;
   readonly #fields: SharedFields;
   /** How many runs the cluster has. */
   #stored = 0;
 
-  constructor(session: Session, state: BackupState, row: JobRow, fields: SharedFields) {
+  constructor(session: Session, partsOf: PayloadReader, row: JobRow, fields: SharedFields) {
     this.#session = session;
-    this.#state = state;
+    this.#partsOf = partsOf;
     this.#row = row;
     this.#fields = fields;
   }
@@ -66,7 +65,7 @@ export class RunSender {
   async #withUpload(run: RestoredRun): Promise<RestoredRun> {
     const stored = run.change?.storedPayload;
     if (stored === undefined) return run;
-    const parts = [...payloadParts(this.#state, this.#row.uid, stored.id)];
+    const parts = [...this.#partsOf(stored.id)];
     const [id, last] = [randomUUID(), parts.pop()];
     if (last === undefined) return run;
     for (const [index, data] of parts.entries()) await this.#ask({ part: { id, index, data } });
