@@ -50,10 +50,10 @@ test('waiting runs continue in order, failures keep their error, and a repeat af
   const lines = (await readFile(output, 'utf8')).trim().split('\n');
   assert.ok(lines.join() === [...payloads, 'failure'].join(), lines.map((line) => line.slice(0, 10)).join());
 
-  // The record of the restore is deleted with the job.
+  // The record of the restore is deleted with the job, but the archive still shows it.
   await call('DELETE', 'jobs/mail');
-  assert.match(await cli('restore', store, '--job', 'mail', '--as-of', deletedAt), /3 runs that may have run/);
-  assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":0,.*"kept_failures":4/);
+  assert.match(await cli('restore', store, '--job', 'mail', '--as-of', deletedAt), /omitted 4 runs/);
+  assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":0,.*"kept_failures":0/);
 });
 
 for (const hasLaterBackup of [false, true])

@@ -19,9 +19,10 @@ test('a purge returns its progress, which can be read again', async () => {
 
   const started = await ask('scoped-operator', 'POST', `${PURGE_URL}?only=delayed`);
 
-  const { started_at: _at, ...progress } = started.json as Record<string, unknown>;
+  const { started_at: startedAt, finished_at: finishedAt, ...progress } = started.json as Record<string, unknown>;
   assert.deepEqual([beforePurge.status, started.status], [404, 202]);
   assert.deepEqual(progress, { name: 'job', only: 'delayed', runs: 2, remaining: 0, done: true });
+  assert.equal(finishedAt, startedAt);
   assert.deepEqual((await ask('runner', 'GET', PURGE_URL)).json, started.json);
 });
 

@@ -129,7 +129,8 @@ test('a deletion that has been undone is not suggested again, and returns no run
 
 test('a deletion that has not been undone is suggested, and the hint returns its runs', SLOW, async (t) => {
   const cluster = await UndoCluster.start(t);
-  await cluster.enqueue(delayed('work-a'));
+  await cluster.cli('job pause mail');
+  await cluster.enqueue(delayed('work-a'), { payload: 'work-b' });
   const undo = printed(await cluster.cli('job delete mail'), 'restore');
   await cluster.call('PUT', 'queues/mail', QUEUE);
   await cluster.cli('job delete mail');
@@ -137,7 +138,7 @@ test('a deletion that has not been undone is suggested, and the hint returns its
   const time = /also deleted at (\S+): pass/.exec(await cluster.cli(undo))?.[1];
   await cluster.cli(`${undo} --as-of ${time}`);
 
-  assert.deepEqual(await cluster.drain(), ['work-a']);
+  assert.deepEqual([await cluster.drain(), (await cluster.runs('missed')).length], [['work-a'], 1]);
 });
 
 test('a run that was running at the deletion returns as uncertain, with its attempt', SLOW, async (t) => {
