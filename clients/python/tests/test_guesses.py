@@ -18,6 +18,14 @@ def double(number):
     return 2 * number
 
 
+class Decorator:
+    def __init__(self, function):
+        self.function, self.calls = function, []
+
+    def __getattr__(self, name):
+        return getattr(self.function, name)
+
+
 class GuessTest(unittest.TestCase):
     def test_names_from_other_queues_get_their_equivalent(self):
         client = FakeCluster(strict=True).client()
@@ -63,6 +71,71 @@ class GuessTest(unittest.TestCase):
         for handler in (WithContext(), functools.partial(WithContext()), functools.wraps(double)(WithContext())):
             with self.assertNoLogs("carillon"):
                 self.assertEqual(run_handler(handler, 21).result, 43)
+
+    def test_a_class_that_forwards_attributes_and_arguments_passes_only_the_payload(self):
+        class Logged(Decorator):
+            def __call__(self, *arguments, **options):
+                self.calls.append((arguments[0], arguments[1:]))
+                return self.function(*arguments, **options)
+
+        class Indirect(Decorator):
+            def __call__(self, number, *others):
+                return functools.partial(self.function, number, *others)()
+
+        class Awaiting(Decorator):
+            async def __call__(self, *arguments):
+                return await self.function(*arguments)
+
+        async def double_async(number):
+            return 2 * number
+
+        without_source = type("Hidden", (Decorator,), {"__call__": eval("lambda self, *all: self.function(*all)")})
+        logged, multiply = Logged(double), Logged(lambda factor, number: factor * number)
+
+        for handler in (logged, Indirect(double), without_source(double), functools.partial(multiply, 2)):
+            self.assertEqual(run_handler(handler, 21).result, 42)
+        for handler in (Awaiting(double_async), Logged(double_async), Awaiting(Logged(double_async))):
+            self.assertEqual(asyncio.run(run_handler_async(handler, 21)).result, 42)
+        self.assertEqual(logged.calls, [(21, ())])
+        self.assertEqual(run_handler(Logged(lambda _, context: context.attempt), 21, attempt=3).result, 3)
+
+    def test_a_class_that_forwards_attributes_gets_the_context_if_its_source_uses_it(self):
+        class Indexing(Decorator):
+            def __call__(self, *arguments):
+                return self.function(arguments[0]) + arguments[1].attempt
+
+        class Unpacking(Decorator):
+            def __call__(self, *arguments):
+                *arguments, context = arguments
+                return self.function(*arguments) + context.attempt
+
+        class Popping(Decorator):
+            def __call__(self, *arguments):
+                remaining = list(arguments)
+                return remaining.pop().attempt + self.function(*remaining)
+
+        class AfterPayload(Decorator):
+            def __call__(self, number, *others):
+                return self.function(number) + others[0].attempt
+
+        class Delegating(Decorator):
+            def __call__(self, *arguments):
+                return self.run(*arguments)
+
+            def run(self, number, context):
+                return self.function(number) + context.attempt
+
+        class Forwarding(Decorator):
+            def __call__(self, *arguments):
+                return self.function(*arguments)
+
+        class Opaque(Decorator):
+            def __call__(self, *arguments):
+                return Indexing(double)(*arguments)
+
+        handlers = [decorator(double) for decorator in (Indexing, Unpacking, Popping, AfterPayload, Delegating)]
+        for handler in (*handlers, Forwarding(Indexing(double)), functools.wraps(double)(Opaque(double))):
+            self.assertEqual(run_handler(handler, 21).result, 43, type(handler))
 
     def test_a_forwarding_decorator_runs_once_for_each_attempt(self):
         counts = []

@@ -15,6 +15,9 @@ from ._context import Context
 
 logger = logging.getLogger("carillon")
 
+# How many methods and stacked decorators are read to see whether they use the context.
+_DEPTH_MAX = 8
+
 P = TypeVar("P")
 R = TypeVar("R")
 P_contra = TypeVar("P_contra", contravariant=True)
@@ -40,6 +43,8 @@ def with_context(function: Callable[..., R]) -> Callable[[Any, Context], R]:
         return function
     name = getattr(function, "__name__", type(function).__name__)
     is_proxy = hasattr(called, "__wrapped__") and type(called) not in (FunctionType, MethodType)
+    if _is_variadic(own) and _is_decorator_without_context(function):
+        return lambda payload, _context: function(payload)
     if is_proxy or hasattr(called, "__signature__") or _is_variadic(own):
         if _takes(wrapped, 1) and not _takes(wrapped, 2) and _forwards_arguments(function):
             return lambda payload, _context: function(payload)
@@ -60,6 +65,72 @@ def _called_function(function: Callable[..., Any]) -> Callable[..., Any]:
         return partial(_called_function(function.func), *function.args, **function.keywords)
     call = inspect.getattr_static(type(function), "__call__", None)
     return MethodType(call, function) if type(call) is FunctionType else function
+
+
+def _is_decorator_without_context(function: Any) -> bool:
+    """Whether it is an object that forwards the attributes of a one-argument handler, and has no use for the context."""
+    decorator, position = (function.func, len(function.args) + 1) if type(function) is partial else (function, 1)
+    if _called_function(decorator) is decorator or not hasattr(decorator, "__code__"):
+        return False
+    is_used = _uses_argument(decorator, position)
+    if is_used is not None:
+        return not is_used
+    # These objects have always been given the context, and may use it where their own source does not show it.
+    if hasattr(decorator, "__wrapped__") or hasattr(decorator, "__signature__"):
+        return False
+    inner = inspect.signature(function)
+    return _takes(inner, 1) and not _takes(inner, 2)
+
+
+def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> bool | None:
+    """Whether the source uses the argument at `position`. False if passing it would fail, and None if it does not show."""
+    called = _called_function(function)
+    try:
+        signature = inspect.signature(called, follow_wrapped=False)
+        if not _is_variadic(signature) or not _takes(signature, position):
+            return _takes(signature, position + 1)
+        definition = ast.parse(textwrap.dedent(inspect.getsource(called))).body[0]
+    except (IndexError, OSError, SyntaxError, TypeError, ValueError):
+        return None
+    if type(called) is not MethodType or not isinstance(definition, (ast.FunctionDef, ast.AsyncFunctionDef)):
+        return None
+    names = [parameter.arg for parameter in definition.args.posonlyargs + definition.args.args]
+    if not names or definition.args.vararg is None or depth == 0:
+        return None
+    owner, named, rest = names[0], names[1:], definition.args.vararg.arg
+    nodes = list(ast.walk(definition))
+    is_rebound = any(isinstance(node, ast.Name) and node.id == rest and type(node.ctx) is ast.Store for node in nodes)
+    targets = [
+        inspect.getattr_static(called.__self__, node.func.attr, None)
+        for node in nodes
+        if isinstance(node, ast.Call)
+        and isinstance(node.func, ast.Attribute)
+        and ast.unparse(node.func.value) == owner
+        and [ast.unparse(argument) for argument in node.args] == [*named, f"*{rest}"]
+        and not is_rebound
+    ]
+    methods = [value for base in type(called.__self__).__mro__ for value in vars(base).values()]
+    forwarded = [
+        _uses_argument(MethodType(target, called.__self__) if target in methods else target, position, depth - 1)
+        for target in targets
+        if callable(target)
+    ]
+    if False in forwarded:
+        return False
+    is_used = True in forwarded or len(named) > position or _reads_item(nodes, rest, position - len(named))
+    return True if is_used else None
+
+
+def _reads_item(nodes: list[ast.AST], rest: str, index: int) -> bool:
+    """Whether the code takes the last item, which is at `index`, out of the tuple `rest` or a list made from it."""
+    names = {rest, f"list({rest})", f"[*{rest}]"}
+    assignments = [(node.targets[0], ast.unparse(node.value)) for node in nodes if isinstance(node, ast.Assign)]
+    names |= {target.id for target, value in assignments if value in names and isinstance(target, ast.Name)}
+    reads = {f"{name}{suffix}" for name in names for suffix in (f"[{index}]", "[-1]", ".pop()", f".pop({index})")}
+    return any(isinstance(node, (ast.Subscript, ast.Call)) and ast.unparse(node) in reads for node in nodes) or any(
+        value in names and isinstance(target, (ast.Tuple, ast.List)) and len(target.elts) > index
+        for target, value in assignments
+    )
 
 
 def _forwards_arguments(function: Any) -> bool:
