@@ -24,7 +24,7 @@ import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
 import { VARIABLE_NAME, VARIABLE_NAME_SYNTAX, type Variables, writeVariables } from '../../jobs/values/variables.ts';
-import { isJsonObject, parseJson, readBody, shortenValue } from '../json.ts';
+import { parseJson, readBody, shortenValue } from '../json.ts';
 import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
@@ -34,23 +34,6 @@ import { authorizeOptions, checkMap } from './check-options.ts';
 import { bytesOfValue } from './store-payload.ts';
 
 export type RequestFields = Readonly<Record<string, Json>>;
-
-/** After any byte-order mark, read as Latin-1. */
-const OBJECT_START = /^(?:\xEF\xBB\xBF|\xFF\xFE|\xFE\xFF)?\s*\{/;
-const FIELD_NAMES = Object.keys(OPERATIONS.run.fields).join('|');
-/** Also matches if a shell has removed or escaped the quotes, or if the colon is missing. */
-const RUN_FIELD = new RegExp(String.raw`\b(?:${FIELD_NAMES})\\?["']?\s*:|[{,]\s*["'](?:${FIELD_NAMES})["']`);
-
-/**
- * Whether the body is ignored, since Dkron clients may send anything with a run request. A malformed object with a run
- * field is not: its run would start without the payload or delay.
- */
-export function hasForeignBody({ body }: Pick<ApiRequest, 'body'>): boolean {
-  if (body.byteLength === 0 || isJsonObject(body)) return false;
-  // The encoding itself may be the error. This finds ASCII text in any of them, including UTF-16.
-  const text = Buffer.from(body).toString('latin1').replaceAll('\0', '');
-  return !(OBJECT_START.test(text) && RUN_FIELD.test(text));
-}
 
 /** Reads overrides from the body only, never from the URL, which proxies log. Returns null if there are none. */
 export function readRequestedOverrides({ body }: Pick<ApiRequest, 'body'>): RequestFields | null {

@@ -28,10 +28,10 @@ import {
 } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
+import { hasForeignBody } from './foreign-body.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
   compactPayload,
-  hasForeignBody,
   parseOverrides,
   payloadText,
   type RequestFields,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasForeignBody } from '../../../src/api/runs/overrides.ts';
+import { hasForeignBody } from '../../../src/api/runs/foreign-body.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { optionsOfRun } from '../../../src/jobs/runs/payload-options.ts';
@@ -170,7 +170,24 @@ test('overrides are not read from the URL, which proxies log', async () => {
   );
 });
 
-for (const body of ['[1]', 'null', 'now=1', 'payload: 1', '{', '{"format": NaN}', '{"kind": "key",}']) {
+for (const body of [
+  '[1]',
+  'null',
+  'now=1',
+  'payload: 1',
+  '{',
+  '{"format": NaN}',
+  '{"kind": "key",}',
+  "{'note': 'deployed at: noon'}",
+  `{"note": "it's done, at: noon", "total": NaN}`,
+  `{'note': 'he said "hi", "at": noon'}`,
+  String.raw`{"note": "a \", \"at\": b",}`,
+  String.raw`{\"note\": \"done, at: noon\"}`,
+  '{note: deployed at: noon}',
+  "{'created-at': None}",
+  "{'event': {'id': 1, 'at': None}}",
+  "{'tables': ['users', 'env', {'key': 1}]}",
+]) {
   test(`the run request body ${body} is ignored with a warning`, async () => {
     const { call, backend } = setupJob();
 
@@ -189,6 +206,12 @@ for (const body of [
   '{"delay" "3d"}',
   "{'payload': None}",
   '{delay:3d}',
+  '{"delay: 3}',
+  '{delay": "3d"}',
+  "{note: it's late, delay: 3d, by: o'clock}",
+  '{\n  note: late\n  delay: 3d\n}',
+  "{'note': '{[', 'event': {'ids': [1]}, 'at': '18:00'}",
+  '{"note": 1}, "delay": "3d"}',
   '{\\"payload\\": 1}',
 ]) {
   test(`invalid JSON with a run field is rejected: ${JSON.stringify(body)}`, async () => {
