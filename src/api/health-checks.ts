@@ -15,7 +15,18 @@ export const LAGGING: Check = {
 };
 
 /** For these checks, a detail is a warning even when the check passes. */
-const WARNING = new Set(['servers', 'links', 'state', 'damage', 'disk', 'backlog', 'jobs', 'calendars', 'problems']);
+const WARNING = new Set([
+  'servers',
+  'links',
+  'state',
+  'damage',
+  'disk',
+  'backlog',
+  'jobs',
+  'calendars',
+  'problems',
+  'writes',
+]);
 
 export function warningsOf(checks: readonly Check[]): string[] {
   return checks.filter(({ name, isOk, detail }) => isOk && detail !== '' && WARNING.has(name)).map(checkText);
@@ -36,6 +47,18 @@ export function jobChecks(count: number, kinds: readonly string[]): readonly Che
 export function clusterChecks(problems: readonly { readonly kind: string }[]): readonly Check[] {
   const detail = `${titlesOf(problems.map(({ kind }) => kind))}: see carillon cluster status`;
   return problems.length === 0 ? [] : [{ name: 'problems', isOk: true, detail }];
+}
+
+const AWAITING_RESTORE: Check = {
+  name: 'writes',
+  isOk: true,
+  detail:
+    'refused, because this empty cluster awaits a restore (await-restore): carillon cluster status shows how to proceed',
+};
+
+/** Only a warning: the server must stay ready, so that the restore can reach it. */
+export async function restoreChecks(gate?: { isRefusing(): Promise<boolean> }): Promise<readonly Check[]> {
+  return (await gate?.isRefusing()) === true ? [AWAITING_RESTORE] : [];
 }
 
 /** `/readyz` needs no token, so it shows no names or causes. */

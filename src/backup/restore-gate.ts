@@ -17,15 +17,22 @@ export interface RestoreGateOptions {
 const LISTING_VALID_MS = 5_000;
 /** After this time, writes are refused until the listing has finished. */
 const LISTING_WAIT_MS = 3_000;
+/** A health check must respond in time even if the store or the leader does not. */
+const HEALTH_WAIT_MS = 300;
 
 export class RestoreGate {
   readonly #options: RestoreGateOptions;
   #refusal: Promise<string | undefined> = Promise.resolve(undefined);
   #validUntilMs = -Infinity;
   #isDecided = false;
+  #wasRefusing = false;
 
   constructor(options: RestoreGateOptions) {
     this.#options = options;
+    // The first health check would not wait for a slow store.
+    void this.#localRefusal().then((refusal) => {
+      this.#wasRefusing = refusal !== undefined;
+    });
   }
 
   /** Whether the cluster has been restored or has had a job. That is permanent. */
@@ -37,9 +44,22 @@ export class RestoreGate {
   /** Returns why writes must wait, or undefined if they need not. */
   async refusal(): Promise<string | undefined> {
     const refusal = await this.#localRefusal();
+    this.#wasRefusing = refusal !== undefined;
     // Without a leader, the local result stands.
     if (refusal !== undefined) await this.#options.catchUp().catch(() => {});
     return this.isDecided ? undefined : refusal;
+  }
+
+  /** For health checks. If the answer takes too long, returns the previous one. */
+  async isRefusing(): Promise<boolean> {
+    if (this.isDecided) return false;
+    await new Promise((resolve) => {
+      const timer = this.#options.clock.after(HEALTH_WAIT_MS, () => resolve(undefined));
+      void this.refusal()
+        .then(resolve, resolve)
+        .finally(() => timer.cancel());
+    });
+    return this.#wasRefusing && !this.isDecided;
   }
 
   async #localRefusal(): Promise<string | undefined> {

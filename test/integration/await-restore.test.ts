@@ -62,6 +62,29 @@ for (const [decision, runs] of [
     assert.doesNotMatch((await node.call('GET', '/v1/cluster')).text, /foreign-backups|awaits_restore/);
   });
 
+test('health, cluster status and doctor say that writes are refused, while the server stays ready', async (t) => {
+  const { node, store } = await successor(t, '--await-restore');
+
+  const health = await node.cli('health');
+  const [ready, document] = [await node.call('GET', '/readyz'), await node.call('GET', '/health')];
+  const status = await node.cli('cluster', 'status');
+
+  assert.deepEqual([health.code, health.out, ready.status, ready.text], [0, 'healthy\n', 200, 'ok']);
+  assert.deepEqual([document.status, status.code], [200, 0]);
+  for (const text of [health.error, document.text]) {
+    assert.match(text, /writes: refused.*await-restore.*carillon cluster status/);
+    assert.ok(!text.includes(store), 'the location needs a token');
+  }
+  assert.match((await node.cli('doctor')).out, /^ *failed .*writes are refused/im);
+
+  await runPrinted(node, status.out, 'to restore');
+
+  for (const command of [['health'], ['cluster', 'status'], ['doctor']]) {
+    const { out, error } = await node.cli(...command);
+    assert.doesNotMatch(out + error, /await-restore/);
+  }
+});
+
 test('if an application was quicker, the restore is refused before its replay, with a way to keep all work', async (t) => {
   const { node, store } = await successor(t);
   await createQueue(node);
@@ -72,5 +95,5 @@ test('if an application was quicker, the restore is refused before its replay, w
 
   assert.doesNotMatch(error, /replayed/);
   assert.match(await contents(node), /"active_runs":4/);
-  assert.doesNotMatch((await node.cli('doctor')).out, /^failed .*started empty/im);
+  assert.doesNotMatch((await node.cli('doctor')).out, /^ *failed .*started empty/im);
 });

@@ -75,6 +75,21 @@ test('the overview stops showing "Everything is healthy" when the request for pr
   await tab.getByRole('link', { name: /^backup failed/ }).waitFor();
 });
 
+test('the overview of a cluster that awaits a restore shows how to proceed, and does not invite a first job', async () => {
+  const tab = await newTab();
+  const { body } = await node.call('GET', '/v1/cluster');
+  const refusal = 'writes are refused\nto start empty: carillon restore --start-empty';
+  await tab.route(/\/v1\/cluster$/, (route) =>
+    route.fulfill({ json: { ...body, awaits_restore: true, write_refusal: refusal } }),
+  );
+  await tab.route(/\/v1\/jobs\?/, (route) => route.fulfill({ json: [], headers: { 'x-total-count': '0' } }));
+
+  await tab.goto(`${node.url}/ui/`);
+
+  await tab.getByRole('heading', { name: 'The cluster awaits a restore, and refuses writes.' }).waitFor();
+  await tab.getByText('To start empty: carillon restore --start-empty').waitFor();
+});
+
 test('the overview shows 200 problems in six rows, fits a phone screen, and can filter the problems by kind', async () => {
   const { body } = await node.call('GET', '/v1/attention?job=backup');
   const [failed] = body['items'] as readonly object[];

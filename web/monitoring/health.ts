@@ -19,6 +19,7 @@ export function headline(
   isStale: boolean,
 ): string {
   if (cluster?.leader === null) return 'The cluster has no leader. No runs can start.';
+  if (cluster?.awaits_restore === true) return 'The cluster awaits a restore, and refuses writes.';
   if (isStale) return 'This server’s data is out of date.';
   if (attention === 'unknown') return 'Could not check what needs attention.';
   if (cluster === undefined || attention === undefined) return 'Loading …';
@@ -55,8 +56,12 @@ export function clusterProblems(cluster: Cluster): readonly ShownProblem[] {
   const outage = serverProblem(cluster);
   // `serverProblem` shows its kind without the hold time.
   const others = (cluster.problems ?? []).filter(({ kind }) => kind !== outage?.kind);
+  const [refusal, ...ways] = cluster.write_refusal?.split('\n') ?? [];
   return [
     ...(outage ? [outage] : []),
+    ...(refusal === undefined
+      ? []
+      : [{ kind: 'foreign-backups', title: capitalize(refusal), why: capitalize(ways.join('; ')) }]),
     ...others.map(({ kind, text, advice }) => ({ kind, title: text, why: advice || definitionOf(kind).remedy })),
   ];
 }

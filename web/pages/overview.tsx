@@ -53,7 +53,7 @@ export function OverviewPage(): ReactNode {
   const pausedJobs = useJobs({ paused: 'true', _end: 1 }).total ?? 0;
   const paused = soon.jobs.find((job) => isPaused(job) && job.paused?.label === null)?.paused;
 
-  if (soon.total === 0) return <NoJobs />;
+  if (soon.total === 0 && cluster?.awaits_restore !== true) return <NoJobs />;
   return (
     <>
       <PageHeader

@@ -8,7 +8,7 @@ import { writeRate } from '../../jobs/placement/rate-limit.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { ZONE_SYNTAX, zoneError } from '../../jobs/schedule/time/zone-names.ts';
 import { type ClusterSettings, DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
-import { checkText, warningsOf } from '../health-checks.ts';
+import { checkText, restoreChecks, warningsOf } from '../health-checks.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { problem } from '../problem.ts';
@@ -126,7 +126,7 @@ async function getIsLeader(context: ApiContext, _request: ApiRequest): Promise<A
 async function getHealth(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const health = await context.backend.health();
   const issues = health.checks.filter((check) => !check.isOk).map(checkText);
-  const warnings = warningsOf(health.checks);
+  const warnings = warningsOf([...health.checks, ...(await restoreChecks(context.restoreGate))]);
   const isHealthy = issues.length === 0;
   const body = {
     status: isHealthy ? 'healthy' : 'unhealthy',

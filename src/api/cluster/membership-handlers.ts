@@ -115,6 +115,7 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
   const issues =
     servers.level.featureLevel < KNOWN_LEVEL ? levelIssues(backend.cluster.serverLevels(), KNOWN_LEVEL) : [];
   const problems = context.clusterProblems?.() ?? [];
+  const refusal = await context.restoreGate?.refusal();
   const view = {
     ...writeCluster(answer.status, answer.leader, servers),
     ...writeLinks(context),
@@ -122,7 +123,7 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
     ...(context.archiveLocation !== undefined && { archive: context.archiveLocation, uuid: context.clusterUuid ?? '' }),
     ...((await context.hadJobs?.()) === true && { had_jobs: true }),
     ...(context.wasRestored?.() === true && { restored: true }),
-    ...((await context.restoreGate?.refusal()) !== undefined && { awaits_restore: true }),
+    ...(refusal !== undefined && { awaits_restore: true, write_refusal: refusal }),
     ...(issues.length > 0 && { level_issues: issues }),
   };
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };

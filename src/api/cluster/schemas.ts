@@ -183,6 +183,7 @@ export const CLUSTER = object(
     had_jobs: optional(bool('`true` if the cluster has had a job or a restore, and therefore refuses a full restore')),
     restored: optional(bool('`true` if its state came from a full restore or a recovery')),
     awaits_restore: optional(bool('`true` while `await-restore` makes this server refuse writes')),
+    write_refusal: optional(text('with `awaits_restore`: the reason, followed by one line for each way to proceed')),
     level_issues: optional(listOf(text(), 'why the feature level is below the highest that this server supports')),
   },
   'Cluster',

@@ -135,7 +135,9 @@ function checkBackups(facts: Facts): readonly Result[] {
   };
   const reported = scheduled.flatMap(({ foreign }) => foreign ?? []);
   const foreign = reported.find(({ isProblem }) => isProblem) ?? reported[0];
+  const [refusal, ...ways] = facts.cluster.write_refusal?.split('\n') ?? [];
   const problems = [
+    ...(refusal === undefined ? [] : [failed(refusal, ways.join('; ') || 'Wait for the restore to finish.')]),
     ...about(
       servers.filter(({ backups }) => backups === null),
       (names) => failed(`no backups are scheduled on ${names}`, share),
@@ -158,7 +160,7 @@ function checkBackups(facts: Facts): readonly Result[] {
       ),
     ),
     // The advice to create a job would prevent a restore.
-    ...(foreign?.isProblem === true && !facts.hasJobs ? [] : about(lacking, describeLack)),
+    ...(refusal !== undefined || (foreign?.isProblem === true && !facts.hasJobs) ? [] : about(lacking, describeLack)),
     ...(foreign === undefined ? [] : [(foreign.isProblem ? failed : warning)(foreign.text, foreign.advice)]),
     ...(facts.cluster.problems ?? []).flatMap(({ kind, text, advice }) =>
       ARCHIVE_PROBLEMS.includes(kind) ? failed(text, advice) : [],

@@ -8,6 +8,7 @@ import { CodedError } from '../../base/errors.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import { tagsOfNode } from '../../jobs/placement/placement.ts';
 import type { HealthView } from '../backend.ts';
+import { restoreChecks } from '../health-checks.ts';
 import { type ApiContext, isPresent, type Query } from '../request.ts';
 import { acceptsGzip } from './accept-encoding.ts';
 
@@ -32,7 +33,7 @@ export function addStatusRoutes(
   options: { readonly context: ApiContext; readonly nodeName: string; readonly version: string },
 ): void {
   const { backend } = options.context;
-  addProbes(instance, backend);
+  addProbes(instance, backend, options.context.restoreGate);
 
   const page = async ({ rights }: FastifyRequest) => {
     if (rights?.role === 'metrics')
@@ -51,7 +52,11 @@ export function addStatusRoutes(
   instance.get('/v1/', page);
 }
 
-export function addProbes(instance: FastifyInstance, backend: ProbeBackend): void {
+export function addProbes(
+  instance: FastifyInstance,
+  backend: ProbeBackend,
+  restoreGate?: ApiContext['restoreGate'],
+): void {
   // Responding at all proves liveness; /readyz reports the rest.
   instance.get('/livez', (_request, reply) => reply.type(TEXT).send('ok'));
 
@@ -59,10 +64,11 @@ export function addProbes(instance: FastifyInstance, backend: ProbeBackend): voi
     const health = await backend.health();
     const isReady = health.checks.every((check) => check.isOk);
     const isVerbose = isPresent(request.query as Query, 'verbose');
+    const checks = isVerbose ? [...health.checks, ...(await restoreChecks(restoreGate))] : health.checks;
     return reply
       .code(isReady ? 200 : 503)
       .type(TEXT)
-      .send(isVerbose || !isReady ? readyText(health, isReady) : 'ok');
+      .send(isVerbose || !isReady ? readyText({ checks }, isReady) : 'ok');
   });
 
   instance.get('/metrics', async ({ rights, headers }, reply) => {

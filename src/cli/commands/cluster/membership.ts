@@ -39,6 +39,7 @@ export function addServerCommands(cluster: Command): void {
     (reply) =>
       describeCluster(answerOf(reply)) +
       describeLinks(answerOf(reply).links) +
+      describeRefusal(answerOf(reply)) +
       describeProblems(answerOf(reply).problems),
   );
   addMembershipChange(
@@ -182,6 +183,10 @@ function describeCluster(view: Cluster): string {
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
   ];
   return lines.join('');
+}
+
+function describeRefusal({ write_refusal: refusal }: Cluster): string {
+  return refusal === undefined ? '' : `${refusal.replaceAll('\n', '\n  -> ')}\n`;
 }
 
 export function describeProblems(problems: Cluster['problems'] = []): string {
