@@ -689,7 +689,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.subject $labels.cluster_name }}: damaged archive segments"
+          summary: "{{ or $labels.subject $labels.cluster_name }}: damaged archive files"
           description: "Check the store. Replace the file with an intact copy, or delete it to accept the gap. See `carillon doctor`."
           runbook: docs/troubleshooting.md#an-archive-segment-is-damaged
 

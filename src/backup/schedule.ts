@@ -13,7 +13,7 @@ import type { Log, SeriesSets } from '../base/telemetry.ts';
 import { type BackupStore, backupName, NameTakenError } from './backup-store.ts';
 import { type BackupCatalog, isFull, type StoredBackup, scheduledAmong } from './catalog.ts';
 import { DeletionCheck } from './deletions.ts';
-import { verifyStored } from './verify-stored.ts';
+import { type BackupProblem, rereadPauseMs, verifyStored } from './verify-stored.ts';
 
 export interface ScheduleOptions {
   readonly cluster: string;
@@ -84,6 +84,8 @@ export class BackupSchedule {
   #removalRetryAtMs = Infinity;
   readonly #deletions = new DeletionCheck();
   #listedMs = 0;
+  /** When a backup was last verified, in monotonic time. */
+  #verifiedMs = 0;
   /** How many new backups have disappeared since one lasted until the next was due. */
   #lostInRow = 0;
   #collisions = 0;
@@ -115,16 +117,34 @@ export class BackupSchedule {
     } else if (!this.#isDue() && !this.#isWorking && clock.now() >= this.#removalRetryAtMs) {
       await this.#removeOld();
     } else if (!this.#isDue() && !this.#isWorking && clock.monotonic() >= this.#listedMs + DELETION_CHECK_MS) {
-      await this.#checkDeletions();
+      await this.#checkStored();
     }
     this.#publishMetrics();
   }
 
   /** Never rejects. It does not delay the next attempt, which reports a store that fails or hangs. */
-  async #checkDeletions(): Promise<void> {
+  async #checkStored(): Promise<void> {
     this.#listedMs = Infinity;
-    await this.#list().catch(() => {});
+    await this.#list()
+      .then(() => this.#rereadNewest())
+      .catch(() => {});
     this.#listedMs = this.#options.clock.monotonic();
+  }
+
+  /** Finds damage that leaves the size unchanged. */
+  async #rereadNewest(): Promise<void> {
+    const newest = this.#newest;
+    if (newest === undefined || this.#options.clock.monotonic() < this.#verifiedMs + rereadPauseMs(newest.bytes))
+      return;
+    const problem = await this.#readBack(newest, this.#signal);
+    // The next poll verifies it again, and reports and replaces it.
+    if (problem !== undefined && this.#newest === newest) [this.#newest, this.#dueMs] = [undefined, null];
+  }
+
+  async #readBack({ name }: StoredBackup, signal: AbortSignal): Promise<BackupProblem | undefined> {
+    const problem = await verifyStored(this.#options, name, signal);
+    this.#verifiedMs = this.#options.clock.monotonic();
+    return problem;
   }
 
   #isDue(): boolean {
@@ -192,7 +212,7 @@ export class BackupSchedule {
     // After a failure, the retry verifies its own backup, and goes on to report it and remove old ones.
     if (this.#retryAtMs > 0) return undefined;
     for (const backup of backups.slice(0, SEARCHED_MAX))
-      if ((await verifyStored(this.#options, backup.name, signal)) === undefined) return backup;
+      if ((await this.#readBack(backup, signal)) === undefined) return backup;
     return undefined;
   }
 
@@ -219,9 +239,10 @@ export class BackupSchedule {
     return { name, atMs, bytes };
   }
 
-  async #verify({ name }: StoredBackup, signal: AbortSignal): Promise<void> {
+  async #verify(backup: StoredBackup, signal: AbortSignal): Promise<void> {
     const { store, log } = this.#options;
-    const problem = await verifyStored(this.#options, name, signal);
+    const { name } = backup;
+    const problem = await this.#readBack(backup, signal);
     if (problem?.isDamaged === true)
       await store.remove(name).catch((error: unknown) => log.warn(`${name} could not be removed: ${messageOf(error)}`));
     if (problem !== undefined)

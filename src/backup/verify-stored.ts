@@ -1,6 +1,7 @@
 /** Reads a scheduled backup back from its store, and checks it as `carillon restore` does. */
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import { HOUR_MS } from '../base/time-units.ts';
 import type { BackupStore } from './backup-store.ts';
 import { readBackup } from './read-backup.ts';
 import { RestoreCheck } from './restorable.ts';
@@ -10,6 +11,13 @@ export interface BackupProblem {
   readonly message: string;
   /** The file is truncated or fails its checksum. Otherwise it may be intact, or still good for restoring jobs. */
   readonly isDamaged: boolean;
+}
+
+const REREAD = { minMs: 60_000, maxMs: 12 * HOUR_MS, bytesPerMinute: 100_000 } as const;
+
+/** The pause before a backup is verified again. It grows with the size, to limit the traffic. */
+export function rereadPauseMs(bytes: number): number {
+  return Math.min(REREAD.maxMs, Math.max(REREAD.minMs, (bytes / REREAD.bytesPerMinute) * 60_000));
 }
 
 /** Returns undefined if the backup can be restored. */

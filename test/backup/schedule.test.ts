@@ -333,6 +333,36 @@ describe('scheduled backups', () => {
     assert.deepEqual([...files.keys()], ['carillon-dev-20260107T000100Z.jsonl.gz']);
   });
 
+  test('the newest backup is reported and replaced if it is damaged later without a change in size', async () => {
+    const { clock, files, poll, notifications, losses, readBack } = setup(Date.UTC(2026, 0, 5));
+    await poll();
+    readBack(Buffer.from(BACKUP).fill(0, BACKUP.length - 20));
+
+    clock.advance(60_000);
+    await poll();
+    await poll();
+    assert.match(notifications.join(), /did not pass verification/);
+    readBack(BACKUP);
+    clock.advance(300_000);
+    await poll();
+
+    assert.deepEqual([[...files.keys()], losses], [['carillon-dev-20260105T000600Z.jsonl.gz'], []]);
+  });
+
+  test('a large backup is reread less often than a small one', async (t) => {
+    const { clock, poll, store, files } = setup(Date.UTC(2026, 0, 5));
+    files.set(NEWER, 6_000_000);
+    await poll();
+    const read = t.mock.method(store, 'read');
+
+    for (let minute = 0; minute < 150; minute += 1) {
+      clock.advance(60_000);
+      await poll();
+    }
+
+    assert.equal(read.mock.callCount(), 2);
+  });
+
   test('the newest backup is reported and replaced if it is truncated later', async () => {
     const { clock, files, poll, notifications, losses, readBack } = setup(Date.UTC(2026, 0, 5));
     await poll();

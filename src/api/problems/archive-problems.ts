@@ -42,7 +42,9 @@ export function* archiveFindings({ archive, servers }: ArchiveFacts): Generator<
   if (damaged)
     yield finding(
       'damaged-archive',
-      `the segment ${damaged.path} is damaged or unreadable, so a replay stops there`,
+      damaged.isBase
+        ? `the backup ${damaged.path} is damaged, so no restore can start from it`
+        : `the segment ${damaged.path} is damaged or unreadable, so a replay stops there`,
       damaged.name,
     );
   if (abandoned) {

@@ -27,7 +27,7 @@ export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionO
   /** Asks the Raft log to keep the entries after this index. */
   readonly retainLog: (after: number) => void;
   readonly hadJobs: () => boolean;
-  /** The names of the segments that are reported as damaged, which a new leader checks first. */
+  /** The names of the files that are reported as damaged, which a new leader checks first. */
   readonly reportedDamage: () => readonly string[];
   readonly metrics: SeriesSets;
 }
@@ -38,7 +38,7 @@ export interface ArchiveStatus {
   readonly lag?: string | null | undefined;
   /** Why old files cannot be checked or removed. */
   readonly maintenance?: string | null | undefined;
-  readonly damaged?: { readonly name: string; readonly path: string } | null | undefined;
+  readonly damaged?: { readonly name: string; readonly path: string; readonly isBase?: boolean } | null | undefined;
   /** An earlier timeline with this cluster's UUID, which the cluster's log does not continue. */
   readonly abandoned?: { readonly id: string; readonly place: string; readonly folder: string } | null | undefined;
   /** What is wrong with the archive in a follower's own `backup-dir`. */
@@ -134,11 +134,13 @@ export class Archiver {
   get status(): ArchiveStatus {
     const leadership = this.#leadership;
     if (leadership === undefined) return { end: this.#endCheck.problem };
-    const { abandoned, scrub } = leadership;
+    const { abandoned, scrub, checks } = leadership;
+    const [base] = checks.damaged;
+    const damaged = scrub?.damaged ?? base ?? scrub?.damaged;
     return {
       lag: this.#lagProblem(leadership),
       maintenance: maintenanceProblem(leadership),
-      damaged: scrub?.damaged && { name: scrub.damaged.name, path: pathOf(scrub.damaged) },
+      damaged: damaged && { name: damaged.name, path: pathOf(damaged), ...(damaged === base && { isBase: true }) },
       abandoned: abandoned && { id: abandoned.id, place: this.#options.store.place, folder: abandoned.store.place },
       end: null,
     };
@@ -269,6 +271,7 @@ export class Archiver {
       if (shipper.baseIndex === baseIndex) shipper.baseIndex = intactIndex;
       if (intactIndex < 0) return;
     } finally {
+      for (const { index } of checks.damaged) inventory.explainBase(index);
       // A base backup that cannot be read must not hide a lost segment.
       await shipper.checkUploads();
       await shipper.checkInherited();

@@ -53,6 +53,11 @@ export class Inventory {
     this.#baseIndexes.add(index);
   }
 
+  /** Call after each listing with a base backup that is reported as damaged, which an operator fixes by deleting it. */
+  explainBase(index: number): void {
+    this.#baseIndexes.delete(index);
+  }
+
   /** `newestIndex` is the newest verified base backup from before the listing. Later ones may be incomplete. */
   checkBases(bases: readonly Base[], newestIndex: number): void {
     const listed = new Set(bases.filter(({ isScheduled }) => !isScheduled).map(({ index }) => index));

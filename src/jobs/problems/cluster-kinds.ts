@@ -130,8 +130,8 @@ const KINDS = {
     feature: 'stoppage-kinds',
   },
   'damaged-archive': {
-    title: 'damaged archive segments',
-    meaning: 'a segment of the continuous backup is corrupt or unreadable',
+    title: 'damaged archive files',
+    meaning: 'a segment of the continuous backup is corrupt or unreadable, or a base backup is corrupt',
     remedy: 'Check the store. Replace the file with an intact copy, or delete it to accept the gap.',
     command: 'doctor',
     section: 'troubleshooting#an-archive-segment-is-damaged',

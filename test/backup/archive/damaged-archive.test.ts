@@ -1,7 +1,8 @@
 /** Archive files that are damaged or removed after their upload. */
 import assert from 'node:assert/strict';
-import { rmSync, statSync, truncateSync } from 'node:fs';
-import { join } from 'node:path';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { openBackup } from '../../../src/backup/backup-file.ts';
 import { openBackupArgument } from '../../../src/cli/commands/backup/backup-argument.ts';
 import { writeInstant } from '../../../src/jobs/schedule/time/instant.ts';
@@ -127,6 +128,56 @@ test("an idle cluster's base backup is replaced if it shrinks after its first ch
   await archived.tick(REVIEW_TICKS);
 
   assert.deepEqual(await archived.replayed(), last);
+});
+
+/** Keeps the file's size, and returns its intact content. */
+function corrupt(path: string): Buffer {
+  const intact = readFileSync(path);
+  writeFileSync(path, Buffer.from(intact).fill(0, intact.length - 40, intact.length - 20));
+  return intact;
+}
+
+for (const kind of ['base', 'scheduled'] as const)
+  for (const remedy of ['replaced', 'deleted'] as const)
+    test(`later damage to the newest ${kind} backup is reported until the file is ${remedy}`, SLOW, async (t) => {
+      const archived = await ArchivedCluster.start(t);
+      // A new leader recognises a scheduled backup by its head, which the damage must not reach.
+      await archived.ship(randomBytes(40_000).toString('base64'));
+      const path =
+        kind === 'base' ? (archived.files('base')[0] ?? '') : join(archived.folder, await archived.takeScheduled());
+      const last = await archived.ship();
+      // Retention must not remove the file meanwhile.
+      const options = { everyMs: 3_600_000 };
+      archived.archiver = archived.newArchiver(options);
+      await archived.tick(REVIEW_TICKS);
+      const reported = () => archived.archiver.status.damaged?.path ?? archived.archiver.status.damaged;
+      assert.equal(reported(), null);
+
+      const intact = corrupt(path);
+      await archived.tick(2 * REVIEW_TICKS);
+
+      assert.equal(reported(), path);
+      assert.deepEqual([await archived.replayed(), archived.warnings], [last, []]);
+
+      archived.archiver = archived.newArchiver({ ...options, reportedDamage: () => [basename(path)] });
+      await archived.tick(REVIEW_TICKS);
+      assert.equal(reported(), path);
+      if (remedy === 'deleted') rmSync(path);
+      else writeFileSync(path, intact);
+      await archived.tick(2 * REVIEW_TICKS);
+
+      assert.deepEqual([reported(), archived.losses], [null, []]);
+    });
+
+test("an idle cluster's damaged base backup is overwritten, which ends the problem", SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.tick(REVIEW_TICKS);
+  const last = await archived.replayed();
+
+  corrupt(archived.files('base')[0] ?? '');
+  await archived.tick(3 * REVIEW_TICKS);
+
+  assert.deepEqual([await archived.replayed(), archived.archiver.status.damaged], [last, null]);
 });
 
 test("each review reads a further part of the earlier leaders' segments", SLOW, async (t) => {
