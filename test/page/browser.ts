@@ -75,7 +75,7 @@ interface FailedRequest {
 interface Route {
   /** Fetches the real response. */
   fetch(options?: { readonly timeout: number }): Promise<{ json(): Promise<object> }>;
-  fulfill(response: { readonly status?: number; readonly json: object }): Promise<void>;
+  fulfill(response: { readonly status?: number; readonly headers?: object; readonly json: object }): Promise<void>;
 }
 
 export interface Context {

@@ -9,7 +9,10 @@ import { about, type Result, unknown } from './findings.ts';
 import type { NodeReport, ServerReport } from './node-report.ts';
 
 export interface Facts {
-  readonly cluster: Pick<Cluster, 'leader' | 'settled' | 'feature_level' | 'issues' | 'links' | 'problems'> & {
+  readonly cluster: Pick<
+    Cluster,
+    'leader' | 'settled' | 'feature_level' | 'issues' | 'links' | 'problems' | 'write_refusal'
+  > & {
     readonly servers: readonly Pick<Cluster['servers'][number], 'name' | 'node' | 'role' | 'alive' | 'wounded'>[];
   };
   /** The highest feature level of the responding server. */

@@ -68,7 +68,7 @@ def _called_function(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _is_decorator_without_context(function: Any) -> bool:
-    """Whether it is an object that forwards the attributes of a one-argument handler, and has no use for the context."""
+    """Whether it is an object that forwards the attributes of a one-argument handler, and needs no context."""
     decorator, position = (function.func, len(function.args) + 1) if type(function) is partial else (function, 1)
     if _called_function(decorator) is decorator or not hasattr(decorator, "__code__"):
         return False
@@ -83,7 +83,7 @@ def _is_decorator_without_context(function: Any) -> bool:
 
 
 def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> bool | None:
-    """Whether the source uses the argument at `position`. False if passing it would fail, and None if it does not show."""
+    """True if the source uses the argument at `position`, False if passing it would fail, and otherwise None."""
     called = _called_function(function)
     try:
         signature = inspect.signature(called, follow_wrapped=False)
