@@ -17,6 +17,8 @@ export interface Pause extends Attributed {
   readonly isHolding?: boolean;
 }
 
+export const PAUSE_REASON_MAX = 500;
+
 export type Label = readonly [name: string, value: string];
 
 /** Pauses every job with the label, including jobs created later. A null label pauses all jobs. */
@@ -36,6 +38,11 @@ export function pausesOf(
 
 export function hasPauseEnded({ untilMs }: Pause, nowMs: number): boolean {
   return untilMs !== null && untilMs <= nowMs;
+}
+
+/** The reason of a pause in parentheses, to append to a sentence. */
+export function reasonSuffix(reason: string): string {
+  return reason === '' ? '' : ` (${reason})`;
 }
 
 /** Whether the pause holds new runs at that time, whatever the job's `on_pause`. */

@@ -69,7 +69,7 @@ async function deleteListed(tab: Tab): Promise<void> {
   await button(tab, 'Delete').press('Enter');
 }
 
-test('Undo restores parents before their dependent jobs, renews a pause, and never replaces a new job', async () => {
+test('Undo restores parents before their dependent jobs, keeps a pause, and never replaces a new job', async () => {
   await saveJob('extract');
   await saveJob('extract');
   await saveJob('load', { parent_job: 'extract' });
@@ -82,18 +82,14 @@ test('Undo restores parents before their dependent jobs, renews a pause, and nev
   await tab.getByText('No jobs yet').waitFor();
   await assertUsable(tab);
   await saveJob('reused', { schedule: '@monthly' });
-  let beforePause: Record<string, unknown> = {};
-  await tab.route(/extract\/pause/, async (route) => {
-    beforePause = await call('GET', 'jobs/extract');
-    await route.continue();
-  });
 
   await press(tab, 'Undo');
 
   await tab.getByText('reused was not changed: a job with this name exists again').waitFor();
   const { paused, disabled, on_pause: onPause = 'run' } = await call('GET', 'jobs/extract');
   assert.match(JSON.stringify(paused), /outage/);
-  assert.deepEqual([beforePause['disabled'], beforePause['on_pause'], disabled, onPause], [true, 'hold', false, 'run']);
+  assert.match(JSON.stringify(paused), /"hold":true/);
+  assert.deepEqual([disabled, onPause], [false, 'run']);
   assert.equal((await call('GET', 'jobs/load'))['parent_job'], 'extract');
   assert.equal((await call('GET', 'jobs/reused'))['schedule'], '@monthly');
 });

@@ -106,7 +106,7 @@ async function recreate(
   return body;
 }
 
-/** Also renews a job's own pause, which is not part of its definition. */
+/** Also renews a job's own pause, unless the server has kept it, as it does from feature level 17. */
 export function undoDeletion(deleted: readonly Job[]): JobAction {
   return async (name) => {
     const path = `/v1/jobs/${encodeSegment(name)}`;
@@ -115,7 +115,7 @@ export function undoDeletion(deleted: readonly Job[]): JobAction {
     const { body: versions } = await fetchJson<readonly Version[]>(`${path}/versions?consistent=true`);
     const last = versions.find(({ version }) => version <= index);
     if (last === undefined) throw new ApiError(404, 'its definition is no longer retained');
-    if (paused === null || paused.label !== undefined || !isPaused({ paused }))
+    if (last.paused !== undefined || paused === null || paused.label !== undefined || !isPaused({ paused }))
       return restoreDeleted(name, last.version);
     // Only an existing job can be paused. Until then, a disabled copy starts no run that the pause would prevent.
     const body = { ...job, paused: null, disabled: true, ...(paused.hold && { on_pause: 'hold' }) };

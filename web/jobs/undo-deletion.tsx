@@ -1,8 +1,11 @@
 /** Offers to undo the last deletion, and says what that cannot bring back. */
+
 import { useIsMutating } from '@tanstack/react-query';
 import { type ReactNode, useEffect, useRef } from 'react';
+import type { Version } from '../../src/api/audit/schemas.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
-import { useApi } from '../api/queries.ts';
+import { encodeSegment } from '../api/client.ts';
+import { useApi, useApiEach } from '../api/queries.ts';
 import { ManualLink } from '../components/manual-link.tsx';
 import { showToast } from '../components/toast.ts';
 import { count } from '../format/text.ts';
@@ -49,7 +52,7 @@ export function UndoDeletion(): ReactNode {
           </button>
         </div>
       </div>
-      <RestoreLimits action="Undo" />
+      <RestoreLimits action="Undo" jobs={deleted.filter((job) => job.nats_stream).map(({ name }) => name)} />
       {actions.data
         ?.filter(({ job, hasFailed }) => hasFailed && names.includes(job))
         .map(({ job, text }) => (
@@ -61,15 +64,35 @@ export function UndoDeletion(): ReactNode {
   );
 }
 
-export function RestoreLimits({ action }: { readonly action: string }): ReactNode {
+interface RestoreLimitsProps {
+  readonly action: string;
+  /** The deleted jobs that may read a stream. */
+  readonly jobs: readonly string[];
+}
+
+export function RestoreLimits({ action, jobs }: RestoreLimitsProps): ReactNode {
   const hasArchive = useApi<Cluster>('/v1/cluster').data?.body.archive !== undefined;
+  const versions = useApiEach<readonly Version[]>(jobs.map((name) => `/v1/jobs/${encodeSegment(name)}/versions`));
   return (
-    <p className="soft">
-      {action} brings back a job’s definition, but not its backlog, kept failures, queue schedules or run history.{' '}
-      {hasArchive ? 'An admin can instead' : 'If you have a backup, an admin can instead'}{' '}
-      <ManualLink section="backup#undo-a-deletion">restore the job with its backlog</ManualLink>
-      {hasArchive && ' from the archive'}.
-    </p>
+    <>
+      <p className="soft">
+        {action} brings back a job’s definition, but not its backlog, kept failures, queue schedules or run history.{' '}
+        {hasArchive ? 'An admin can instead' : 'If you have a backup, an admin can instead'}{' '}
+        <ManualLink section="backup#undo-a-deletion">restore the job with its backlog</ManualLink>
+        {hasArchive && ' from the archive'}.
+      </p>
+      {jobs.map((name, place) => {
+        const { rereads_stream: stream, deleted_at: deletedAt } = versions[place]?.data?.body[0] ?? {};
+        return (
+          stream !== undefined && (
+            <p key={name} className="fault" role="alert">
+              {name} would run the messages in stream {stream} again from the oldest. To skip them, create the job with{' '}
+              <code>starts_at</code> {deletedAt} instead.
+            </p>
+          )
+        );
+      })}
+    </>
   );
 }
 

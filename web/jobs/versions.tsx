@@ -115,7 +115,7 @@ function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
       onYes={onYes}
     >
       {current === undefined ? (
-        <RestoreLimits action="Restoring" />
+        <RestoreLimits action="Restoring" jobs={[job]} />
       ) : changes?.length === 0 ? (
         <p>This version is identical to the current one.</p>
       ) : (

@@ -1,7 +1,9 @@
 /** Recently deleted jobs, each of which can be restored. */
+
 import { type ReactNode, useState } from 'react';
 import { Link, useLocation } from 'wouter';
-import type { DeletedJob } from '../../src/api/audit/schemas.ts';
+import type { DeletedJob, Version } from '../../src/api/audit/schemas.ts';
+import { isPaused } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { Allowed } from '../api/permissions.ts';
 import { pagedLoader, SLOW_POLL_MS, useApi } from '../api/queries.ts';
@@ -79,6 +81,8 @@ export function DeletedJobsPage(): ReactNode {
 function RestoreDialog({ job, onClose }: { readonly job: DeletedJob; readonly onClose: () => void }): ReactNode {
   const [, navigate] = useLocation();
   const actions = useJobActions();
+  const versions = useApi<readonly Version[]>(`/v1/jobs/${encodeSegment(job.name)}/versions`);
+  const paused = versions.data?.body[0]?.paused ?? null;
   const refusal = actions.data?.find(({ hasFailed }) => hasFailed);
   const onSuccess = ([result]: readonly ActionResult[]): void => {
     if (result?.hasFailed) return;
@@ -95,8 +99,12 @@ function RestoreDialog({ job, onClose }: { readonly job: DeletedJob; readonly on
         actions.mutate({ jobs: [job.name], order: (name) => restoreDeleted(name, job.version) }, { onSuccess })
       }
     >
-      <p>Unless it was disabled, the job starts running again, even if it was paused.</p>
-      <RestoreLimits action="Restoring" />
+      {paused !== null && isPaused({ paused }) ? (
+        <p>The job returns paused, as at its deletion{paused.reason && `: ${paused.reason}`}.</p>
+      ) : (
+        <p>Unless it was disabled, the job starts running again.</p>
+      )}
+      <RestoreLimits action="Restoring" jobs={[job.name]} />
       {refusal !== undefined && (
         <p className="fault" role="alert">
           {job.name} {refusal.text}

@@ -6,9 +6,10 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuditedFields } from '../../scheduler/state/model/audit-rows.ts';
 import { BULK_ACTIONS } from '../../scheduler/state/model/bulk-action.ts';
+import { writePause } from '../job-json.ts';
 import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from '../jobs/job-diff.ts';
-import { putJob } from '../jobs/put-job.ts';
+import { putWithRemains } from '../jobs/put-job.ts';
 import { restartWarnings } from '../jobs/restarted-schedule.ts';
 import { type JsonOut, shorten, writeJson } from '../json.ts';
 import { OPERATION_ENTRIES, OPERATIONS } from '../operation-table.ts';
@@ -23,6 +24,7 @@ import {
   wallClockIn,
   withWarnings,
 } from '../request.ts';
+import { lostStream, remainsOf, remainsWarnings } from './job-remains.ts';
 import type { AuditView, VersionView } from './list-audit.ts';
 
 export const AUDIT_HANDLERS = {
@@ -159,17 +161,20 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   // The version may have just been written through another server.
   await context.backend.catchUp();
   const { versions } = await versionsOf(context, request);
-  const { job, deleted } = find(versions, request.id, request.name);
+  const version = find(versions, request.id, request.name);
+  const { job, deleted } = version;
+  const live = (await context.backend.jobs.get(request.name))?.job;
   const document = { ...writeDocument(job), defaults: job.defaults };
   const startedMs = context.clock.now();
-  const response = await putJob(context, {
-    ...request,
-    query: {},
-    dropsDescription: false,
-    body: Buffer.from(writeJson(document)),
-  });
+  const response = await putWithRemains(
+    context,
+    { ...request, query: {}, dropsDescription: false, body: Buffer.from(writeJson(document)) },
+    remainsOf(context, { versions, version, live }),
+  );
+  if (response.status !== 201) return response;
   const undoesDeletion = (deleted ?? versions[0]?.deleted) !== undefined;
   return withWarnings(response, [
+    ...remainsWarnings(context, { versions, version, live }),
     ...(versions[0]?.deleted === undefined ? [] : restartWarnings(job, versions[0].deleted.atMs, startedMs)),
     ...(undoesDeletion ? await restoreWarnings(context, request.name) : []),
   ]);
@@ -203,6 +208,8 @@ function writeVersion(version: VersionView, other: VersionView | undefined) {
     current: isCurrent,
     changes: other === undefined ? [] : jobChanges(other.job, job),
     ...(deleted === undefined ? {} : { deleted_at: writeInstant(deleted.atMs), deleted_by: writeBy(deleted) }),
+    ...(deleted?.pause && { paused: writePause(deleted.pause) }),
+    ...(lostStream(version) && { rereads_stream: job.natsStream }),
   };
 }
 

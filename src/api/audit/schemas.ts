@@ -11,7 +11,7 @@ import {
   time,
   type ValueOf,
 } from '../../base/json/shape.ts';
-import { CHANGE, pageOf } from '../common-schemas.ts';
+import { CHANGE, PAUSE, pageOf } from '../common-schemas.ts';
 import { JOB_DOCUMENT } from '../job-schemas.ts';
 
 export const AUDITED = object(
@@ -52,6 +52,10 @@ const VERSION_FIELDS = {
   changes: listOf(CHANGE, 'differences from the previous version; empty for the oldest retained version'),
   deleted_at: optional(time('when the job was deleted, if this was its last version')),
   deleted_by: optional(orNull(text('who deleted it'))),
+  paused: optional(as(PAUSE, "the job's own pause at its deletion; from feature level 17")),
+  rereads_stream: optional(
+    text('a stream that the restored job would read from the start, because its deletion did not keep the position'),
+  ),
 };
 export const VERSION = object(VERSION_FIELDS, 'Version');
 export type Version = ValueOf<typeof VERSION>;

@@ -33,7 +33,7 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
   const { job } = expectResult(result, 'job');
   const undoesDeletion = isLast === true && backupMs < job.createdMs;
-  return withWarnings(restoresOf(job), undoesDeletion ? await restoreWarnings(context, name) : []);
+  return withWarnings(restoresOf(job), undoesDeletion ? await restoreWarnings(context, name, backupMs) : []);
 }
 
 function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {

@@ -3,7 +3,7 @@
 import { levelOf } from '../../base/features.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
+import { hasPauseEnded, PAUSE_REASON_MAX, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
@@ -235,14 +235,12 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
       'the name of a job, or one metadata[name]=value, or all=true',
       'specify which jobs this applies to',
     );
-  if (reason.length > REASON_MAX)
-    throw invalidField('reason', reason, `at most ${REASON_MAX} characters`, 'is too long');
+  if (reason.length > PAUSE_REASON_MAX)
+    throw invalidField('reason', reason, `at most ${PAUSE_REASON_MAX} characters`, 'is too long');
   const of: PauseChange['of'] =
     label !== undefined ? { type: 'label', label } : name !== '' ? { type: 'job', name } : { type: 'all' };
   return { of, reason, until };
 }
-
-const REASON_MAX = 500;
 
 const KNOWN = Object.keys({ ...OPERATIONS.pause.query, ...COMMON_QUERY });
 

@@ -53,8 +53,9 @@ export interface PreparedJob extends DesiredJob {
   readonly runsWhilePaused: boolean;
 }
 
-export function desiredJob({ job, runOnCreate, expectedIndex, assumesDefaults, anchorMs }: PreparedJob): DesiredJob {
-  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults, anchorMs }) };
+export function desiredJob(prepared: PreparedJob): DesiredJob {
+  const { job, runOnCreate, expectedIndex, assumesDefaults, anchorMs, remains } = prepared;
+  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults, anchorMs, remains }) };
 }
 
 export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {

@@ -3,6 +3,7 @@
 import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import type { JobRemains } from '../../scheduler/state/model/audit-rows.ts';
 import { jobPath, jobResponse, writeJob } from '../job-json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
@@ -22,8 +23,16 @@ import {
 } from './prepare-job.ts';
 import { writePreview } from './preview-schedule.ts';
 
-export async function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const prepared = await readPreparedJob(context, request);
+export function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return putWithRemains(context, request, undefined);
+}
+
+export async function putWithRemains(
+  context: ApiContext,
+  request: ApiRequest,
+  remains: JobRemains | undefined,
+): Promise<ApiResponse> {
+  const prepared = { ...(await readPreparedJob(context, request)), ...(remains && { remains }) };
   return withStoredJob(context, prepared.full.name, () => putPrepared(context, request, prepared));
 }
 

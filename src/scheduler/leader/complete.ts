@@ -131,7 +131,7 @@ const STALE_DEFAULTS: Completed = {
 function completePut(
   completing: CompletionContext,
   request: RequestKey,
-  { job: short, runOnCreate, expectedIndex, anchorMs }: DesiredJob,
+  { job: short, runOnCreate, expectedIndex, anchorMs, remains }: DesiredJob,
 ): Completed {
   const { state, schedules, nowMs, roster, random } = completing;
   const job = fullJob(short);
@@ -144,7 +144,7 @@ function completePut(
     runOnCreate && (job.delayMs ?? 0) === 0 ? roster.place(job, state.meta.settings.defaultTargets, random) : undefined;
   const firstRun = !runOnCreate ? null : placed?.type === 'placed' && !isBlackout ? placed.targets : [];
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
-  const put = { job: short, closing, opening, firstRun, ...expected };
+  const put = { job: short, closing, opening, firstRun, ...expected, ...(remains && { remains }) };
   return command({ type: 'put-job', nowMs, request, ...put }, firstRun ?? []);
 }
 

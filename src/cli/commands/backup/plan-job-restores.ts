@@ -197,7 +197,7 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     session.note(`job ${name} was purged again later: to undo that too, use --as-of entry:${loss.nextPurgeIndex - 1}`);
   const isOwn = backup.head.uuid === cluster.uuid;
   return {
-    ...{ backup, state, row, live, isMerged, isDone, runs, isAddition: doneIndex > 0 },
+    ...{ backup, cluster, state, row, live, deletions, isMerged, isDone, runs, isAddition: doneIndex > 0 },
     cause: purge ? 'purge' : rollback ? 'rollback' : 'deletion',
     knownRetries: loss.knownRetries,
     partsOf: (id) => loss.fates?.partsOf(id) ?? payloadParts(state, uid, id),

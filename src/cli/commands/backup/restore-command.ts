@@ -1,4 +1,5 @@
 /** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
+
 import { Command } from 'commander';
 import { rejectEmptySelectors } from '../../../api/selectors.ts';
 import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
@@ -8,7 +9,11 @@ import { type Feature, levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import { hasPauseEnded, reasonSuffix, type SharedPause } from '../../../jobs/pause.ts';
+import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
+import type { MetaRow } from '../../../scheduler/state/model/rows.ts';
 import { exitOnUsageError } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, collect, itemsOf, type Session, sessionAction } from '../common/session.ts';
@@ -156,12 +161,15 @@ export async function restoreAll(
   let reportedMs = startedMs;
   let hasAgents = false;
   let unsent = 0;
+  let pauseOfAll: SharedPause | undefined;
   async function* countedRows(): AsyncGenerator<readonly BackupRow[]> {
     for await (const batch of rows()) {
       for (const { key, value } of batch) {
         if (kindOfKey(key) === 'job') counts.jobs += 1;
         else if (kindOfKey(key) === 'run') counts.runs += 1;
         else if (kindOfKey(key) === 'message') unsent += 1;
+        else if (key === keys.meta)
+          pauseOfAll = decodeRow<MetaRow>(Buffer.from(value)).pauses?.find(({ label }) => label === null);
         hasAgents ||= kindOfKey(key) === 'agent';
         if (isOpenAttempt(head, { key, value })) counts.open += 1;
       }
@@ -180,6 +188,10 @@ export async function restoreAll(
   if (keepsWaiting)
     session.warn(
       `waiting and retrying runs are kept, and some may have run after ${formatTime(head.loggedMs)}. All jobs are paused, and skip their scheduled times, until: carillon job resume --all${session.where}`,
+    );
+  if (keepsWaiting && pauseOfAll !== undefined && !hasPauseEnded(pauseOfAll, Date.now()))
+    session.warn(
+      `all jobs were paused in the backup${reasonSuffix(pauseOfAll.reason)}: that command ends this pause too`,
     );
   if (unsent > 0)
     session.warn(`dropped ${pluralize(unsent, 'notification')} that had not been delivered at the time of the backup`);

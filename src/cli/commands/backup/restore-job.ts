@@ -4,24 +4,25 @@
  *
  *   preview ─► create the job, disabled ─► pause it ─► runs ─► enable it ─► queue schedules ─► done
  */
-import type { Job } from '../../../api/job-schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
-import type { BackupState } from '../../../backup/job-runs.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
-import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { mayHaveRun, placeholderName, type RestoredRun } from '../../../scheduler/state/model/job-restore.ts';
 import { RESTORED } from '../../../scheduler/state/model/meta-fields.ts';
-import type { RowSource } from '../../../scheduler/state/model/reader.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../scheduler/state/model/rows.ts';
 import { confirm, isInteractive } from '../common/confirm.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import type { ArchiveFlags } from './backup-argument.ts';
-import { firstTime } from './first-time.ts';
-import { documentOf, restoreCalendars, restoreLimits } from './restore-jobs.ts';
+import {
+  differingFields,
+  type LostJob,
+  putCall,
+  restoreDependencies,
+  warnAboutDefinition,
+} from './restore-definition.ts';
+import { type EarlierPause, findPause, keepPauseEnd, keepPauseReason, noteResume } from './restore-pause.ts';
 import { type RestoreProgress, RunSender } from './restore-runs.ts';
 import { restoreSchedules } from './restore-schedules.ts';
 import { startEmpty } from './start-empty.ts';
@@ -34,12 +35,10 @@ export interface JobRestoreFlags extends ArchiveFlags {
   readonly yes?: boolean;
 }
 
-export interface Plan {
+export interface Plan extends LostJob {
   /** Identifies this restore in the job's record of its progress. */
   readonly source: string;
   readonly isDone: boolean;
-  /** After a purge or a rollback to a disk snapshot, the job still exists, so only its runs return. */
-  readonly cause: 'deletion' | 'purge' | 'rollback';
   readonly knownRetries: number | undefined;
   readonly hasLatestPayloads: boolean;
   /** Returns the parts of a large payload. */
@@ -48,10 +47,8 @@ export interface Plan {
   readonly isAddition: boolean;
   readonly backup: Backup;
   readonly reachesDeletion: boolean;
-  readonly state: BackupState & RowSource;
-  readonly row: JobRow;
-  readonly live: Job | undefined;
   readonly isMerged: boolean;
+  readonly cluster: AnswerOf<'cluster'>;
   readonly runs: () => AsyncIterable<RestoredRun>;
 }
 
@@ -60,6 +57,7 @@ type Counts = Record<'waiting' | 'delayed' | 'failures' | 'missed' | 'schedules'
 export async function restoreJob(session: Session, plan: Plan, flags: JobRestoreFlags): Promise<void> {
   const { note, where } = session;
   const { name } = plan.row.job;
+  if (plan.isDone && flags.replace && differingFields(plan).length > 0) return replaceDefinition(session, plan, flags);
   if (plan.isDone)
     return report(
       session,
@@ -70,11 +68,14 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
   if (plan.cause === 'rollback' && Object.values(counts).every((count) => count === 0))
     return report(session, { job: name, outcome: 'unchanged' }, `job ${name} has lost no runs`);
   if (!session.isJson) session.print(previewText(plan, counts));
+  if (!flags.replace) warnAboutDefinition(session, plan);
   const preview = { job: name, reaches_deletion: plan.reachesDeletion, preview: counts };
   if (flags.dryRun === true) return report(session, { ...preview, outcome: 'dry-run' }, 'dry run: nothing has changed');
   if (flags.yes !== true && isInteractive()) await confirm(`Restore job ${name}?`, `job ${name} was not restored`);
   await startEmpty(session);
-  const { runs: sent, missed, skipped = 0 } = await restore(session, plan, flags);
+  const pause = findPause(plan, plan.backup, plan.cluster);
+  const { runs: sent, missed, skipped = 0 } = await restore(session, plan, flags, pause);
+  await keepPauseEnd(session, name, pause);
   const runs = sent - skipped;
   if (skipped > 0) note(`omitted ${pluralize(skipped, 'run')} whose work has been done, retried or restored since`);
   report(
@@ -90,7 +91,19 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
     note(
       'runs enqueued after the backup are missing, and delayed runs may start even if they were cancelled or started since',
     );
-  note(`to let it run: carillon job resume ${name}${where}`);
+  noteResume(session, name, pause);
+}
+
+/** For a job whose runs have been merged already. */
+async function replaceDefinition(session: Session, plan: Plan, flags: JobRestoreFlags): Promise<void> {
+  const { name } = plan.row.job;
+  if (!session.isJson) session.print(`job ${name} differs from the backup in ${differingFields(plan).join(', ')}\n`);
+  if (flags.dryRun === true) return report(session, { job: name, outcome: 'dry-run' }, 'dry run: nothing has changed');
+  if (flags.yes !== true && isInteractive()) await confirm(`Restore job ${name}?`, `job ${name} was not restored`);
+  await restoreDependencies(session, plan);
+  await session.ask(putCall(plan));
+  const text = `the definition of job ${name} is restored; its runs were restored already`;
+  report(session, { job: name, outcome: 'restored', runs: 0, missed: 0 }, text);
 }
 
 async function countWork(
@@ -118,7 +131,12 @@ function previewText({ row, backup, reachesDeletion, cause }: Plan, counts: Coun
   ].join('\n  ')}\n`;
 }
 
-async function restore(session: Session, plan: Plan, flags: JobRestoreFlags): Promise<RestoreProgress> {
+async function restore(
+  session: Session,
+  plan: Plan,
+  flags: JobRestoreFlags,
+  pause: EarlierPause | undefined,
+): Promise<RestoreProgress> {
   const { backup, reachesDeletion, state, row, live, isMerged, source, knownRetries } = plan;
   const { replace: isReplacing = false, keepWaiting = false } = flags;
   const fields = {
@@ -134,29 +152,13 @@ async function restore(session: Session, plan: Plan, flags: JobRestoreFlags): Pr
   if (plan.cause !== 'deletion') {
     const sender = senderTo((live ?? row).uid);
     await sender.send({});
+    await keepPauseReason(session, row.job.name, pause);
     await sender.sendRuns(plan.runs());
     return sender.send({ isLast: true });
   }
-  const { job } = row;
-  const schedules = state.get(keys.schedules(row.uid));
-  const limits = (state.meta.limits ?? []).filter(({ name }) => Object.hasOwn(job.limits ?? {}, name));
-  const calendars = new Set([...calendarsOf(job), ...Object.keys(schedules?.calendarUses ?? {})]);
-  await restoreLimits(session, limits, false);
-  await restoreCalendars(
-    session,
-    [...calendars].flatMap((name) => state.get(keys.record('calendar', name)) ?? []),
-    false,
-  );
-  const first = firstTime(job.schedule, row.anchorMs);
-  const document = { defaults: RELEASED_DEFAULTS, ...documentOf(state, row), ...first };
-  const put = (changes: object = {}) =>
-    ({
-      operation: 'put',
-      query: first ? { keep_next: 'true' } : {},
-      body: JSON.stringify({ ...document, ...changes }),
-    }) as const;
+  await restoreDependencies(session, plan);
   // While it is disabled, neither its schedule nor its stream can overtake the restored runs.
-  const placeholder = put({ disabled: true, displayname: placeholderName(row) });
+  const placeholder = putCall(plan, { disabled: true, displayname: placeholderName(row) });
   const { uid } = live ?? answerOf(await session.ask({ ...placeholder, ifNoneMatch: '*' }));
   if (live !== undefined && isReplacing) await session.ask(placeholder);
   const isDefining = live === undefined || isReplacing || live.displayname === placeholderName(row);
@@ -167,9 +169,10 @@ async function restore(session: Session, plan: Plan, flags: JobRestoreFlags): Pr
     ...(!plan.isAddition && { startedRuns }),
     ...(cursor && { stream: { cursor, ledger } }),
   });
+  await keepPauseReason(session, row.job.name, pause);
   await sender.sendRuns(plan.runs());
-  if (isDefining) await session.ask(put());
-  if (schedules !== undefined)
+  if (isDefining) await session.ask(putCall(plan));
+  if (state.get(keys.schedules(row.uid)) !== undefined)
     await restoreSchedules(session, backup, (one) => (one === row.uid ? row : undefined), isReplacing);
   return sender.send({ isLast: true });
 }

@@ -8,7 +8,9 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
+import { reasonSuffix } from '../../../jobs/pause.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
+import { isManualOnly } from '../../../jobs/triggers.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
 import { jobView, type RowSource } from '../../../scheduler/state/model/reader.ts';
 import type { RecordRow } from '../../../scheduler/state/model/record-rows.ts';
@@ -18,6 +20,7 @@ import type { JobRow, MetaRow } from '../../../scheduler/state/model/rows.ts';
 import type { RowAt, StateRow } from '../../../scheduler/state/model/state-row.ts';
 import { fetchList } from '../common/pages.ts';
 import { type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
+import { pauseOf } from '../job/carry-over-pauses.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
 import { firstTime } from './first-time.ts';
@@ -53,12 +56,14 @@ export async function restoreJobs(
   const stored = itemsOf(await fetchList(session, { operation: 'list' }, {}));
   const streams = new Map(stored.map((job) => [job.name, job.nats_stream]));
   const createdMs = new Map(stored.map((job) => [job.name, Date.parse(job.created_at)]));
+  const unpaused = new Set(stored.filter((job) => job.paused === null).map((job) => job.name));
   const withDefaults = new Set(stored.filter((job) => job.defaults !== undefined).map((job) => job.name));
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   const omitted = { runs: 0, failures: 0 };
   let kept = 0;
   let keepsNext = false;
+  let hasGap = false;
   for (const row of rows.values()) {
     if (row.type !== 'job') continue;
     const { openRuns = 0, delayedRuns = 0, failedRuns = 0 } = source.get(keys.status(row.uid)) ?? {};
@@ -67,6 +72,12 @@ export async function restoreJobs(
       omitted.runs += openRuns + delayedRuns;
       omitted.failures += failedRuns;
     }
+    const document = documentOf(source, row);
+    const pause = pauseOf(document);
+    if (pause !== undefined && unpaused.has(row.job.name))
+      session.warn(
+        `job ${row.job.name} is paused in the backup${reasonSuffix(String(pause['reason']))}, but not here: carillon job pause ${row.job.name}${session.where}`,
+      );
     const isKept = !isReplacing && streams.has(row.job.name);
     if (isKept) session.print(session.isJson ? '' : `job ${row.job.name} already exists and was kept\n`);
     if (isKept) {
@@ -78,12 +89,13 @@ export async function restoreJobs(
       session.warn(
         `--jobs-only omits the position of job ${job} in stream ${natsStream}, so stored messages run again from the oldest: set starts_at to skip them`,
       );
+    hasGap ||= createdMs.get(job) !== row.createdMs && !isManualOnly(row.job);
     const first = firstTime(row.job.schedule, row.anchorMs);
     keepsNext ||= first !== undefined;
     // Without the field, a replaced job would keep its current defaults.
     documents.push({
       ...(withDefaults.has(job) && { defaults: RELEASED_DEFAULTS }),
-      ...documentOf(source, row),
+      ...document,
       ...first,
     });
     for (const name of calendarsOf(row.job)) calendars.add(name);
@@ -92,6 +104,7 @@ export async function restoreJobs(
     session.warn(
       `--jobs-only omits ${pluralize(omitted.runs, 'active run')} and ${pluralize(omitted.failures, 'kept failure')}: restore them from a full backup with --job NAME --merge`,
     );
+  if (hasGap) session.note('scheduled times and triggers since the backup are neither run nor recorded as missed');
   if (documents.length === 0)
     session.note(
       kept === 0 ? 'the backup has no jobs' : 'all jobs in the backup already exist: use --replace to overwrite them',

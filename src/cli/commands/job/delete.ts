@@ -41,9 +41,9 @@ export function addDelete(group: Command): void {
         const lost = describeContents(before);
         if (lost !== '' && !isJson) session.note(`deleted with it: ${lost}`);
         await noteUndo(session, name);
-        if (!isJson) await noteRestore(session, name);
+        const version = isJson ? undefined : await noteRestore(session, name);
         // A pause of a label or of all jobs outlasts the deletion.
-        if (paused && paused.label === undefined)
+        if (paused && paused.label === undefined && version?.paused === undefined)
           session.note(`${name} was paused: if you restore only its definition, pause it again`);
         if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
       }),
@@ -61,10 +61,16 @@ export async function noteUndo({ ask, note, where }: Session, ...names: readonly
     note(`to undo this: carillon restore ${shellQuote(archive)} ${jobs} --merge${where}`);
 }
 
-export async function noteRestore(session: Session, name: string): Promise<void> {
+/** Returns the version that the printed command restores. */
+export async function noteRestore(session: Session, name: string): Promise<Version | undefined> {
   const version = await lastVersion(session, name);
-  if (version?.deleted_at !== undefined)
-    session.note(`to restore only its definition: ${restoreCommand(session, name, version.version)}`);
+  if (version?.deleted_at === undefined) return undefined;
+  session.note(`to restore only its definition: ${restoreCommand(session, name, version.version)}`);
+  if (version.rereads_stream !== undefined)
+    session.warn(
+      `that command runs the messages in stream ${version.rereads_stream} again from the oldest: to skip them, create the job with starts_at ${version.deleted_at} instead`,
+    );
+  return version;
 }
 
 /** Undefined if the request fails, because a hint must not fail the deletion. */
@@ -73,7 +79,7 @@ async function lastVersion({ ask }: Session, name: string): Promise<Version | un
   return reply && itemsOf(reply)[0];
 }
 
-function restoreCommand({ where }: Session, name: string, version: number): string {
+export function restoreCommand({ where }: Session, name: string, version: number): string {
   return `carillon job restore-version ${shellQuote(name)} ${version}${where}`;
 }
 

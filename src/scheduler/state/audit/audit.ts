@@ -8,6 +8,7 @@
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { MINUTE_MS } from '../../../base/time-units.ts';
 import { type Job, shortJob } from '../../../jobs/job.ts';
+import { hasPauseEnded } from '../../../jobs/pause.ts';
 import { type Applied, type ApplyContext, statusRow } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
@@ -145,9 +146,13 @@ export function keepVersion(applying: ApplyContext, before: JobRow, job: Job): P
 
 /** Stores a deleted job's last version. The versions are dropped when the deletion's audit row expires. */
 export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext, before: JobRow): void {
-  const { nextMs } = statusRow(state, before.uid);
+  const { nextMs, paused, streamCursor: cursor, streamLedger: ledger } = statusRow(state, before.uid);
   const isDue = nextMs !== null && nextMs <= loggedMs && hasFeature(state, 'deletion-gaps');
-  addVersion(state, before, { index, atMs: loggedMs, ...signature, ...(isDue && { dueMs: nextMs }) });
+  const remains = hasFeature(state, 'faithful-restores') && {
+    ...(paused !== null && !hasPauseEnded(paused, loggedMs) && { pause: paused }),
+    ...(cursor !== null && { stream: { cursor, ledger } }),
+  };
+  addVersion(state, before, { index, atMs: loggedMs, ...signature, ...(isDue && { dueMs: nextMs }), ...remains });
 }
 
 function addVersion(state: State, before: JobRow, deleted?: DeletionStamp): void {

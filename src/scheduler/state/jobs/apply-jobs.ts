@@ -38,6 +38,7 @@ import { lastTriggerMs } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
 import { capRefusal } from '../limits/waiting-cap.ts';
+import type { JobRemains } from '../model/audit-rows.ts';
 import type { Closing, Command, JobPut, Opening, Replan } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { JobResult, Refusal } from '../model/intent.ts';
@@ -121,7 +122,7 @@ interface PutContext {
 
 function putOne(
   applying: ApplyContext,
-  { job: short, closing, opening, firstRun, expectedIndex }: JobPut,
+  { job: short, closing, opening, firstRun, expectedIndex, remains }: JobPut,
   { place: position, skipsUnchanged }: PutContext,
 ): Exclude<JobResult, { type: 'later' }> {
   const { state, index } = applying;
@@ -154,6 +155,7 @@ function putOne(
   if (known === undefined) openJob(applying, uid, job, opening);
   else if (!isNoOp && closing !== null)
     reopenJob(applying, uid, job, closing, opening, savedFlags(applying, job, before));
+  if (remains !== undefined) returnRemains(state, uid, remains, known === undefined);
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
   if (firstRun !== null) runOnCreate(applying, row, firstRun);
@@ -161,6 +163,14 @@ function putOne(
   const view = jobView(state, row);
   const hasReleasedRuns = before !== undefined && releasesHeldRuns(before.job, job, view, applying.loggedMs);
   return { type: 'job', job: hasReleasedRuns ? { ...view, hasReleasedRuns } : view, change };
+}
+
+/** A job that has taken the name since keeps its own pause state, and its position if it has read a stream. */
+function returnRemains(state: State, uid: string, { pause, stream }: JobRemains, isNew: boolean): void {
+  if (!hasFeature(state, 'faithful-restores')) return;
+  if (pause !== undefined && isNew) patchStatus(state, uid, { paused: pause });
+  if (stream !== undefined && statusRow(state, uid).streamCursor === null)
+    patchStatus(state, uid, { streamCursor: stream.cursor, streamLedger: stream.ledger });
 }
 
 /** Only a change to an exit code list activates older lists, so that saving the same file again changes no outcome. */

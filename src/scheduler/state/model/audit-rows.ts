@@ -1,6 +1,10 @@
 /** Row types of the audit log and of job versions. */
+
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
+import type { Pause } from '../../../jobs/pause.ts';
+import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
+import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { Json } from '../../../jobs/values/field-types.ts';
 
 /** Maximum rows per list. The lists are separate so that frequent runs cannot push out changes. */
@@ -67,7 +71,19 @@ export interface ChangeStamp extends Attributed {
   readonly atMs: number;
 }
 
-export interface DeletionStamp extends ChangeStamp {
+/** What a deleted job gets back with its definition. From feature level 17. */
+export interface JobRemains {
+  /** Its own pause. A shared one outlasts the deletion. */
+  readonly pause?: Pause;
+  readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
+}
+
+export interface WithRemains {
+  /** Set by the restore of a version. A list of jobs does not support it. */
+  readonly remains?: JobRemains;
+}
+
+export interface DeletionStamp extends ChangeStamp, JobRemains {
   /** The oldest scheduled time that was due but had no outcome yet, for example because of jitter. */
   readonly dueMs?: number;
 }

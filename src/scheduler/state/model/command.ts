@@ -14,6 +14,7 @@ import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { Undelivered } from '../../../messages/notification.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
+import type { WithRemains } from './audit-rows.ts';
 import { checkVersion } from './feature-level.ts';
 import type {
   BackfillRequest,
@@ -85,7 +86,7 @@ export interface Opening extends ScheduleSettings {
 }
 
 /** A job definition with the fields that the leader adds. */
-export interface JobPut {
+export interface JobPut extends WithRemains {
   readonly job: ShortJob;
   /** Closes the existing job of this name; null if there is none. */
   readonly closing: Closing | null;

@@ -17,7 +17,7 @@ import type { StreamCursor, StreamPosition } from '../../../jobs/runs/stream-cur
 import type { Work } from '../../../jobs/runs/work-state.ts';
 import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
 import type { AgentChange } from './agent-rows.ts';
-import type { AuditNote } from './audit-rows.ts';
+import type { AuditNote, WithRemains } from './audit-rows.ts';
 import type { Acted, ActOnRuns } from './bulk-action.ts';
 import type { ReportIncidents } from './incident-rows.ts';
 import type { RestoreRuns } from './job-restore.ts';
@@ -46,7 +46,7 @@ export interface CheckedVersion {
   readonly isLookup?: true;
 }
 
-export interface DesiredJob extends VersionCondition {
+export interface DesiredJob extends VersionCondition, WithRemains {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
   /** The job must keep its `defaults`, but the server could not confirm them with the leader. */

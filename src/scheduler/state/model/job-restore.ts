@@ -8,6 +8,8 @@ import type { Run } from './run-row.ts';
 export const RESTORED_RUNS_MAX = 75;
 export const UNKNOWN_RETRIES = -1;
 export const RESTORE_PAUSE = { untilMs: null, reason: 'restored from a backup', isHolding: true } as const;
+/** The reason of an earlier pause follows this. */
+export const KEPT_PAUSE_PREFIX = `${RESTORE_PAUSE.reason}, and paused before: `;
 
 export interface RestoreRuns {
   readonly type: 'restore-runs';

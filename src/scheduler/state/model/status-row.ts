@@ -187,6 +187,8 @@ export interface JobRestore {
   /** As in `RestoreRuns`. */
   readonly hasLatestPayloads?: true;
   readonly isDone: boolean;
+  /** The time of the backup. From feature level 17. */
+  readonly backupMs?: number;
 }
 
 export interface Quarantine {

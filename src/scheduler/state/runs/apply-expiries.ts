@@ -15,7 +15,7 @@ import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import { RESTORE_PAUSE } from '../model/job-restore.ts';
+import { KEPT_PAUSE_PREFIX, RESTORE_PAUSE } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
@@ -52,12 +52,10 @@ export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pic
 /** A restore forces its pause, so a run whose `start_within` passes meanwhile is kept, whatever the job's limits. */
 function isHeldByJobRestore({ state, loggedMs }: ApplyContext, { row, wait }: FoundWait): boolean {
   const { restores, paused } = statusRow(state, row.uid);
-  return (
-    restores !== null &&
-    wait.ordinal === null &&
-    isHoldingAt(paused, loggedMs) &&
-    paused?.reason === RESTORE_PAUSE.reason
-  );
+  const { reason = '' } = paused ?? {};
+  const isForced =
+    reason === RESTORE_PAUSE.reason || (reason.startsWith(KEPT_PAUSE_PREFIX) && hasFeature(state, 'faithful-restores'));
+  return restores !== null && wait.ordinal === null && isHoldingAt(paused, loggedMs) && isForced;
 }
 
 export function abandonWait(applying: ApplyContext, found: FoundWait, outcome?: 'lost'): void {

@@ -99,6 +99,7 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     ...(skipped > 0 && { skipped }),
     ...(step.hasLatestPayloads && hasFeature(state, 'faithful-restores') && { hasLatestPayloads: true as const }),
     isDone: step.isLast === true,
+    ...(hasFeature(state, 'faithful-restores') && { backupMs: step.backupMs }),
   };
   if (knowsLosses && after.isDone && step.backupMs < (state.meta.mergedBackupMs ?? Infinity))
     state.meta = { ...state.meta, mergedBackupMs: step.backupMs };

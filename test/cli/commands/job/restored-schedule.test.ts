@@ -35,13 +35,3 @@ test('restoring a definition warns if its single time is recent enough to run ag
   assert.match(await restoreAfter(1_000, ONCE), /even if it ran before/);
   assert.doesNotMatch(await restoreAfter(3 * MINUTE_MS, ONCE), /even if it ran before/);
 });
-
-test('deleting a paused job says that its definition does not include the pause', SLOW, async () => {
-  const { cli, ok, post } = await virtualCli();
-  for (const name of ['a', 'b']) await post('/v1/jobs', { ...JOB, name });
-  await ok('job pause a');
-
-  const { error } = await cli('job delete a b');
-
-  assert.deepEqual(error.match(/\w+ was paused/g), ['a was paused']);
-});

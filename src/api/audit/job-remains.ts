@@ -1,0 +1,67 @@
+/** What the restore of a version returns to a job that has been deleted: its pause and its position in a stream. */
+import { shellQuote } from '../../jobs/options/split-words.ts';
+import { hasPauseEnded, type Pause, reasonSuffix } from '../../jobs/pause.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { JobRemains } from '../../scheduler/state/model/audit-rows.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { type ApiContext, clusterNow } from '../request.ts';
+import type { VersionView } from './list-audit.ts';
+
+interface VersionRestore {
+  /** Newest first. */
+  readonly versions: readonly VersionView[];
+  readonly version: VersionView;
+  /** The job that has the name before the restore. */
+  readonly live: JobView | undefined;
+}
+
+export function remainsOf(context: ApiContext, restore: VersionRestore): JobRemains | undefined {
+  const [pause, stream] = [deletedPause(context, restore), streamOf(context, restore)];
+  return (pause ?? stream) && { ...(pause && { pause }), ...(stream && { stream }) };
+}
+
+export function remainsWarnings(context: ApiContext, restore: VersionRestore): readonly string[] {
+  const { versions, version, live } = restore;
+  const { name, natsStream } = version.job;
+  const warnings: string[] = [];
+  const pause = deletedPause(context, restore);
+  if (pause !== undefined && live === undefined)
+    warnings.push(
+      `job ${name} is paused, as at its deletion${reasonSuffix(pause.reason)}; to end that: carillon job resume ${shellQuote(name)}`,
+    );
+  else if (pause !== undefined && (!live?.paused || hasPauseEnded(live.paused, clusterNow(context))))
+    warnings.push(
+      `job ${name} was paused at its deletion${reasonSuffix(pause.reason)}, but is not now; to pause it: carillon job pause ${shellQuote(name)}`,
+    );
+  const reader = versions.find((one) => one.deleted !== undefined && one.job.natsStream === natsStream);
+  if (reader?.deleted && lostStream(reader) && live?.streamCursor === undefined && !streamOf(context, restore))
+    warnings.push(
+      `the deletion of job ${name} did not keep its position in stream ${natsStream}, so stored messages run again from the oldest, unless starts_at is ${writeInstant(reader.deleted.atMs)} or later`,
+    );
+  return warnings;
+}
+
+/** Whether the version ended with a deletion that kept no position in its stream, as below feature level 17. */
+export function lostStream({ job, deleted }: VersionView): boolean {
+  return deleted !== undefined && deleted.stream === undefined && job.natsStream !== '';
+}
+
+/** The pause of the job that the version belonged to, unless it has ended. */
+function deletedPause(context: ApiContext, { versions, version }: VersionRestore): Pause | undefined {
+  const pause = versions.findLast(({ index, deleted }) => index >= version.index && deleted)?.deleted?.pause;
+  return pause && !hasPauseEnded(pause, clusterNow(context)) ? pause : undefined;
+}
+
+/** The latest position, whichever version is restored: an earlier one would repeat messages. */
+function streamOf({ backend }: ApiContext, { versions, version }: VersionRestore): JobRemains['stream'] {
+  const stream = versions
+    .map(({ deleted }) => deleted?.stream)
+    .find((one) => one?.cursor.stream === version.job.natsStream);
+  if (!stream?.ledger) return stream;
+  const { cursor, ledger } = stream;
+  const { source } = ledger;
+  // If the cluster has been restored since, its predecessor may have run later messages.
+  const restoredMs = backend.jobs.restoredMs();
+  const unknownUntilMs = source.restoredMs === restoredMs ? (source.unknownUntilMs ?? 0) : restoredMs;
+  return { cursor, ledger: { ...ledger, source: { ...source, unknownUntilMs } } };
+}

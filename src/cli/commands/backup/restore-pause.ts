@@ -1,0 +1,80 @@
+/** `carillon restore --job` pauses the job. This carries an operator's pause over into that one, so that it is not lost. */
+
+import type { Pause as PauseJson } from '../../../api/common-schemas.ts';
+import type { Backup } from '../../../backup/backup-file.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { levelOf } from '../../../base/features.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
+import { hasPauseEnded, PAUSE_REASON_MAX, type Pause, pausesOf, reasonSuffix } from '../../../jobs/pause.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
+import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
+import { KEPT_PAUSE_PREFIX, RESTORE_PAUSE } from '../../../scheduler/state/model/job-restore.ts';
+import { longestPause } from '../../../scheduler/state/model/reader.ts';
+import { formatTime } from '../common/output.ts';
+import type { Session } from '../common/session.ts';
+import type { LostJob } from './restore-definition.ts';
+
+export interface EarlierPause extends Pause {
+  /** Below feature level 17, a pause with another reason would not protect the restored runs from `start_within`. */
+  readonly canKeep: boolean;
+}
+
+/** Returns the longest of the job's pauses that the restore would replace or omit. */
+export function findPause(
+  { state, row, live, cause, deletions }: LostJob,
+  backup: Backup,
+  cluster: AnswerOf<'cluster'>,
+): EarlierPause | undefined {
+  // In the same cluster, a shared pause is still in effect, or has been ended on purpose.
+  const shared = backup.head.uuid === cluster.uuid && cause !== 'rollback' ? [] : (state.meta.pauses ?? []);
+  const deletion = deletions.findLast(({ deleted_at: at = '' }) => Date.parse(at) >= backup.head.loggedMs);
+  // After a purge, only the current pause matters.
+  const lost =
+    cause === 'purge'
+      ? []
+      : [...ownPause(deletion?.paused), ...pausesOf(row.job, statusRow(state, row.uid).paused, shared)];
+  const pause = longestPause(
+    [...ownPause(live?.paused), ...lost].filter(
+      (one) => one.reason !== RESTORE_PAUSE.reason && !hasPauseEnded(one, Date.now()),
+    ),
+  );
+  if (pause === null) return undefined;
+  const reason = pause.reason.replace(KEPT_PAUSE_PREFIX, '');
+  return { ...pause, reason, canKeep: cluster.feature_level >= levelOf('faithful-restores') };
+}
+
+function ownPause(paused: PauseJson | null | undefined): readonly Pause[] {
+  if (!paused || paused.label !== undefined) return [];
+  const { reason, since, until } = paused;
+  return [{ reason, sinceMs: Date.parse(since), untilMs: until === null ? null : Date.parse(until) }];
+}
+
+/** Call it right after the first step, so that an interruption does not lose the pause. The hold stays. */
+export async function keepPauseReason({ ask }: Session, name: string, pause: EarlierPause | undefined): Promise<void> {
+  if (pause?.canKeep) await ask({ operation: 'pause', name, query: { reason: keptReason(pause) } });
+}
+
+/** Call it after the last step, so that the pause cannot end during the restore. */
+export async function keepPauseEnd(session: Session, name: string, pause: EarlierPause | undefined): Promise<void> {
+  if (!pause?.canKeep || pause.untilMs === null) return;
+  const query = { reason: keptReason(pause), until: writeInstant(pause.untilMs) };
+  await session.ask({ operation: 'pause', name, query }).catch((error: unknown) => {
+    if (!(error instanceof CodedError && error.code === 'invalid')) throw error;
+    session.warn(`the earlier pause of job ${name} has ended during the restore, so it stays paused until resumed`);
+  });
+}
+
+function keptReason({ reason }: Pause): string {
+  const text = `${KEPT_PAUSE_PREFIX}${reason || 'no reason given'}`;
+  // The cut must not leave half of a surrogate pair.
+  return text.slice(0, PAUSE_REASON_MAX).replace(/[\ud800-\udbff]$/, '');
+}
+
+export function noteResume({ note, warn, where }: Session, name: string, pause: EarlierPause | undefined): void {
+  const command = `carillon job resume ${name}${where}`;
+  if (pause === undefined) return note(`to let it run: ${command}`);
+  const until = pause.untilMs === null ? '' : ` until ${formatTime(pause.untilMs)}`;
+  const outcome = pause.canKeep ? `, and stays paused${until}` : until;
+  warn(`job ${name} was paused before the restore${reasonSuffix(pause.reason)}${outcome}`);
+  note(`to end that pause too: ${command}`);
+}

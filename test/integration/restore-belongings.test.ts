@@ -1,0 +1,230 @@
+/** What each way back keeps of a job besides its runs: its definition, its position in a stream, and its pause. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, type TestContext, test } from 'node:test';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from 'nats';
+import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNatsServer } from '../helpers/nats-server.ts';
+import { eventually, streamJob } from '../helpers/stream-job.ts';
+
+const directory = await temporaryDirectory();
+const store = join(directory, 'store');
+const nats = await startNatsServer({ config: `jetstream { store_dir: "${directory}" }` });
+nats.unref();
+const client = await connect({ port: nats.port, token: nats.token });
+const manager = await jetstreamManager(client, { timeout: 60_000 });
+const node = await startDevNode({ args: ['--backup-dir', store, '--backup-continuous', '--jetstream-url', nats.url] });
+after(async () => {
+  await Promise.all([node.stop(), client.close()]);
+  await nats.stop();
+});
+before(async () => {
+  await cli('queue create first');
+  await eventually(0, async () => (await node.cli('backup', 'show', store)).code);
+});
+
+test('--merge lists the fields that a recreated queue lacks, and prints the command that returns them', async () => {
+  await node.call('PUT', '/v1/queues/mail', { body: { retries: 1, timeout: '30s' } });
+  const undo = printed(await cli('job delete mail --yes'), 'to undo this');
+  await cli('queue create mail');
+
+  const [preview, text] = [await cli(`${undo} --dry-run`), await cli(undo)];
+
+  for (const output of [preview, text]) assert.match(output, /keeps its current definition.* in retries, timeout/);
+  assert.notEqual((await jobOf('mail')).retries, 1);
+  await cli(printed(text, 'to restore the definition'));
+  assert.equal((await jobOf('mail')).retries, 1);
+  assert.match((await jobOf('mail')).paused.reason, /restored/);
+});
+
+test('--replace restores the definition after a --merge, and no run twice', async () => {
+  await node.call('PUT', '/v1/queues/sms', { body: { retries: 1 } });
+  await cli('queue enqueue sms --delay 72h');
+  const undo = printed(await cli('job delete sms --yes'), 'to undo this');
+  await cli('queue create sms');
+  await cli(undo);
+  const replace = undo.replace('--merge', '--replace');
+
+  await cli(`${replace} --dry-run`);
+  assert.notEqual((await jobOf('sms')).retries, 1);
+  assert.match(await cli(replace), /definition of job sms is restored/);
+
+  assert.equal((await jobOf('sms')).retries, 1);
+  assert.match((await node.call('GET', '/v1/jobs/sms/contents')).text, /"active_runs":1,/);
+  assert.match(await cli(replace), /restored already/);
+});
+
+test('--merge says nothing about a definition that is the same', async () => {
+  await cli('queue create same');
+  const undo = printed(await cli('job delete same --yes'), 'to undo this');
+  await cli('queue create same');
+
+  const text = await cli(undo);
+
+  assert.doesNotMatch(text, /definition|paused before/);
+  assert.equal(printed(text, 'to let it run'), 'job resume same');
+});
+
+for (const [way, label] of [
+  ['job delete', 'to undo this'],
+  ['queue purge', 'to undo it later'],
+] as const)
+  test(`undoing ${way} keeps the reason and the end of a pause`, async () => {
+    const name = way.replace(' ', '-');
+    await cli(`queue create ${name}`);
+    await cli(`queue pause ${name} --reason outage --until 48h`);
+    await cli(`queue enqueue ${name}`);
+    const { until } = (await jobOf(name)).paused;
+
+    const text = await cli(printed(await cli(`${way} ${name} --yes`), label));
+
+    const { paused } = await jobOf(name);
+    assert.deepEqual([paused.until, paused.hold], [until, true]);
+    assert.match(paused.reason, /paused before: outage$/);
+    assert.match(text, /was paused before the restore \(outage\)/);
+    assert.doesNotMatch(text, /to let it run/);
+    await cli(printed(text, 'to end that pause too'));
+    assert.equal((await jobOf(name)).paused, null);
+  });
+
+test('a pause that began after the backup file was written is kept', async () => {
+  const file = join(directory, 'early.gz');
+  await cli('queue create late');
+  await cli(`backup ${file}`);
+  await cli('queue pause late --reason outage');
+  await cli('job delete late --yes');
+
+  await cli(`restore ${file} --job late`);
+
+  assert.match((await jobOf('late')).paused.reason, /outage/);
+});
+
+test('a run whose start_within passes during a kept pause stays as a failure to retry', async () => {
+  await node.call('PUT', '/v1/queues/urgent', { body: { start_within: '3s' } });
+  await cli('queue pause urgent --reason outage');
+  await cli('queue enqueue urgent --delay 5s');
+
+  await cli(printed(await cli('job delete urgent --yes'), 'to undo this'));
+
+  await eventually(/"reason":"restored"/, async () => (await node.call('GET', '/v1/runs?job=urgent')).text);
+});
+
+test('a restore says that the schedules of a queue did not run meanwhile', async () => {
+  await cli('queue create reports');
+  await cli('queue schedule reports ann --schedule @daily');
+
+  const text = await cli(printed(await cli('job delete reports --yes'), 'to undo this'));
+
+  for (const output of [text, await cli('job missed reports')])
+    assert.match(output, /queue schedules enqueued no runs/);
+});
+
+test('restore-version continues in the stream where the job stopped, also in a recreated job', async () => {
+  const job = await readingJob('orders', node);
+
+  const deletion = await cli('job delete orders --yes');
+  await job.publish('eu', 'c');
+  const restore = printed(deletion, 'to restore only its definition');
+  assert.doesNotMatch(deletion + (await cli(restore)), /oldest/);
+  await job.ran('a', 'b', 'c');
+
+  await cli('job delete orders --yes');
+  await cli('queue create orders');
+  await job.publish('eu', 'd');
+  await cli(restore);
+  await job.ran('a', 'b', 'c', 'd');
+});
+
+test('while the feature level is held, the deletion and restore-version warn that the stream runs again', async (t) => {
+  const held = await otherNode(t, { CARILLON_HOLD_FEATURE_LEVEL: '16' });
+  const job = await readingJob('held', held);
+  await cli('job pause held', held);
+
+  const deletion = await cli('job delete held --yes', held);
+
+  assert.match(deletion, /pause it again/);
+  const startsAt = /from the oldest.*starts_at (\S+)/.exec(deletion)?.[1] ?? assert.fail(deletion);
+  await job.publish('eu', 'c');
+  await job.put({ starts_at: startsAt });
+  await job.ran('a', 'b', 'c');
+  const restore = printed(await cli('job delete held --yes', held), 'to restore only its definition');
+  assert.match(await cli(restore, held), /position in stream held/);
+});
+
+test('in another cluster, the pauses of the backup are kept and the times since are reported', async (t) => {
+  const [source, target, whole] = await Promise.all([otherNode(t), otherNode(t), otherNode(t)]);
+  const file = join(directory, 'source.gz');
+  await cli('job add wipe --schedule @yearly --command true', source);
+  await cli('job add vacuum --schedule @yearly --command true --label team=db', source);
+  await source.call('POST', '/v1/jobs', { body: { name: 'tick', schedule: '* * * * * *', command: 'true' } });
+  await cli('job pause wipe --reason corrupts-data', source);
+  await cli('job pause --label team=db --reason migration', source);
+  await cli(`backup ${file}`, source);
+  const { success_count: count } = await jobOf('tick', source);
+  await eventually(true, async () => (await jobOf('tick', source)).success_count > count + 1);
+  await node.call('PUT', '/v1/queues/wipe', { body: {} });
+
+  await t.test('--all-jobs', async () => {
+    await target.call('PUT', '/v1/queues/wipe', { body: {} });
+    const text = await cli(`restore ${file} --all-jobs --merge`, target);
+
+    assert.match((await jobOf('wipe', target)).paused.reason, /corrupts-data/);
+    assert.match((await jobOf('vacuum', target)).paused.reason, /migration/);
+    assert.deepEqual(text.match(/to let it run.*/g), ['to let it run: carillon job resume tick']);
+    assert.match(text, /to restore the definition, repeat this command with --replace instead of --merge/);
+    await cli(`restore ${file} --all-jobs --replace`, target);
+    assert.equal((await jobOf('wipe', target)).schedule, '@yearly');
+
+    const gap = /(\d+) scheduled times passed between the backup and the restore of job tick.*: carillon (.*)/;
+    const [, times, backfill = ''] = gap.exec(text) ?? assert.fail(text);
+    assert.match(await cli('job missed tick', target), gap);
+    await cli('job resume tick', target);
+    assert.equal((await cli(backfill, target)).match(/succeeded$|succeeded /gm)?.length, Number(times));
+    assert.doesNotMatch(await cli('job missed tick', target), gap);
+  });
+
+  await t.test('--jobs-only', async () => {
+    const text = await cli(`restore ${file} --jobs-only --replace`);
+
+    assert.match(text, /job wipe is paused in the backup \(corrupts-data\), but not here/);
+    assert.match(text, /since the backup are neither run nor recorded/);
+  });
+
+  await t.test('a full restore with --keep-waiting', async () => {
+    await cli('job pause --all --reason freeze', source);
+    await cli(`backup ${file} --force`, source);
+
+    assert.match(await cli(`restore ${file} --keep-waiting`, whole), /all jobs were paused in the backup \(freeze\)/);
+  });
+});
+
+async function readingJob(name: string, server: DevNode) {
+  const job = streamJob(name, manager, server, directory);
+  await manager.streams.add({ name, subjects: [`${name}.>`] });
+  await job.put();
+  await job.publish('eu', 'a', 'b');
+  await job.ran('a', 'b');
+  return job;
+}
+
+async function otherNode(t: TestContext, environment: Record<string, string> = {}): Promise<DevNode> {
+  const other = await startDevNode({ args: ['--jetstream-url', nats.url], environment });
+  t.after(() => other.stop());
+  return other;
+}
+
+async function cli(line: string, server = node): Promise<string> {
+  const { code, out, error } = await server.cli(...line.split(' '));
+  assert.equal(code, 0, `${line}: ${error}`);
+  return out + error;
+}
+
+function printed(text: string, label: string): string {
+  const command = new RegExp(`${label}: carillon (.*)`).exec(text)?.[1] ?? assert.fail(text);
+  return command.replace(/ --url \S+/, '');
+}
+
+async function jobOf(name: string, server = node) {
+  return JSON.parse((await server.call('GET', `/v1/jobs/${name}?consistent=true`)).text);
+}
