@@ -23,7 +23,10 @@ export const FEATURES = {
   'exit-codes': [15, '`success_exit_codes` and `no_retry_exit_codes`'],
   'expired-retries': [16, 'A run records that its retry missed the start deadline'],
   'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
-  'faithful-restores': [17, 'A restore keeps the order, latest payloads and original IDs of runs'],
+  'faithful-restores': [
+    17,
+    'Undoing a deletion or purge keeps pauses, stream positions, the order of runs, and later cancellations',
+  ],
   'freeing-space': [13, 'A purge can delete payloads, and on low disk space `keep_runs_for` needs no further run'],
   'full-disks': [14, 'Nodes that take no work because of a full disk are recorded'],
   incidents: [15, '`problem` and `resolved` notifications, `mail_owners`, and further reasons to need attention'],

@@ -6,6 +6,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from 'nats';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
+import { shellWords } from '../helpers/shell-words.ts';
 import { eventually, streamJob } from '../helpers/stream-job.ts';
 
 const directory = await temporaryDirectory();
@@ -70,7 +71,7 @@ for (const [way, label] of [
   ['job delete', 'to undo this'],
   ['queue purge', 'to undo it later'],
 ] as const)
-  test(`undoing ${way} keeps the reason and the end of a pause`, async () => {
+  test(`undoing ${way} keeps the reason of a pause, and prints the command that returns its end`, async () => {
     const name = way.replace(' ', '-');
     await cli(`queue create ${name}`);
     await cli(`queue pause ${name} --reason outage --until 48h`);
@@ -79,11 +80,13 @@ for (const [way, label] of [
 
     const text = await cli(printed(await cli(`${way} ${name} --yes`), label));
 
+    assert.equal((await jobOf(name)).paused.until, null);
+    assert.equal((await node.cli(...shellWords(printed(text, 'to let it run from that time')))).code, 0);
     const { paused } = await jobOf(name);
     assert.deepEqual([paused.until, paused.hold], [until, true]);
     assert.match(paused.reason, /paused before: outage$/);
     assert.match(text, /was paused before the restore \(outage\)/);
-    assert.doesNotMatch(text, /to let it run/);
+    assert.doesNotMatch(text, /to let it run:/);
     await cli(printed(text, 'to end that pause too'));
     assert.equal((await jobOf(name)).paused, null);
   });

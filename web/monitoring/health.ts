@@ -1,7 +1,7 @@
 /** Summarises cluster health for headlines and banners. */
 
-import type { Attention } from '../../src/api/problems/schemas.ts';
 import type { Cluster, Member } from '../../src/api/cluster/schemas.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import { definitionOf } from '../../src/jobs/problems/problems.ts';
 import { useApi } from '../api/queries.ts';
 import { capitalize, count } from '../format/text.ts';

@@ -1,8 +1,8 @@
 /** The overview page: what needs attention, then the state of queues, workflows and schedules. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import type { Attention } from '../../src/api/problems/schemas.ts';
 import type { Cluster, Member } from '../../src/api/cluster/schemas.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';

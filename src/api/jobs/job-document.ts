@@ -2,10 +2,10 @@
 import type { ValidationError } from '../../base/errors.ts';
 import { descriptionWarnings } from '../../jobs/fields/description-field.ts';
 import type { Field } from '../../jobs/fields/field.ts';
-import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../jobs/job-check.ts';
 import { JOB_DEFAULTS, JOB_FIELDS } from '../../jobs/job-fields.ts';
+import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import type { Cron } from '../../jobs/schedule/cron/cron.ts';
 import { checkCronLine } from '../../jobs/schedule/cron/cron-parser-check.ts';
 import type { Schedule } from '../../jobs/schedule/schedule.ts';

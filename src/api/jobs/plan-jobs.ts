@@ -3,8 +3,8 @@
  * that missing parents are left to the caller, who may create or delete them in another request.
  */
 
-import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
+import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { previewTimes } from '../../jobs/schedule/preview.ts';

@@ -6,9 +6,9 @@
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { withoutImplied } from '../../jobs/defaults.ts';
-import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
+import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { insufficientRole } from '../access/authorize.ts';

@@ -7,6 +7,7 @@ import { LARGE_JUMP_MS } from '../../base/jump-guard.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
+import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
@@ -43,7 +44,6 @@ import {
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
-import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { requireCancelled } from './require-cancelled.ts';

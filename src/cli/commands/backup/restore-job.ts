@@ -22,7 +22,7 @@ import {
   restoreDependencies,
   warnAboutDefinition,
 } from './restore-definition.ts';
-import { type EarlierPause, findPause, keepPauseEnd, keepPauseReason, noteResume } from './restore-pause.ts';
+import { type EarlierPause, findPause, keepPauseReason, noteResume } from './restore-pause.ts';
 import { type RestoreProgress, RunSender } from './restore-runs.ts';
 import { restoreSchedules } from './restore-schedules.ts';
 import { startEmpty } from './start-empty.ts';
@@ -75,7 +75,6 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
   await startEmpty(session);
   const pause = findPause(plan, plan.backup, plan.cluster);
   const { runs: sent, missed, skipped = 0 } = await restore(session, plan, flags, pause);
-  await keepPauseEnd(session, name, pause);
   const runs = sent - skipped;
   if (skipped > 0) note(`omitted ${pluralize(skipped, 'run')} whose work has been done, retried or restored since`);
   report(

@@ -2,11 +2,10 @@
 
 import type { Pause as PauseJson } from '../../../api/common-schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
-import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { hasPauseEnded, PAUSE_REASON_MAX, type Pause, pausesOf, reasonSuffix } from '../../../jobs/pause.ts';
-import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { KEPT_PAUSE_PREFIX, RESTORE_PAUSE } from '../../../scheduler/state/model/job-restore.ts';
 import { longestPause } from '../../../scheduler/state/model/reader.ts';
@@ -54,27 +53,22 @@ export async function keepPauseReason({ ask }: Session, name: string, pause: Ear
   if (pause?.canKeep) await ask({ operation: 'pause', name, query: { reason: keptReason(pause) } });
 }
 
-/** Call it after the last step, so that the pause cannot end during the restore. */
-export async function keepPauseEnd(session: Session, name: string, pause: EarlierPause | undefined): Promise<void> {
-  if (!pause?.canKeep || pause.untilMs === null) return;
-  const query = { reason: keptReason(pause), until: writeInstant(pause.untilMs) };
-  await session.ask({ operation: 'pause', name, query }).catch((error: unknown) => {
-    if (!(error instanceof CodedError && error.code === 'invalid')) throw error;
-    session.warn(`the earlier pause of job ${name} has ended during the restore, so it stays paused until resumed`);
-  });
-}
-
 function keptReason({ reason }: Pause): string {
   const text = `${KEPT_PAUSE_PREFIX}${reason || 'no reason given'}`;
   // The cut must not leave half of a surrogate pair.
   return text.slice(0, PAUSE_REASON_MAX).replace(/[\ud800-\udbff]$/, '');
 }
 
+/** The restore's pause has no end, so that no restored run starts before an operator has looked at it. */
 export function noteResume({ note, warn, where }: Session, name: string, pause: EarlierPause | undefined): void {
   const command = `carillon job resume ${name}${where}`;
   if (pause === undefined) return note(`to let it run: ${command}`);
   const until = pause.untilMs === null ? '' : ` until ${formatTime(pause.untilMs)}`;
-  const outcome = pause.canKeep ? `, and stays paused${until}` : until;
-  warn(`job ${name} was paused before the restore${reasonSuffix(pause.reason)}${outcome}`);
+  warn(
+    `job ${name} was paused before the restore${reasonSuffix(pause.reason)}${until}, and now stays paused until resumed`,
+  );
+  const reason = `--reason ${shellQuote(keptReason(pause))}`;
+  if (until !== '')
+    note(`to let it run from that time: carillon job pause ${name} --${until.trim()} ${reason}${where}`);
   note(`to end that pause too: ${command}`);
 }
