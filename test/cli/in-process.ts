@@ -108,13 +108,13 @@ function replaceInput(input: string): Restore[] {
   const stdin = new Readable();
   stdin.push(input);
   stdin.push(null);
-  const { readFileSync } = fs;
+  const { readSync } = fs;
   return [
     replaceProperty(process, 'stdin', stdin),
-    replaceFunction(fs, 'readFileSync', (file: fs.PathOrFileDescriptor, encoding?: BufferEncoding) => {
-      if (file !== 0) return readFileSync(file, encoding);
-      const bytes: Buffer = stdin.read() ?? Buffer.alloc(0);
-      return encoding === undefined ? bytes : bytes.toString(encoding);
+    replaceFunction(fs, 'readSync', (descriptor: number, buffer: Buffer, ...rest: []) => {
+      if (descriptor !== 0) return readSync(descriptor, buffer, ...rest);
+      const bytes: Buffer | null = stdin.read(Math.min(buffer.length, stdin.readableLength));
+      return bytes?.copy(buffer) ?? 0;
     }),
   ];
 }

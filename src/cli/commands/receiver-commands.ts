@@ -3,12 +3,12 @@ import type { Command } from 'commander';
 import { RECEIVER_TYPES, type Receiver } from '../../api/notifications/schemas.ts';
 import { CodedError } from '../../base/errors.ts';
 import { pairs } from './common/name-values.ts';
+import { readText } from './common/read-input.ts';
 import {
   answerOf,
   type ClientFlags,
   collect,
   itemsOf,
-  readText,
   requestAction,
   type Session,
   sessionAction,
@@ -105,7 +105,7 @@ export function addReceiverCommands(group: Command): void {
   );
 }
 
-function printSaved({ isJson, print, warn }: Session, saved: Receiver): void {
+function printSaved({ isJson, print, warn, where }: Session, saved: Receiver): void {
   const events = saved.heartbeat
     ? 'a ping every minute'
     : saved.on.join(', ') || 'only what jobs send to it with notify';
@@ -114,7 +114,7 @@ function printSaved({ isJson, print, warn }: Session, saved: Receiver): void {
   if (saved.unreported === undefined) return;
   const { problems, on } = saved.unreported;
   warn(
-    `no receiver gets these problems: ${problems.join(', ')}. To send them here: carillon notification update ${saved.name} --on ${on}`,
+    `no receiver gets these problems: ${problems.join(', ')}. To send them here: carillon notification update ${saved.name} --on ${on}${where}`,
   );
 }
 
@@ -145,7 +145,7 @@ function bodyOf(flags: AddFlags): object {
 }
 
 function lineIn(file: string | undefined): string | undefined {
-  const line = file === undefined ? undefined : readText(file, 'the file').replace(/\r?\n$/, '');
+  const line = file === undefined ? undefined : readText(file, 'the file', 'credential').replace(/\r?\n$/, '');
   if (line === '') throw new CodedError('invalid', `${file === '-' ? 'standard input' : file} is empty`);
   return line;
 }

@@ -5,13 +5,13 @@ import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { describeUsers } from '../../jobs/secrets/describe-users.ts';
 import { table } from './common/output.ts';
+import { readText } from './common/read-input.ts';
 import {
   answerOf,
   type ClientFlags,
   cellText,
   clientGroup,
   itemsOf,
-  readText,
   requestAction,
   sessionAction,
 } from './common/session.ts';
@@ -34,13 +34,13 @@ export function secretCommands(): Command {
         'after',
         '\nExamples:\n  printf %s "$PASSWORD" | carillon secret set db-password\n  carillon secret set db-password --file password.txt',
       ),
-    async ({ ask, isJson, print }, { file }, name = '') => {
+    async ({ ask, isJson, print, where }, { file }, name = '') => {
       const text = file === undefined && process.stdin.isTTY ? await readHidden(`value of ${name}: `) : undefined;
-      const value = text ?? withoutLineEnd(readText(file ?? '-', 'the value in'));
+      const value = text ?? withoutLineEnd(readText(file ?? '-', 'the value in', 'credential'));
       if (value === '')
         throw new CodedError(
           'invalid',
-          `the value of ${name} is empty: printf %s "$PASSWORD" | carillon secret set ${name}`,
+          `the value of ${name} is empty: printf %s "$PASSWORD" | carillon secret set ${name}${where}`,
         );
       const body = JSON.stringify({ value });
       const reply = await ask({ operation: 'secret-set', name, body });

@@ -5,12 +5,11 @@ import { decodeText } from '../../base/text/decode.ts';
 import { describeCompression, describeFormat } from '../../base/text/detect-format.ts';
 import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
 import { extractBasicAuth } from '../commands/common/server-address.ts';
-import { readText } from '../commands/common/session.ts';
+import { readBody, readText } from '../commands/common/read-input.ts';
 import { type HolidayList, readHolidayList } from './holiday-list.ts';
 import { closuresOf, type ExpandedCalendar, isICalendar, type Observances } from './icalendar.ts';
 
 const DOWNLOAD_MS_MAX = 60_000;
-const DOWNLOAD_BYTES_MAX = 20_000_000;
 
 export async function readClosures(
   file: string,
@@ -20,7 +19,9 @@ export async function readClosures(
   const what = isAddress ? `the response from ${hostOf(file)}` : file === '-' ? 'the input' : file;
   const notes: string[] = [];
   const decode = (bytes: Uint8Array, subject: string): string => decodeCalendar(bytes, subject, notes);
-  const text = isAddress ? decode(await download(file, what), what) : readText(file, 'calendar file', decode);
+  const text = isAddress
+    ? decode(await download(file, what), what)
+    : readText(file, 'calendar file', 'calendar', decode);
   const { warnings: own, ...calendar } = isICalendar(text)
     ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() }, observances)
     : readList(text, what);
@@ -65,14 +66,7 @@ async function download(address: string, what: string): Promise<Uint8Array> {
       await response.body?.cancel();
       throw new CodedError('invalid', `${what} has status ${response.status}: does it need a login?`);
     }
-    const bytes: Uint8Array[] = [];
-    let size = 0;
-    for await (const part of response.body ?? []) {
-      size += part.byteLength;
-      if (size > DOWNLOAD_BYTES_MAX) throw new CodedError('invalid', `${what} is too long for a calendar`);
-      bytes.push(part);
-    }
-    return Buffer.concat(bytes);
+    return await readBody(response, what, 'calendar');
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     const reason = messageOf((cause as Error).cause ?? cause);

@@ -2,8 +2,10 @@
 
 import type { Node } from 'yaml';
 import { withRawTexts } from '../../api/raw-options.ts';
-import { parseJsonTexts } from '../../base/text/decode.ts';
+import type { CodedError } from '../../base/errors.ts';
+import { endsOfValues, type ParsedText, parseJsonTexts } from '../../base/text/decode.ts';
 import { describeFormat } from '../../base/text/detect-format.ts';
+import { InputMeter, requireJobCount } from '../commands/common/input-limits.ts';
 
 export interface JobText {
   /** A job, or a list of jobs. */
@@ -26,11 +28,14 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
       return parseJson(text, what);
     } catch (error) {
       // It may be flow-style YAML.
-      if (!isNamedYaml) throw error;
+      if (!isNamedYaml || (error as CodedError).code === 'too-large') throw error;
     }
   } else if (!isNamedYaml && isNotYaml(text)) return parseJson(text, what);
+  new InputMeter('yaml').require(Buffer.from(text), what);
   const { parseYamlTexts } = await import('../../jobs/files/yaml-jobs.ts');
-  return parseYamlTexts(text, what).map((part) => ({
+  const parts = parseYamlTexts(text, what);
+  requireJobCount(countItems(parts), what);
+  return parts.map((part) => ({
     value: withRawTexts(part, true),
     place: { text, linesBefore: 0, document: part.document },
     warnings: part.warnings,
@@ -45,10 +50,22 @@ function isNotYaml(text: string): boolean {
   return text.trim() === '' || describeFormat(text)?.startsWith('YAML') === false;
 }
 
+/** Like `parseJsonTexts`, but refuses too many jobs. */
+export function parseJsonJobs(text: string, what: string): readonly ParsedText[] {
+  requireJobCount(endsOfValues(text).length, what);
+  const parts = parseJsonTexts(text, what);
+  requireJobCount(countItems(parts), what);
+  return parts;
+}
+
+function countItems(parts: readonly { readonly value: unknown }[]): number {
+  return parts.reduce((sum, { value }) => sum + (Array.isArray(value) ? value.length : 1), 0);
+}
+
 function parseJson(text: string, what: string): readonly JobText[] {
   let offset = 0;
   let linesBefore = 0;
-  return parseJsonTexts(text, what).map((part) => {
+  return parseJsonJobs(text, what).map((part) => {
     const begin = text.indexOf(part.text, offset);
     linesBefore += text.slice(offset, begin).split('\n').length - 1;
     const place = { text: part.text, linesBefore, document: 0 };
@@ -73,18 +90,27 @@ export interface FilePosition {
   readonly place: JobPosition;
 }
 
-/** Returns a location such as `jobs/db.yaml:12`. */
+/** Returns a location such as `jobs/db.yaml:12`, or `all.json, item 7` in a very large file. */
 export async function locationOf({ file, place }: FilePosition, field?: string): Promise<string> {
-  return `${file === '-' ? 'standard input' : file}:${await lineNumberOf(place, field)}`;
+  const name = file === '-' ? 'standard input' : file;
+  const line = await lineNumberOf(place, field);
+  if (line !== undefined) return `${name}:${line}`;
+  return place.item === undefined ? name : `${name}, item ${place.item + 1}`;
 }
 
 /**
  * Finds the line number of a job or field for error messages, by parsing its file again. `field` is a path such as
- * `tags.role`. For a missing field, returns the line of its closest ancestor.
+ * `tags.role`. For a missing field, returns the line of its closest ancestor. Undefined if the text is JSON that
+ * is too large for the YAML parser.
  */
-export async function lineNumberOf({ text, linesBefore, document, item }: JobPosition, field = ''): Promise<number> {
+export async function lineNumberOf(
+  { text, linesBefore, document, item }: JobPosition,
+  field = '',
+): Promise<number | undefined> {
+  const source = await parsed(text);
+  if (source === undefined) return undefined;
   const { isMap, isSeq, isScalar } = await import('yaml');
-  const { roots, lines } = await parsed(text);
+  const { roots, lines } = source;
   const root = roots[document];
   let node: unknown = item === undefined ? root : isSeq(root) ? root.items[item] : undefined;
   let offset = (node as Node | undefined)?.range?.[0] ?? 0;
@@ -118,6 +144,7 @@ function parsed(text: string): ReturnType<typeof parse> {
 }
 
 async function parse(text: string) {
+  if (new InputMeter('yaml').add(Buffer.from(text)) !== undefined) return undefined;
   const { parseAllDocuments, LineCounter } = await import('yaml');
   const lines = new LineCounter();
   const documents = parseAllDocuments(text.replaceAll(/\r\n?/g, '\n'), { lineCounter: lines, prettyErrors: false });

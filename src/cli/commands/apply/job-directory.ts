@@ -4,7 +4,9 @@ import { join, resolve } from 'node:path';
 import { unknownFields, unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { type FilePosition, locationOf, parseJobTexts } from '../../formats/parse-jobs.ts';
-import { type Document, readText } from '../common/session.ts';
+import { InputMeter, requireJobCount } from '../common/input-limits.ts';
+import { readText } from '../common/read-input.ts';
+import type { Document } from '../common/session.ts';
 import { readDocument } from '../job/put-documents.ts';
 import { isResource, type LoadedResource, readResource } from './resource-files.ts';
 
@@ -25,6 +27,9 @@ export interface LoadedJobs {
   readonly warnings: readonly string[];
 }
 
+/** Checking stops after this many errors, so that a large file of something else fails quickly. */
+const FAULTS_MAX = 10_000;
+
 /** `paths` may contain directories, files, and `-` for stdin. */
 export async function loadJobs(paths: readonly string[]): Promise<LoadedJobs> {
   const faults: string[] = [];
@@ -32,16 +37,19 @@ export async function loadJobs(paths: readonly string[]): Promise<LoadedJobs> {
   const warnings: string[] = [];
   const defined = new Map<string, LoadedJob | LoadedResource>();
   let hasLists = false;
-  for (const file of filesIn(paths, { ignored, faults })) {
-    const inFile = await definitionsIn(file, { faults, warnings });
+  for (const [file, text] of readFiles(filesIn(paths, { ignored, faults }), faults)) {
+    const inFile = await definitionsIn(file, text, { faults, warnings });
     hasLists ||= inFile !== undefined;
     for (const found of inFile ?? []) {
+      if (faults.length >= FAULTS_MAX) break;
       const subject = 'kind' in found ? `${found.kind} ${found.definition.name}` : `job ${found.document['name']}`;
       const other = defined.get(subject);
       if (other === undefined) defined.set(subject, found);
       else faults.push(`${await locationOf(found)}: ${subject} is already defined in ${await locationOf(other)}`);
     }
+    requireJobCount(defined.size, file);
   }
+  if (faults.length >= FAULTS_MAX) faults.push('there are too many errors, so the remaining input was not checked');
   const jobs = [...defined.values()].filter((found) => 'document' in found);
   const resources = [...defined.values()].filter((found) => 'kind' in found);
   const sources = new Set(resources.flatMap(({ source }) => (source === undefined ? [] : [resolve(source)])));
@@ -92,20 +100,36 @@ function filesIn(paths: readonly string[], { ignored, faults }: Collected<'ignor
   return files;
 }
 
+/** Reads all files before any is parsed, so that too much input is refused at once. */
+function readFiles(files: readonly string[], faults: string[]): ReadonlyMap<string, string> {
+  const meter = new InputMeter('jobs');
+  const texts = new Map<string, string>();
+  for (const file of files) {
+    try {
+      texts.set(file, readText(file, 'job file', meter));
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code === 'too-large') throw error;
+      faults.push(error.message);
+    }
+  }
+  return texts;
+}
+
 /** Returns undefined if the file is empty. */
 async function definitionsIn(
   file: string,
+  text: string,
   { faults, warnings }: Collected<'faults' | 'warnings'>,
 ): Promise<readonly (LoadedJob | LoadedResource)[] | undefined> {
   const definitions: (LoadedJob | LoadedResource)[] = [];
   try {
-    const text = readText(file, 'job file');
     const parsed = text.trim() === '' ? [] : await parseJobTexts(text, { file, what: file });
     if (parsed.length === 0) return undefined;
     for (const { value, place, warnings: own = [] } of parsed) {
       warnings.push(...own);
       const items: readonly unknown[] = Array.isArray(value) ? value : [value];
       for (const [at, item] of items.entries()) {
+        if (faults.length >= FAULTS_MAX) return definitions;
         const own = { ...place, item: Array.isArray(value) ? at : undefined };
         const found = isResource(item)
           ? await readResource(item, { file, place: own }, { faults, warnings })
@@ -114,7 +138,7 @@ async function definitionsIn(
       }
     }
   } catch (error) {
-    if (!(error instanceof CodedError)) throw error;
+    if (!(error instanceof CodedError) || error.code === 'too-large') throw error;
     faults.push(error.message);
   }
   return definitions;

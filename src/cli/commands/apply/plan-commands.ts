@@ -8,7 +8,8 @@ import { isJsonMap, type Json } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED, exitOnUsageError, PLAN_HAS_CHANGES } from '../../exit-codes.ts';
 import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
 import { namesText } from '../common/output.ts';
-import { type ClientFlags, collect, readText, type Session, sessionAction } from '../common/session.ts';
+import { readText } from '../common/read-input.ts';
+import { type ClientFlags, collect, type Session, sessionAction } from '../common/session.ts';
 import { applyPlan, summaryText } from './apply-plan.ts';
 import { type LoadedJobs, loadJobs } from './job-directory.ts';
 import { warnAboutJobs } from './job-warnings.ts';
@@ -218,7 +219,7 @@ function writePlan(path: string, { puts, removals, ...plan }: JobPlan): void {
 }
 
 function readPlan(path: string): JobPlan {
-  const saved = parseJsonText(readText(path, 'plan'), `plan ${path}`) as Json;
+  const saved = parseJsonText(readText(path, 'plan', 'plan'), `plan ${path}`) as Json;
   if (isJsonMap(saved) && Object.values(FORMATS).some((format) => format === saved['carillon_plan']))
     return saved as unknown as JobPlan;
   throw new CodedError('invalid', `plan ${path}: write it with carillon plan --out ${path}; pass job files with -f`);

@@ -76,7 +76,7 @@ export async function readResource(
       document['closed'] = read.closed;
       warnings.push(...(read.warnings ?? []).map((warning) => `calendar ${name}: ${warning}`));
     } catch (error) {
-      if (!(error instanceof CodedError)) throw error;
+      if (!(error instanceof CodedError) || error.code === 'too-large') throw error;
       await fail('file', error.message);
       document['closed'] = [];
     }

@@ -1,10 +1,11 @@
 /** `carillon cluster key`, `token`, `ca` and `publisher`: create the cluster key and derive credentials, all offline. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES, publisherLogin } from '../../../startup/nats-logins.ts';
 import { deriveApiToken, readKey } from '../../../startup/secret-bytes.ts';
+import { readBytes } from '../common/read-input.ts';
 import { fail } from '../common/session.ts';
 import { printError, printOut } from '../common/terminal.ts';
 
@@ -76,8 +77,9 @@ function createKey(file: string | undefined): string {
 function readKeyFile(file: string): Uint8Array {
   let bytes: Uint8Array;
   try {
-    bytes = readFileSync(file);
+    bytes = readBytes(file, file, 'credential');
   } catch (cause) {
+    if (cause instanceof CodedError) throw cause;
     throw new CodedError('invalid', `${file} cannot be read`, { cause });
   }
   const key = readKey(bytes);

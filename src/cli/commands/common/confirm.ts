@@ -1,13 +1,12 @@
 /** Confirmations before a command destroys work. */
-import { createInterface } from 'node:readline/promises';
 import type { JobContents } from '../../../api/job-schemas.ts';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { askIfSupported } from './ask-if-supported.ts';
+import { isConfirmed } from './question.ts';
 import { answerOf, type Session } from './session.ts';
-import { escapeControls } from './terminal.ts';
 
 export function isInteractive(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
@@ -15,12 +14,7 @@ export function isInteractive(): boolean {
 
 /** Asks on the terminal. Unless the answer is yes, throws an error with the message `undone`. */
 export async function confirm(question: string, undone: string): Promise<void> {
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  // Ctrl-D closes the interface without an answer.
-  const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
-  const answer = await Promise.race([terminal.question(`${escapeControls(question)} [y/N] `).catch(() => ''), closed]);
-  terminal.close();
-  if (!/^\s*y(?:es)?\s*$/i.test(answer)) throw new CodedError('invalid', undone);
+  if (!(await isConfirmed(question))) throw new CodedError('invalid', undone);
 }
 
 /** Counts everything that goes with a deleted job. Undefined if the job does not exist. */

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 import { CodedError, messageOf } from '../../../base/errors.ts';
+import { redactUrl } from '../../../client/client.ts';
 import { type Address, withScheme } from './server-address.ts';
 
 export interface SavedContext {
@@ -101,6 +102,38 @@ export function selectContext(
   const candidates = contexts.filter((one) => url === undefined || isSameUrl(url, one.url));
   const only = url !== undefined && candidates.length === 1 ? candidates[0] : undefined;
   return candidates.find(({ name }) => name === current) ?? only;
+}
+
+/** An environment variable that overrides the cluster of the requested context. */
+export interface ContextConflict {
+  readonly context: string;
+  readonly variable: 'CARILLON_URL' | 'CARILLON_CLUSTER';
+  /** The context's cluster and the one in use, as shown to the user. */
+  readonly saved: string;
+  readonly used: string;
+}
+
+/** Returns the flags that address the cluster in use, which is not always that of the requested context. */
+export function resolveAddress(flags: Address): { readonly address: Address; readonly conflict?: ContextConflict } {
+  const context = requestedContext(flags);
+  if (context === '') return { address: flags };
+  const saved = contextNamed(readContexts(), context);
+  const url = flags.url ?? (process.env['CARILLON_URL'] || saved.url);
+  const [savedUrl, usedUrl] = [redactUrl(saved.url), redactUrl(withScheme(url))];
+  if (!isSameUrl(url, saved.url)) {
+    const { context: _ignored, ...rest } = flags;
+    const conflict = { context, variable: 'CARILLON_URL', saved: savedUrl, used: usedUrl } as const;
+    // An address on the command line is no surprise.
+    return { address: { ...rest, url }, ...(flags.url === undefined && { conflict }) };
+  }
+  // Several clusters can share one NATS address.
+  const cluster = flags.cluster === undefined && !/^https?:/i.test(usedUrl) && process.env['CARILLON_CLUSTER'];
+  if (!cluster || saved.cluster === undefined || cluster === saved.cluster) return { address: flags };
+  const describe = (name: string): string => `cluster ${name} at ${savedUrl}`;
+  return {
+    address: { ...flags, cluster },
+    conflict: { context, variable: 'CARILLON_CLUSTER', saved: describe(saved.cluster), used: describe(cluster) },
+  };
 }
 
 /** A damaged file must not break commands that do not depend on it. */

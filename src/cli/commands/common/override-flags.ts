@@ -7,7 +7,8 @@ import type { ClientCall } from '../../../client/client.ts';
 import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { pairs } from './name-values.ts';
-import { collect, type Reporter, readText } from './session.ts';
+import { readText } from './read-input.ts';
+import { collect, type Reporter } from './session.ts';
 
 export interface PayloadFlags {
   readonly payload?: string;
@@ -66,5 +67,5 @@ export function withPayloadFile<Flags extends PayloadFlags>(flags: Flags): Flags
     throw new CodedError('invalid', '--payload and --payload-file cannot be used together');
   if (flags.payloadFile === '')
     throw new CodedError('invalid', '--payload-file is empty: specify a file, or - for standard input');
-  return { ...flags, payload: readText(flags.payloadFile, 'the payload in') };
+  return { ...flags, payload: readText(flags.payloadFile, 'the payload in', 'payload') };
 }

@@ -2,6 +2,7 @@
 import { CodedError } from '../../../base/errors.ts';
 import { percentDecoded } from '../../../base/net/percent-decode.ts';
 import { redactUrl } from '../../../client/client.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 
 export interface Address {
   readonly context?: string;
@@ -22,7 +23,7 @@ export function connectionFlags({ context, url, cluster, natsCreds, tokenFile, c
     ['--token-file', tokenFile],
     ['--ca-pin', caPin],
   ];
-  return flags.map(([flag, value]) => (value === undefined ? '' : ` ${flag} ${value}`)).join('');
+  return flags.map(([flag, value]) => (value === undefined ? '' : ` ${flag} ${shellQuote(value)}`)).join('');
 }
 
 /** Validates the value of `--ca-pin` or `CARILLON_CA_PIN`. */

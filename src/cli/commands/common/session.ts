@@ -1,12 +1,10 @@
 /** Shared by all client commands: connection flags, the session, error handling and response printing. */
-import { readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { OperationName } from '../../../api/operation-table.ts';
 import { rejectEmptySelectors } from '../../../api/selectors.ts';
 import { CodedError, messageOf, stackOf } from '../../../base/errors.ts';
-import { decodeText } from '../../../base/text/decode.ts';
 import { URL_DEFAULT } from '../../../client/addresses.ts';
 import {
   type Client,
@@ -25,12 +23,14 @@ import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { parseWholeNumber } from '../../../jobs/values/scalars.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
-import { type SavedContext, selectContext } from './contexts.ts';
+import { resolveAddress, type SavedContext, selectContext } from './contexts.ts';
+import { readText } from './read-input.ts';
 import { type Address, connectionFlags, readCaPin, webUiRoot, withScheme } from './server-address.ts';
 import { warningPrinter } from './server-warnings.ts';
 import { withSuggestion } from './suggestions.ts';
 import { completeShortWrites, printError, printOut } from './terminal.ts';
 import type { Ask, Call, Reply } from './typed-calls.ts';
+import { createWriteGuard, DeclinedError, guardClient } from './write-guard.ts';
 
 /** A JSON object that no server has validated, such as a job in a file. */
 export type Document = Readonly<Record<string, unknown>>;
@@ -114,7 +114,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   process.stderr.on('error', ignoreClosedPipe);
   const isJson = flags.json === true;
   const reporter = createReporter(isJson);
-  const where = connectionFlags(flags);
+  let where = '';
   const end = new AbortController();
   const retryPolicy = new RetryPolicy({ note: reporter.note, signal: end.signal });
   let client: Client | undefined;
@@ -125,8 +125,11 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   };
   try {
     const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
-    client = await openClient({ ...readOptions(flags, reporter), ...own });
-    const open = client;
+    const { address, conflict } = flags.saved ? { address: flags } : resolveAddress(flags);
+    where = connectionFlags(address);
+    const guard = conflict && createWriteGuard(conflict);
+    const open = await openClient({ ...readOptions(flags, reporter), ...own });
+    client = guard ? guardClient(open, guard) : open;
     // Scripts get the warnings without links.
     const printWarning = warningPrinter(
       reporter.warn,
@@ -139,6 +142,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
       where,
       retryPolicy,
       async ask(call, subject) {
+        if (guard) await guard(call);
         const slow = BLOCKING_OPERATIONS.has(call.operation)
           ? undefined
           : setTimeout(noteSlow, SLOW_NOTE_MS, open.url, reporter);
@@ -148,7 +152,8 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
       },
       print: (text) => printOut(text),
     });
-  } catch (error) {
+  } catch (cause) {
+    const error = cause instanceof DeclinedError ? new CodedError('invalid', cause.message) : cause;
     // With --json, keep the server's message unchanged.
     fail(isJson || client === undefined ? error : await withSuggestion(error, { client, where }), flags);
   } finally {
@@ -285,7 +290,7 @@ function readOptions(given: ClientFlags, { warn }: Reporter) {
     url: withScheme(url ?? context?.url ?? URL_DEFAULT),
     names: isSaved ? { ...NAMES, token: `log in with: carillon login --context ${context.name}` } : NAMES,
     ...(cluster === undefined ? {} : { cluster }),
-    ...(credsFile ? { natsCreds: Buffer.from(readText(credsFile, '--nats-creds')) } : {}),
+    ...(credsFile ? { natsCreds: Buffer.from(readText(credsFile, '--nats-creds', 'credential')) } : {}),
     ...(token === undefined ? {} : { token }),
   };
 }
@@ -297,27 +302,11 @@ export function readToken(flags: ClientFlags): string | undefined {
   const { source, text } =
     flags.tokenFile === undefined
       ? { source: 'CARILLON_TOKEN', text: variable ?? '' }
-      : { source: `--token-file ${flags.tokenFile}`, text: readText(flags.tokenFile, '--token-file') };
+      : { source: `--token-file ${flags.tokenFile}`, text: readText(flags.tokenFile, '--token-file', 'credential') };
   const token = text.trim();
   if (/^[!-~]+$/.test(token)) return token;
   throw new CodedError('invalid', `${source}: not a token; allowed: visible ASCII characters`);
 }
-
-export function readText(file: string, what: string, decode: typeof decodeText = decodeText): string {
-  try {
-    return decode(readFileSync(file === '-' ? 0 : file), `${what} ${file}`);
-  } catch (cause) {
-    if (cause instanceof CodedError) throw cause;
-    const { code } = cause as NodeJS.ErrnoException;
-    throw new CodedError('invalid', `${what} ${file}: ${READ_ERRORS.get(code) ?? String(code)}`, { cause });
-  }
-}
-
-const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
-  ['ENOENT', 'there is no such file'],
-  ['EACCES', 'permission denied'],
-  ['EISDIR', 'it is a directory'],
-]);
 
 export function collect(value: string, earlier: readonly string[] | undefined): string[] {
   return [...(earlier ?? []), value];

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { readJobDocument } from '../../../api/jobs/job-document.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { outboundFetch } from '../../../base/net/system-outbound-fetch.ts';
-import { parseJsonText, parseJsonTexts } from '../../../base/text/decode.ts';
+import { parseJsonText } from '../../../base/text/decode.ts';
 import { EXECUTORS } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { importCrontab } from '../../../jobs/import/crontab.ts';
 import { hasUserColumn, readCrontabLines } from '../../../jobs/import/crontab-lines.ts';
@@ -16,13 +16,14 @@ import { createIntlZones } from '../../../jobs/schedule/time/intl-zones.ts';
 import type { Zones } from '../../../jobs/schedule/time/zone.ts';
 import { unknownZone, ZONE_SYNTAX } from '../../../jobs/schedule/time/zone-names.ts';
 import { adviseOnCommand } from '../../../jobs/shell/advice.ts';
+import { parseJsonJobs } from '../../formats/parse-jobs.ts';
 import { importDkron } from '../../import/dkron.ts';
 import { importCronJobs } from '../../import/kubernetes.ts';
 import type { TaskExecutor } from '../../import/kubernetes-task.ts';
 import { readManifests } from '../../import/manifests.ts';
 import { loadJobs } from '../apply/job-directory.ts';
 import { extractBasicAuth, withScheme } from '../common/server-address.ts';
-import { readText } from '../common/session.ts';
+import { readBody, readText } from '../common/read-input.ts';
 import { type OutFlags, writeImported } from './write-files.ts';
 
 interface SourceFlags extends OutFlags {
@@ -70,7 +71,7 @@ export async function importFrom(source: Source, file: string, flags: SourceFlag
 }
 
 function fromCrontab(file: string, { userColumn, timezone, tag, ...flags }: CrontabFlags): Imported {
-  const text = readText(file, 'crontab');
+  const text = readText(file, 'crontab', 'crontab');
   const commands = readCrontabLines(text).entries.map(({ command }) => command);
   const hasUsers = userColumn ?? hasUserColumn(file, text, commands);
   if (hasUsers === undefined) {
@@ -121,7 +122,7 @@ async function fromDkron(source: string, { timezone, tag }: SourceFlags): Promis
 }
 
 function fromKubernetes(file: string, { executor, timezone: zone = 'UTC', tag }: KubernetesFlags): Imported {
-  return importCronJobs(readManifests(readText(file, 'manifest'), nameOf(file)), {
+  return importCronJobs(readManifests(readText(file, 'manifest', 'yaml'), nameOf(file)), {
     executor,
     zone,
     tags: pairsOf('--tag', tag),
@@ -159,7 +160,7 @@ const DOWNLOAD_MS_MAX = 60_000;
 export async function readDkronJobs(source: string): Promise<unknown> {
   const isAddress = /^https?:/i.test(source) || (/^[\w.-]+:\d+\/?$/.test(source) && !existsSync(source));
   if (isAddress) return parseJsonText(await download(source), 'the answer of Dkron');
-  const texts = parseJsonTexts(readText(source, 'job file'), `job file ${source}`);
+  const texts = parseJsonJobs(readText(source, 'job file', 'jobs'), `job file ${source}`);
   return texts.flatMap(({ value }) => value);
 }
 
@@ -172,7 +173,7 @@ async function download(source: string): Promise<string> {
   const headers = extractBasicAuth(url);
   try {
     const response = await outboundFetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
-    if (response.ok) return await response.text();
+    if (response.ok) return new TextDecoder().decode(await readBody(response, 'the answer of Dkron', 'jobs'));
     await response.body?.cancel();
     throw new CodedError('invalid', `${url} responded with status ${response.status}: is it a Dkron server?`);
   } catch (cause) {

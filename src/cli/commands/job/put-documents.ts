@@ -14,7 +14,8 @@ import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
 import { readPhrase } from '../../../jobs/schedule/words/phrase.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { parseJobTexts } from '../../formats/parse-jobs.ts';
-import { type ClientFlags, createReporter, type Document, readText } from '../common/session.ts';
+import { readText } from '../common/read-input.ts';
+import { type ClientFlags, createReporter, type Document } from '../common/session.ts';
 import { fieldsOf, flagsFor, type JobFlags, REMOVED } from './put-options.ts';
 
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;
@@ -88,7 +89,7 @@ function requireCompleteJob(fields: Document): Document {
 
 async function readValues(file: string, { name, schedule, json = false }: PutFlags): Promise<readonly unknown[]> {
   try {
-    const parsed = await parseJobTexts(readText(file, 'job file'), { file, what: `job file ${file}` });
+    const parsed = await parseJobTexts(readText(file, 'job file', 'jobs'), { file, what: `job file ${file}` });
     if (parsed.length === 0) throw new CodedError('invalid', `job file ${file} holds no job`);
     for (const warning of parsed.flatMap(({ warnings = [] }) => warnings)) createReporter(json).warn(warning);
     return parsed.map(({ value }) => value);

@@ -5,11 +5,11 @@ import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-r
 import { ignoredFollowUp } from '../../../jobs/runs/ended-batch.ts';
 import { splitRuns } from '../../formats/run-list.ts';
 import { overridesOf, payloadFor } from '../common/override-flags.ts';
+import { readText } from '../common/read-input.ts';
 import {
   answerOf,
   type ClientFlags,
   collect,
-  readText,
   type Session,
   sessionAction,
   withoutWarnings,
@@ -56,9 +56,9 @@ async function runMany(
   { name, file }: { readonly name: string; readonly file: string },
 ): Promise<number> {
   const { wait = false, requestId = crypto.randomUUID() } = flags;
-  const followUp = await followUpField(session, flags);
   const source = file === '-' ? 'standard input' : file;
-  const written = readText(file, 'the list of runs in');
+  const written = readText(file, 'the list of runs in', 'runs');
+  const followUp = await followUpField(session, flags);
   const given = followUp !== '' && written.trim() === '' ? [] : splitRuns(written, source);
   const runs = `[${given.map(({ text }) => text).join(',')}]`;
   // `session.ask` would print the server's summary of the refusals first, where a long list hides it.

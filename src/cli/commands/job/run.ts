@@ -184,7 +184,7 @@ async function followRun(session: Session, call: RunCall, flags: RunFlags, isLiv
   if (flags.stopOnInterrupt === true) stopOnInterrupt(session, { id, workflow: awaitedWorkflow(flags, run) });
   const exitCode = await (isLive ? watchRun : waitForRun)(retrySession, id, flags.timeout).catch((cause: unknown) => {
     if (!(cause instanceof CodedError) || cause.code === 'deadline' || isRequestError(cause)) throw cause;
-    const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;
+    const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}${session.where}`;
     throw new CodedError(cause.code, text, { cause });
   });
   const ofWorkflow = await finishWorkflow(session, run, flags, startedMs);

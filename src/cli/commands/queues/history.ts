@@ -31,7 +31,7 @@ export function addQueueHistory(queue: Command): void {
         '\nExamples:\n  carillon queue history emails --since "last night"\n  carillon queue history emails --since 02:00 --until 04:00',
       ),
     (flags: HistoryFlags, name) => ({ operation: 'queue-history', name, query: historyQuery(flags) }),
-    async (reply, session, name) => historyText(name, answerOf(reply), await zoneOfJob(session, name)),
+    async (reply, session, name) => historyText(name, answerOf(reply), await zoneOfJob(session, name), session.where),
   );
 }
 
@@ -44,9 +44,9 @@ function historyQuery({ since, until, points = POINTS }: HistoryFlags): Readonly
   return /^last[ -]night$/i.test(since ?? '') ? { until: 'today 08:00', ...query, since: 'yesterday 18:00' } : query;
 }
 
-function historyText(name: string, period: QueuePeriod, zone: string | undefined): string {
+function historyText(name: string, period: QueuePeriod, zone: string | undefined, where: string): string {
   const { recorded, since, until, step_ms: stepMs, items, summary } = period;
-  if (!recorded) return `${name} is not a queue: see carillon run list --job ${name}\n`;
+  if (!recorded) return `${name} is not a queue: see carillon run list --job ${name}${where}\n`;
   const time = (at: string): string => formatTime(1_000 * Math.floor(Date.parse(at) / 1_000), zone);
   const heading = `${name} from ${time(since)} to ${time(until)}`;
   if (summary === null) return `${heading}: no activity was recorded\n`;

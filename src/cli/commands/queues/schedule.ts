@@ -16,7 +16,8 @@ import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { splitRuns } from '../../formats/run-list.ts';
 import { oneLine, relativeTime } from '../common/output.ts';
 import { overridesOf, type PayloadFlags, payloadFor, withPayloadFile } from '../common/override-flags.ts';
-import { answerOf, type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
+import { readText } from '../common/read-input.ts';
+import { answerOf, type ClientFlags, type Session, sessionAction } from '../common/session.ts';
 import { addEnqueueFlags, type EnqueueFlags, enqueueFields } from '../job/enqueue-flags.ts';
 import { addJobOptions, fieldsOf, type JobFlags } from '../job/put-options.ts';
 
@@ -82,7 +83,7 @@ async function readSchedules(
   if (file === undefined && key !== undefined && body !== undefined) return [body];
   if (file === undefined || body !== undefined)
     throw new CodedError('invalid', 'specify either a key with --schedule and other flags, or only --file');
-  const text = readText(file, 'the schedules in');
+  const text = readText(file, 'the schedules in', 'schedules');
   if (text.trim() === '') return [];
   return splitRuns(text, file === '-' ? 'standard input' : file).flatMap((item) => schedulesIn(item.text, note));
 }

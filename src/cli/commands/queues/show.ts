@@ -13,11 +13,11 @@ export function addQueueShow(queue: Command): void {
       .argument('<name>', 'the name of a queue or any other job')
       .addHelpText('after', '\nFor a past period, such as last night, see carillon queue history.'),
     (_flags, name) => ({ operation: 'queue', name }),
-    (reply) => queueText(answerOf(reply), Date.now()),
+    (reply, { where }) => queueText(answerOf(reply), Date.now(), where),
   );
 }
 
-function queueText(queue: WholeQueue, nowMs: number): string {
+function queueText(queue: WholeQueue, nowMs: number, where: string): string {
   const { paused, max_backlog: backlogMax, worker_list: workers } = queue;
   const stalled = workers.filter((worker) => worker.stalled).map(({ name }) => name);
   const lines: Readonly<Record<string, string | number | undefined>> = {
@@ -28,8 +28,8 @@ function queueText(queue: WholeQueue, nowMs: number): string {
     delayed: queue.delayed,
     running: queue.running,
     retrying: queue.retrying,
-    failed: queue.failed === 0 ? 0 : `${queue.failed} (see carillon queue failures ${queue.name})`,
-    schedules: queue.schedules ? `${queue.schedules} (see carillon queue schedules ${queue.name})` : undefined,
+    failed: queue.failed === 0 ? 0 : `${queue.failed} (see carillon queue failures ${queue.name}${where})`,
+    schedules: queue.schedules ? `${queue.schedules} (see carillon queue schedules ${queue.name}${where})` : undefined,
     'max backlog': backlogMax ?? undefined,
     oldest: queue.waiting_since === null ? undefined : relativeTime(queue.waiting_since, nowMs),
     'blocked by': queue.blocked_by && `${queue.blocked_by}: ${queue.why}`,

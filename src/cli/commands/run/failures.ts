@@ -45,18 +45,18 @@ export function addRunFailures(run: Command): void {
     session.print(
       session.isJson
         ? `${JSON.stringify({ ...answerOf(reply), attention })}\n`
-        : failuresText(reply, attention && mostPressing(attention, Number(query.limit))),
+        : failuresText(reply, attention && mostPressing(attention, Number(query.limit)), session.where),
     );
     return 0;
   });
 }
 
-function failuresText(reply: Reply<'failures'>, attention: Attention | undefined): string {
+function failuresText(reply: Reply<'failures'>, attention: Attention | undefined, where: string): string {
   const items = ranked(answerOf(reply).items, attention);
   const [nowMs, caveat] = [Date.now(), staleCaveat(reply)];
   const problems = attention === undefined ? '' : attentionText(attention, new Set(items.map(({ job }) => job)), nowMs);
   const shared = sharedCausesText(attention ?? {}, nowMs);
-  if (items.length > 0) return `${failuresTable(items, nowMs)}${problems && `\n${problems}`}${shared}${caveat}`;
+  if (items.length > 0) return `${failuresTable(items, nowMs, where)}${problems && `\n${problems}`}${shared}${caveat}`;
   const nothing = caveat === '' ? 'nothing failed and no time was missed' : 'no failures are known to this server';
   return `${problems || `${nothing}\n`}${shared}${caveat}`;
 }
@@ -68,7 +68,7 @@ function ranked(items: readonly Failure[], attention: Attention | undefined): re
   return items.toSorted((left, right) => rankOf(left) - rankOf(right));
 }
 
-function failuresTable(items: readonly Failure[], nowMs: number): string {
+function failuresTable(items: readonly Failure[], nowMs: number, where: string): string {
   const rows = items.map((item) => [
     cellText(item.job),
     countsOf(item),
@@ -81,10 +81,10 @@ function failuresTable(items: readonly Failure[], nowMs: number): string {
   const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'LAST LINE'];
   const hints = items
     .filter((item) => item.quarantine !== undefined)
-    .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item.job)}\n`);
+    .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item.job)}${where}\n`);
   const repairs = items.flatMap(({ job, repaired }) =>
     repaired
-      ? `${job}: ${repaired} already retried, backfilled or discarded; see carillon run list --failed --job ${job}\n`
+      ? `${job}: ${repaired} already retried, backfilled or discarded; see carillon run list --failed --job ${job}${where}\n`
       : [],
   );
   return `${table(header, rows, '')}${repairs.join('')}${hints.join('')}`;

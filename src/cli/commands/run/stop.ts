@@ -29,7 +29,9 @@ export function addRunStop(run: Command): void {
     if (ids.length > 0 && !hasBulkFlags(flags)) return stopRuns(session, [ids]);
     if (ids.length > 0 || !selectsRuns(flags)) {
       const advice =
-        flags.job === undefined ? '' : `; to cancel all runs of the job, use carillon job stop ${flags.job}`;
+        flags.job === undefined
+          ? ''
+          : `; to cancel all runs of the job, use carillon job stop ${flags.job}${session.where}`;
       throw new CodedError(
         'invalid',
         `specify either run IDs or --key, another filter such as --phase, or --all${advice}`,
@@ -91,7 +93,10 @@ export function addJobStop(job: Command): void {
       const spared = delayed ? [] : await sparedNotes(session, name);
       exitCode = Math.max(exitCode, await stopRuns(session, ids));
       if (ids.flat().length === STOPPED_MAX)
-        throw new CodedError('too-large', `job ${name} may have more active runs: use carillon queue purge ${name}`);
+        throw new CodedError(
+          'too-large',
+          `job ${name} may have more active runs: use carillon queue purge ${name}${session.where}`,
+        );
       if (ids.length === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to cancel\n`);
       for (const note of spared) session.note(note);
     });

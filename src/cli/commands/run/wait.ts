@@ -30,14 +30,14 @@ export function addRunWait(run: Command): void {
     // Check the address with a quick request first: a blocking one cannot tell a wrong address from a server restart.
     await session.ask({ operation: batch ? 'batch' : 'run-get', id });
     if (batch) return waitForBatch(session, id, timeout);
-    const advice = `run ${id} may still be running; to wait for it: carillon run wait ${id}`;
+    const advice = `run ${id} may still be running; to wait for it: carillon run wait ${id}${session.where}`;
     return waitForRun(acrossRestarts(session, advice), id, timeout);
   });
 }
 
 /** Waits for all runs of a batch and returns the exit code. Call it only after the server has responded once. */
 export async function waitForBatch(session: Session, id: string, timeout?: string): Promise<number> {
-  const advice = `the runs of batch ${id} may still be running; to wait for them: carillon run wait --batch ${id}`;
+  const advice = `the runs of batch ${id} may still be running; to wait for them: carillon run wait --batch ${id}${session.where}`;
   const { ask } = acrossRestarts(session, advice);
   const untilMs = performance.now() + (timeout === undefined ? Number.POSITIVE_INFINITY : readTimeout(timeout));
   do {

@@ -20,7 +20,7 @@ export async function waitForWorkflow(
   timeout: string,
   startedMs = performance.now(),
 ): Promise<number> {
-  const advice = `to wait for it: carillon workflow wait ${id}`;
+  const advice = `to wait for it: carillon workflow wait ${id}${given.where}`;
   const session = acrossRestarts(given, `workflow run ${id} may still be running; ${advice}`);
   const untilMs = startedMs + readTimeout(timeout);
   const poll = (own: string, stopsAtWaiting: boolean) =>

@@ -1,0 +1,58 @@
+/** Reads a user's file, standard input or a download, up to the limit for its kind. */
+import { closeSync, openSync, readSync } from 'node:fs';
+import { CodedError } from '../../../base/errors.ts';
+import { decodeText } from '../../../base/text/decode.ts';
+import { InputMeter, type InputKind } from './input-limits.ts';
+
+const CHUNK_BYTES = 65_536;
+
+const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
+  ['ENOENT', 'there is no such file'],
+  ['EACCES', 'permission denied'],
+  ['EISDIR', 'it is a directory'],
+]);
+
+/** `file` is `-` for standard input. `what` precedes it in errors. Files that share a meter share its limit. */
+export function readText(
+  file: string,
+  what: string,
+  limit: InputKind | InputMeter,
+  decode: typeof decodeText = decodeText,
+): string {
+  const subject = `${what} ${file}`;
+  try {
+    return decode(readBytes(file === '-' ? 0 : file, subject, limit), subject);
+  } catch (cause) {
+    if (cause instanceof CodedError) throw cause;
+    const { code } = cause as NodeJS.ErrnoException;
+    throw new CodedError('invalid', `${subject}: ${READ_ERRORS.get(code) ?? String(code)}`, { cause });
+  }
+}
+
+/** Stops at the limit, because a pipe or device has no size and may never end. */
+export function readBytes(file: string | 0, subject: string, limit: InputKind | InputMeter): Buffer {
+  const meter = limit instanceof InputMeter ? limit : new InputMeter(limit);
+  const descriptor = file === 0 ? file : openSync(file, 'r');
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  const chunks: Buffer[] = [];
+  try {
+    for (;;) {
+      const chunk = buffer.subarray(0, readSync(descriptor, buffer));
+      if (chunk.length === 0) return Buffer.concat(chunks);
+      meter.require(chunk, subject);
+      chunks.push(Buffer.from(chunk));
+    }
+  } finally {
+    if (file !== 0) closeSync(descriptor);
+  }
+}
+
+export async function readBody({ body }: Pick<Response, 'body'>, subject: string, kind: InputKind): Promise<Buffer> {
+  const meter = new InputMeter(kind);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of body ?? []) {
+    meter.require(chunk, subject);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
