@@ -116,14 +116,15 @@ test('reads, dry runs, logins and an address on the command line need no confirm
   }
 });
 
-test('`CARILLON_CONTEXT` is confirmed like the flag, and without `CARILLON_URL` its cluster is used', async () => {
+test('`CARILLON_URL` overrides `CARILLON_CONTEXT` with only a warning, also on a terminal', async () => {
   const line = 'carillon job delete invoices';
 
   const both = await onTerminal(line, 'n\n', { CARILLON_CONTEXT: 'staging' });
   const alone = await onTerminal(line, 'n\n', { CARILLON_CONTEXT: 'staging', CARILLON_URL: undefined });
 
-  assert.deepEqual([both.code, both.questions, alone.code, alone.questions], [125, 1, 0, 0]);
-  assert.deepEqual([await jobsOf(staging), await jobsOf(production)], [['report'], ['invoices', 'report']]);
+  assert.deepEqual([both.code, both.questions, alone.code, alone.questions], [0, 0, 0, 0]);
+  assert.match(both.text, /context staging is ignored/);
+  assert.deepEqual([await jobsOf(staging), await jobsOf(production)], [['report'], ['report']]);
 });
 
 test('without a terminal, `CARILLON_URL` takes precedence with a warning', async () => {

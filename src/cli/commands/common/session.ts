@@ -127,7 +127,8 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
     const { address, conflict } = flags.saved ? { address: flags } : resolveAddress(flags);
     where = connectionFlags(address);
-    const guard = conflict && createWriteGuard(conflict);
+    // Between two variables, the precedence is the usual way to address another cluster once.
+    const guard = conflict && flags.context !== undefined && createWriteGuard(conflict);
     const open = await openClient({ ...readOptions(flags, reporter), ...own });
     client = guard ? guardClient(open, guard) : open;
     // Scripts get the warnings without links.
