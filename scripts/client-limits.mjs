@@ -98,7 +98,14 @@ function scheduleRule(otherDescriptors) {
   const [second, ...five] = CRON_FIELDS.slice(0, 6).map(cronFieldPattern);
   const line = five.join(' +');
   const descriptors = [...DESCRIPTORS.keys(), ...otherDescriptors];
-  const forms = [line, `${second} +${line}( +\\S+)?`, ...descriptors, `@every +(${DURATION})`, '@(at|after) .+'];
+  const cycle = '( +every +[0-9]+ *(day|week)s?( +from +\\S+)?)?';
+  const forms = [
+    `${line}${cycle}`,
+    `${second} +${line}( +\\S+)?${cycle}`,
+    ...descriptors,
+    `@every +(${DURATION})`,
+    '@(at|after) .+',
+  ];
   // Several lines, comments and unusual spaces are left to the server.
   const unchecked = '[\\s\\S]*([^ -~]| #)[\\s\\S]*';
   return {

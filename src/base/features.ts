@@ -16,6 +16,7 @@ export const FEATURES = {
   'bulk-actions': [13, 'Bulk actions on selected runs, and "run now" keeps the order of runs without a key'],
   'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],
   'cluster-problems': [14, "Notifications about the cluster's own problems"],
+  'day-cycles': [17, 'Schedules of several days or weeks that keep their local time'],
   'deletion-gaps': [16, 'A deletion records the oldest scheduled time that was due but had no run'],
   'run-repairs': [12, 'Starting waiting runs now, and retrying a run with another payload'],
   'event-headers': [12, 'Runs receive the headers of NATS messages'],

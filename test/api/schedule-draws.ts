@@ -44,6 +44,7 @@ export function drawScheduleRequest(
       `@every 7s from ${draw('at')}`,
       '*/10 * * * * *',
       '0 6 12 * * *',
+      '*/10 * * * * * every 2 days',
       `@every ${draw('delay')}`,
       `@at ${draw('at')}`,
     ]),

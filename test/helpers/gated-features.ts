@@ -4,12 +4,14 @@ import type { ClientCall } from '../../src/client/client.ts';
 import { restoredRun, restoreStep } from './job-restore.ts';
 
 const ANCHORED = '@every 1h from 2079-01-04T09:00:00+00:00';
+const FORTNIGHTLY = '0 9 * * 1 every 2 weeks from 2079-01-02';
 
 export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['always-steps', { schedule: '', after: ['nightly always'] }],
   ['anchored-intervals', { schedule: ANCHORED }],
   ['approvals', { schedule: '', parent_job: 'nightly', approve_within: '1h0m0s' }],
   ['attention-notifications', { notify: { on: ['attention'] } }],
+  ['day-cycles', { schedule: FORTNIGHTLY }],
   ['exit-codes', { executor_config: { command: 'true', shell: 'true', success_exit_codes: '24' } }],
   ['incident-reports', { notify: { on: ['incident'] } }],
   ['incidents', { notify: { on: ['problem'] } }],
@@ -67,6 +69,7 @@ const call = (operation: ClientCall['operation'], body: object, name?: string): 
 export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ['agent-fleets', call('join-token-create', { ephemeral: true })],
   ['anchored-intervals', call('queue-schedule', { schedules: [{ key: 'anchored', schedule: ANCHORED }] }, 'mail')],
+  ['day-cycles', call('queue-schedule', { schedules: [{ key: 'fortnightly', schedule: FORTNIGHTLY }] }, 'mail')],
   [
     'kept-intervals',
     call(

@@ -28,7 +28,7 @@ const CASES: readonly Case[] = [
   { title: 'a missing name', job: { name: undefined }, field: 'name' },
   { title: 'a name of 256 bytes', job: { name: 'b'.repeat(256) }, field: 'name' },
   { title: 'a minute of 61', job: { schedule: '61 * * * *' }, field: 'schedule' },
-  { title: 'an ambiguous schedule in words', job: { schedule: 'every other day' }, field: 'schedule' },
+  { title: 'an ambiguous schedule in words', job: { schedule: 'twice a day' }, field: 'schedule' },
   { title: 'an interval below a second', job: { schedule: '@every 10ms' }, field: 'schedule' },
   { title: 'an unknown time zone', job: { timezone: 'Mars/Olympus' }, field: 'timezone' },
   { title: 'a tag with a count of 0', job: { tags: { role: 'web:0' } }, field: 'tags.role' },

@@ -11,7 +11,7 @@ import { type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
-import { isAnchored } from '../../jobs/schedule/schedule.ts';
+import { hasDayCycle, isAnchored } from '../../jobs/schedule/schedule.ts';
 import { wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { withShortReferences } from '../../jobs/secrets/references.ts';
@@ -88,6 +88,8 @@ export async function prepareJob(
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
+  if (level < levelOf('day-cycles') && hasDayCycle(job.schedule))
+    await requireFeatureLevel(context, 'a schedule of several days or weeks at a local time', levelOf('day-cycles'));
   if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(context, job);
   // Older servers would run the job without an approval, or never run the cleanup.
   if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));

@@ -3,7 +3,7 @@ import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { isAnchored } from '../../jobs/schedule/schedule.ts';
+import { hasDayCycle, isAnchored } from '../../jobs/schedule/schedule.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import {
   type QueueSchedule,
@@ -38,6 +38,8 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
     await requireFeatureLevel(context, 'inherit', levelOf('schedule-inheritance'));
   if (schedules.some(({ timing }) => isAnchored(timing.schedule)))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
+  if (schedules.some(({ timing }) => hasDayCycle(timing.schedule)))
+    await requireFeatureLevel(context, 'a schedule of several days or weeks at a local time', levelOf('day-cycles'));
   await requireCalendars(context, schedules);
   const anchored = withAnchors(schedules, sent, context.clock.now());
   const notKept = anchored.some(({ anchorMs }) => anchorMs !== undefined) ? await anchorWarnings(context) : [];

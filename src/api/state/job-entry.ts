@@ -285,7 +285,7 @@ function timedIn(row: ScheduledJob): ScheduledJob {
   const name = dependsOnName(schedule) ? job.name : '';
   const reading = scheduleSettingsOf(row);
   // Only interval schedules (`@every`) use the anchor, the time from which their intervals are counted.
-  const anchorMs = /every/i.test(schedule) ? reading.anchorMs : 0;
+  const anchorMs = /@every/i.test(schedule) ? reading.anchorMs : 0;
   return { job: { name, schedule, disabled, startsAtMs, expiresAtMs }, ...reading, anchorMs };
 }
 

@@ -6,6 +6,7 @@
 import { unreachable } from '../../base/errors.ts';
 import { hasBit, hasBit60 } from './cron/bits.ts';
 import type { Cron, RelativeDay } from './cron/cron.ts';
+import { writeCycle } from './cron/day-cycle.ts';
 import type { Schedule } from './schedule.ts';
 import { writeInstant } from './time/instant.ts';
 
@@ -111,12 +112,16 @@ function describeDays(line: Cron): string {
   const inMonths = months.length === 12 ? '' : ` ${named(months, MONTHS, 'in')}`;
   const inYears = line.years === null ? '' : `, only in ${list(spansOf(line.years).map(numbers))}`;
   const when = `${inMonths}${inYears}`;
+  if (line.cycle !== undefined) {
+    const onDays = line.cycle.unit === 'weeks' ? `${named(weekdays, WEEKDAY_NAMES, 'on')}, ` : '';
+    return `${onDays}${writeCycle(line.cycle)}${when}`;
+  }
   const isAnyDay = days.length === 31;
   const isAnyWeekday = weekdays.length === 7;
   if ((isAnyDay && isAnyWeekday) || (line.eitherDay && (isAnyDay || isAnyWeekday))) return `${EVERY_DAY}${when}`;
 
   const onWeekdays = [
-    ...(weekdays.length === 0 ? [] : [named(weekdays, WEEKDAYS, line.eitherDay || isAnyDay ? 'every' : 'on')]),
+    ...(weekdays.length === 0 ? [] : [named(weekdays, WEEKDAY_NAMES, line.eitherDay || isAnyDay ? 'every' : 'on')]),
     ...line.movingWeekdays.map((day) => `on the ${describeRelativeDay(day)} of the month`),
   ].join(' and ');
   if (isAnyDay) return `${onWeekdays}${when}`;
@@ -131,14 +136,14 @@ function describeDays(line: Cron): string {
 
 /** Returns a phrase such as `last day`, `third Friday` or `weekday nearest to day 15`. */
 function describeRelativeDay({ nth, weekday, isNearest }: RelativeDay): string {
-  if (weekday !== null) return `${ORDINALS.at(nth > 0 ? nth - 1 : nth)} ${WEEKDAYS[(weekday + 6) % 7]}`;
+  if (weekday !== null) return `${ORDINALS.at(nth > 0 ? nth - 1 : nth)} ${WEEKDAY_NAMES[(weekday + 6) % 7]}`;
   if (nth === -1) return isNearest ? 'last weekday' : 'last day';
   const day = nth > 0 ? `day ${nth}` : `day ${-1 - nth} before the last`;
   return isNearest ? `weekday nearest to ${day}` : day;
 }
 
 const ORDINALS = ['first', 'second', 'third', 'fourth', 'fifth', 'last'];
-const WEEKDAYS = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
+export const WEEKDAY_NAMES = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
 const MONTHS = ' January February March April May June July August September October November December'.split(' ');
 
 function every(seconds: number): string {

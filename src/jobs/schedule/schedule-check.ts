@@ -17,6 +17,7 @@ import { toGoDuration } from './time/duration.ts';
 import { dstTimeWarning, parseInstant, readInstantIn, writeInstant, writeInstantIn } from './time/instant.ts';
 import { offsetAt, UTC, type Zones, type ZoneTable } from './time/zone.ts';
 import { legacyZoneWarning, misleadingZoneWarning, ZONE_SYNTAX, zoneError } from './time/zone-names.ts';
+import { wholeDaysWarning } from './whole-days-warning.ts';
 
 export interface TimingContext {
   readonly zones: Zones;
@@ -138,6 +139,13 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
       `the interval counts from when it was first saved, not from starts_at: to start it then, use '${anchored}'`,
     );
   }
+  const fromMs = Math.max(context.nowMs, job.startsAtMs ?? 0);
+  const toMs = Math.min(fromMs + YEAR_MS, job.expiresAtMs ?? Number.POSITIVE_INFINITY);
+  // A zone in front of `@every` has no effect, but shows which local time is meant.
+  const [, ownZone] = /^\s*(?:CRON_)?TZ=(\S+)/i.exec(job.schedule) ?? [];
+  warnings.push(
+    wholeDaysWarning(schedule, (ownZone && context.zones.table(ownZone)) || timing.zone, fromMs, toMs, ownZone),
+  );
   if (schedule.type === 'cron') {
     const zoneName = zoneOf(schedule, job.timezone, context.defaultZone);
     if (job.timezone !== '' && context.zones.table(job.timezone)?.zone !== timing.zone.zone)
@@ -146,9 +154,7 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
       );
     warnings.push(legacyZoneWarning(context.zones, zoneName) ?? misleadingZoneWarning(zoneName));
     warnings.push(dayFieldsWarning(job.schedule, schedule.lines[0]));
-    const fromMs = Math.max(context.nowMs, job.startsAtMs ?? 0);
-    if (job.clockChange === null)
-      warnings.push(dstWarning(schedule.lines, timing.zone, fromMs, job.expiresAtMs ?? Number.POSITIVE_INFINITY));
+    if (job.clockChange === null) warnings.push(dstWarning(schedule.lines, timing.zone, fromMs, toMs));
   }
   return [...warnings.filter((warning) => warning !== undefined), ...scheduleWarnings(job.schedule, schedule)];
 }
@@ -218,7 +224,7 @@ export function dstTransitions(
  * repeated times twice, as Dkron does. There is no warning if the schedule also has unaffected times on that day.
  */
 function dstWarning(lines: CronList, zone: ZoneTable, fromMs: number, toMs: number): string | undefined {
-  const changes = dstTransitions(lines, zone, fromMs, Math.min(toMs, fromMs + YEAR_MS)).filter(({ localMs, count }) => {
+  const changes = dstTransitions(lines, zone, fromMs, toMs).filter(({ localMs, count }) => {
     const day = Math.floor(localMs / DAY_MS) * (DAY_MS / 1_000);
     return countWallSeconds(lines, day, day + DAY_MS / 1_000) === count;
   });

@@ -1,5 +1,6 @@
 /** Warns about valid cron expressions that are probably mistakes, and suggests what was meant. */
 import { withoutComments } from './cron/crontab-mistakes.ts';
+import { splitCycle } from './cron/day-cycle.ts';
 import { describeSchedule } from './describe-schedule.ts';
 import type { Schedule } from './schedule.ts';
 import { dependsOnName, parseSchedule } from './schedule.ts';
@@ -30,7 +31,7 @@ export function scheduleWarnings(text: string, schedule: Schedule): readonly str
 }
 
 function expressionWarnings(written: string): readonly string[] {
-  const line = written.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, '');
+  const [line] = splitCycle(written.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, ''));
   if (line.startsWith('@') || line === '') return [];
   // The year field does not affect these checks.
   const fields = line.split(/\s+/).slice(0, 6);

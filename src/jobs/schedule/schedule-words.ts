@@ -1,7 +1,11 @@
 /** Schedules in words are translated where they enter, so that only expressions are stored. */
 import type { ValidationError } from '../../base/errors.ts';
+import { withoutComments } from './cron/crontab-mistakes.ts';
+import { SCHEDULE_LENGTH_MAX } from './cron/parse-cron.ts';
+import { truncateInput } from './cron/parse-field.ts';
+import { systemdMistake } from './cron/systemd-calendar.ts';
 import { describeSchedule } from './describe-schedule.ts';
-import { parseSchedule } from './schedule.ts';
+import { looksLikeWords, parseSchedule } from './schedule.ts';
 import type { Zones } from './time/zone.ts';
 import { type Phrase, readPhrase } from './words/phrase.ts';
 
@@ -22,8 +26,39 @@ export function toZonelessExpression(text: string): string {
 /** The question or error for a phrase that is not understood. */
 export function wordsError(text: string, zones: ZoneNames): ValidationError | undefined {
   const phrase = readWords(text, zones);
-  if (phrase?.type !== 'unclear') return undefined;
-  return { field: 'schedule', value: text, allowed: phrase.allowed, message: phrase.message };
+  if (phrase?.type === 'expression' || parseSchedule(text).type === 'schedule') return undefined;
+  const mistake = systemdMistake(text) ?? phrase ?? symbolMistake(text, zones);
+  return (
+    mistake && {
+      field: 'schedule',
+      value: truncateInput(text, 300),
+      allowed: mistake.allowed,
+      message: mistake.message,
+    }
+  );
+}
+
+/** A text with a symbol of expressions is never read as words, but may have been meant as words. */
+function symbolMistake(text: string, zones: ZoneNames): Pick<ValidationError, 'allowed' | 'message'> | undefined {
+  const symbol = /[@=?#~]/.exec(text)?.[0];
+  if (symbol === undefined || text.length > SCHEDULE_LENGTH_MAX) return undefined;
+  const message = `a schedule in words cannot contain '${symbol}'`;
+  const [, zone = '', rest = ''] = /^(?:(?:CRON_)?TZ=(\S+)\s+)?(.*)$/is.exec(text.trim()) ?? [];
+  const words = `${withoutComments(rest)
+    .replace(/^@/, '')
+    .replace(/\s*@\s*/g, ' at ')
+    .trim()} ${zone}`.trim();
+  const meant = readWords(words, zones);
+  // The parser explains mistakes in `@every` and `@at` better.
+  if (
+    meant?.type === 'expression' &&
+    !meant.expression.includes('@') &&
+    parseSchedule(meant.expression).type === 'schedule'
+  )
+    return { message, allowed: `a schedule such as '${words}'` };
+  // So it does for descriptors, and for the variables and comments of a crontab.
+  if (/^(?:[@#]|\w+\s*=)/.test(text.trim()) || !looksLikeWords(text)) return undefined;
+  return { message, allowed: "words such as 'weekdays at 9:00', or a cron expression" };
 }
 
 /** Tells the user how a phrase was understood. Empty if `given` is not a phrase. */
@@ -31,8 +66,11 @@ export function wordsNotes(given: unknown, stored: string): readonly string[] {
   if (typeof given !== 'string' || given === stored || phraseOf(given) === undefined) return [];
   const parsed = parseSchedule(stored);
   if (parsed.type === 'fault') return [];
+  const { schedule } = parsed;
+  const lacksStart = schedule.type === 'cron' && schedule.lines.some(({ cycle }) => cycle && !('firstDay' in cycle));
+  const start = lacksStart ? "; to choose its first day, add a date, as in 'from 2030-01-07'" : '';
   return [
-    `the schedule is understood as '${stored.replaceAll('\n', "' and '")}': ${describeSchedule(parsed.schedule)}`,
+    `the schedule is understood as '${stored.replaceAll('\n', "' and '")}': ${describeSchedule(schedule)}${start}`,
   ];
 }
 

@@ -3,9 +3,10 @@ import type { ValidationError } from '../../base/errors.ts';
 import type { Job } from '../job.ts';
 import type { Cron } from './cron/cron.ts';
 import { crontabMistake, withoutComments } from './cron/crontab-mistakes.ts';
+import { splitCycle, withCycle } from './cron/day-cycle.ts';
 import type { CronList } from './cron/match-list.ts';
 import { parseCron, SCHEDULE_LENGTH_MAX } from './cron/parse-cron.ts';
-import { parseDuration } from './time/duration.ts';
+import { parseDuration, toGoDuration } from './time/duration.ts';
 import { parseInstant, readInstant } from './time/instant.ts';
 
 export type Schedule =
@@ -40,6 +41,12 @@ export function parseSchedule(text: string, name = ''): ParsedSchedule {
 export function isAnchored(text: string): boolean {
   const parsed = parseSchedule(text);
   return parsed.type === 'schedule' && 'firstMs' in parsed.schedule;
+}
+
+/** Whether the text has a cycle of days or weeks, which older servers cannot parse and would never run. */
+export function hasDayCycle(text: string): boolean {
+  const parsed = parseSchedule(text);
+  return parsed.type === 'schedule' && 'lines' in parsed.schedule && parsed.schedule.lines.some(({ cycle }) => cycle);
 }
 
 /** The interval of an `@every` without `from`. */
@@ -184,12 +191,17 @@ function parseBare(context: ParseContext, text: string): ParsedSchedule {
 const ZONELESS: ReadonlySet<string> = new Set(['@at', '@manually', '@reboot']);
 
 function parseLine({ whole, name, zone }: ParseContext, text: string): ParsedSchedule {
-  const parsed = parseCron(text, name);
+  const [fields, cycle] = splitCycle(text);
+  const parsed = parseCron(fields, name);
   if (parsed.type === 'fault') {
     return suggestDescriptor(whole, text) ?? { type: 'fault', fault: { ...parsed.fault, value: truncate(whole) } };
   }
-  return { type: 'schedule', schedule: { type: 'cron', lines: [parsed.line], zone } };
+  const line = cycle === undefined ? parsed.line : withCycle(parsed.line, cycle);
+  if (typeof line === 'string') return invalid(whole, CYCLE_SYNTAX, line);
+  return { type: 'schedule', schedule: { type: 'cron', lines: [line], zone } };
 }
+
+const CYCLE_SYNTAX = "a schedule such as '0 7 * * * every 3 days' or '0 9 * * 1 every 2 weeks from 2030-01-07'";
 
 /** Recognises input such as `5m`, `every 5m` and `hourly`, which only lacks its `@` descriptor. */
 function suggestDescriptor(whole: string, text: string): ParsedSchedule | undefined {
@@ -197,27 +209,34 @@ function suggestDescriptor(whole: string, text: string): ParsedSchedule | undefi
   if (readInstant(time) !== undefined) return invalid(whole, `@at ${time}`, 'a single time must start with @at');
   const interval = text.replace(/^every\s+/i, '');
   const intervalMs = parseDuration(interval);
-  if (intervalMs !== undefined && intervalMs >= 1_000) {
+  if (intervalMs !== undefined && intervalMs >= 1_000 && intervalMs % 1_000 === 0) {
     return invalid(whole, `@every ${interval}`, 'an interval must start with @every');
   }
-  if (!/^[a-z]+(\s+\S+){0,3}$/i.test(text)) return undefined;
+  if (!/^[a-z]+(\s+\S+){0,3}$/i.test(text) && !looksLikeWords(text)) return undefined;
   const descriptor = `@${text.toLowerCase()}`;
   if (DESCRIPTORS.has(descriptor)) return invalid(whole, descriptor, 'a descriptor must start with @');
   return invalid(whole, `${SCHEDULE_SYNTAX}; or words such as 'weekdays at 9:00'`, 'is not a schedule');
 }
 
+/** A cron expression has a star, or at least no word among its first three fields. */
+export function looksLikeWords(text: string): boolean {
+  return !text.includes('*') && /[a-z]{3}|\d[ap]m/i.test(text.trim().split(/\s+/, 3).join(' '));
+}
+
 function parseEvery(whole: string, text: string): ParsedSchedule {
   const [, argument = text, from] = /^(.*?)\s+from\b\s*(.*)$/is.exec(text) ?? [];
   const allowed =
-    '@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m, and optionally a start, as in @every 14d from 2030-01-04T09:00';
+    "@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m, and optionally a start, as in @every 36h from 2030-01-04T09:00; for days or weeks at a local time, words such as 'every 2 weeks on Monday at 9:00'";
   const intervalMs = parseDuration(argument);
+  if (intervalMs === undefined && toGoDuration(argument) !== undefined)
+    return invalid(whole, allowed, 'the interval must be at most 292 years');
   if (intervalMs === undefined) return invalid(whole, allowed, `'${argument.slice(0, 40)}' is not a duration`);
   if (intervalMs < 1_000) return invalid(whole, allowed, 'the interval must be at least 1s');
   if (intervalMs % 1_000 !== 0) return invalid(whole, allowed, 'the interval must be whole seconds');
   if (from === undefined) return { type: 'schedule', schedule: { type: 'every', intervalMs } };
   const firstMs = parseInstant(from);
   if (firstMs === undefined || firstMs % 1_000 !== 0) {
-    const example = 'a date and a time in whole seconds, such as @every 14d from 2030-01-04T09:00';
+    const example = 'a date and a time in whole seconds, such as @every 36h from 2030-01-04T09:00';
     return invalid(whole, example, `'${from.slice(0, 40)}' is not a valid first time`);
   }
   return { type: 'schedule', schedule: { type: 'every', intervalMs, firstMs } };

@@ -32,6 +32,11 @@ const accepted = (queue: string): readonly Call[] => [
 
 /** The fakes of 0.15.0 refuse these, as that version's server does. */
 const IN_WORDS: readonly Call[] = [schedule('daily'), schedule('Weekdays at 9am New York time')];
+/** Released fakes refuse these, as their servers do. */
+const CYCLES: readonly Call[] = [
+  schedule('0 9 * * 1 every 2 weeks from 2090-01-02'),
+  schedule('0 0 7 * * * every 3 days'),
+];
 
 const REFUSED: readonly Call[] = [
   ...['emailQueue', 'a.b', 'a'.repeat(256)].map((queue): Call => ['queue', { queue }]),
@@ -66,8 +71,13 @@ export const REFUSAL_SCENARIOS: Scenarios = {
     const wrong: string[] = [];
 
     for (const [name, driver] of Object.entries({ server: context.driver(), fake: context.driverWithFake() })) {
-      const refused = name === 'fake' && LIBRARY_VERSION === '0.15.0' ? [...REFUSED, ...IN_WORDS] : REFUSED;
-      for (const call of [...accepted(queue), ...IN_WORDS, ...REFUSED]) {
+      const isFakeOf = (...versions: string[]): boolean => name === 'fake' && versions.includes(LIBRARY_VERSION);
+      const refused = [
+        ...REFUSED,
+        ...(isFakeOf('0.15.0') ? IN_WORDS : []),
+        ...(isFakeOf('0.15.0', '0.16.0') ? CYCLES : []),
+      ];
+      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED]) {
         const { error } = await driver.try(call[0], { queue, ...call[1] });
         if (error?.code !== (refused.includes(call) ? 'invalid' : undefined))
           wrong.push(`${name}: ${JSON.stringify(call).slice(0, 150)}: ${JSON.stringify(error) ?? 'accepted'}`);

@@ -166,7 +166,7 @@ test('an invalid schedule is a validation error on the schedule field that quote
 test('a schedule with a missing @ or a misspelt "from" is rejected with the correct form', () => {
   for (const [text, allowed] of [
     ['5m', /^@every 5m$/],
-    ['@every 14d form 2030-01-04T09:00', /@every 14d from /],
+    ['@every 14d form 2030-01-04T09:00', /@every 36h from /],
     ['Every 1h30m', /^@every 1h30m$/],
     ['hourly', /^@hourly$/],
     ['every 5 minutes', /^@every 5 minutes$/],

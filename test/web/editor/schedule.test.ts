@@ -28,6 +28,7 @@ test('a schedule can be typed in English', () => {
     '2030-01-31 9:30': '@at 2030-01-31T09:30',
     'every 5 minutes on weekdays': '*/5 * * * 1-5',
     'daily except sunday': '0 0 * * 1,2,3,4,5,6',
+    'every other monday at 9am': '0 9 * * 1 every 2 weeks',
     'on demand': '@manually',
   };
 
@@ -39,7 +40,7 @@ test('a phrase that is only partly understood is kept as typed', () => {
     'weekdays at 25:00',
     'daily at 13pm',
     'weekdays at 9 UTC',
-    'every other monday',
+    'every other monday at 9',
     'at 9',
     'first Monday of the month at 10',
     'daily except Easter',

@@ -7,7 +7,7 @@ import { dayNumberOf, daysInMonth, weekdayOf } from '../time/civil-date.ts';
 import { type BitSet60, bitsBelow } from './bits.ts';
 
 export interface Cron {
-  /** Canonical form: six fields (seven with years), with lists merged and names and `?` resolved. */
+  /** Canonical form: six fields (seven with years), with lists merged and names and `?` resolved, and any cycle. */
   readonly text: string;
   readonly seconds: BitSet60;
   readonly minutes: BitSet60;
@@ -30,6 +30,8 @@ export interface Cron {
    * restricted. If one is a star, or the weekday field starts with `+`, both must match.
    */
   readonly eitherDay: boolean;
+  /** Restricts the matching days to every Nth day or week. */
+  readonly cycle?: DayCycle;
   /** Overrides the day, month and year fields once calendars have moved the scheduled days. */
   readonly days?: MonthDays;
 }
@@ -43,6 +45,16 @@ export interface RelativeDay {
   /** `W`: use the nearest day from Monday to Friday within the same month. */
   readonly isNearest: boolean;
 }
+
+export interface DayCycle {
+  readonly count: number;
+  readonly unit: 'days' | 'weeks';
+  /** The first scheduled day, in days since 1970. Without it, the cycle has no beginning and includes `ORIGIN_DAY`. */
+  readonly firstDay?: number;
+}
+
+/** Monday, 1 January 2024. Changing it would move stored schedules. */
+const ORIGIN_DAY = dayNumberOf(2024, 1);
 
 /** Returns a set of days in the month: bit n is day n + 1. */
 export type MonthDays = (year: number, month: number) => number;
@@ -61,7 +73,19 @@ export function matchingDays(line: Cron, year: number, month: number): number {
   for (const day of line.movingDays) byDay |= bitOf(day, firstWeekday, length);
   for (const day of line.movingWeekdays) byWeekday |= bitOf(day, firstWeekday, length);
   const days = line.eitherDay ? byDay | byWeekday : byDay & byWeekday;
-  return bitsBelow(days & 0x7fffffff, length);
+  return line.cycle === undefined ? bitsBelow(days & 0x7fffffff, length) : days & cycleDays(line.cycle, year, month);
+}
+
+/** Returns the days of a month that are in the cycle: bit n is day n + 1. */
+function cycleDays({ count, unit, firstDay }: DayCycle, year: number, month: number): number {
+  // Weeks start on Monday, as the origin does.
+  const periodOf = (day: number): number => Math.floor((day - ORIGIN_DAY) / (unit === 'weeks' ? 7 : 1));
+  const firstPeriod = periodOf(firstDay ?? ORIGIN_DAY);
+  const monthStart = dayNumberOf(year, month);
+  let days = 0;
+  for (let index = Math.max(0, (firstDay ?? monthStart) - monthStart); index < daysInMonth(year, month); index += 1)
+    if ((periodOf(monthStart + index) - firstPeriod) % count === 0) days |= 1 << index;
+  return days;
 }
 
 /** Returns 0 if the month has no such day. */

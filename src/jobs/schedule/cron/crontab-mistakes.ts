@@ -2,6 +2,7 @@
  * Recognises crontab content pasted in place of a schedule (a whole line with its command, a variable, a comment), so
  * that the validation error can say which job field each part belongs in.
  */
+import { looksLikeZone, zoneOfAbbreviation } from '../time/zone-names.ts';
 
 export interface CrontabMistake {
   readonly message: string;
@@ -41,6 +42,9 @@ function variableMistake(line: string): CrontabMistake | undefined {
 function commandMistake(line: string, isSchedule: (text: string) => boolean): CrontabMistake | undefined {
   for (const form of [SIX_FIELDS, FIVE_FIELDS, DESCRIPTOR]) {
     const [, schedule = '', rest = ''] = form.exec(line) ?? [];
+    const zone = looksLikeZone(rest) ? rest : zoneOfAbbreviation(rest.toUpperCase());
+    if (zone !== undefined && isSchedule(`TZ=${zone} ${schedule}`))
+      return { message: 'has a time zone at its end', allowed: `a schedule such as 'TZ=${zone} ${schedule}'` };
     if (!isCommand(rest) || !isSchedule(schedule)) continue;
     const [, first = '', own = ''] = USER.exec(rest) ?? [];
     const user = isWellKnownUser(first) ? first : undefined;
@@ -68,8 +72,9 @@ export function isWellKnownUser(word: string): boolean {
   return USERS.test(word);
 }
 
-/** Distinguishes a command from a seventh field or a misspelled weekday. */
+/** Distinguishes a command from a seventh field, a misspelled weekday or an invalid cycle. */
 function isCommand(text: string): boolean {
+  if (/^every\s/i.test(text)) return false;
   if (/^(?:sun|mon|tue|wed|thu|fri|sat)[a-z]*(?:[-,/#]\S*)?(?:\s|$)/i.test(text)) return false;
   return /^[a-z_./~$([{"'\\!:]/i.test(text) && text.length > TYPO_LENGTH_MAX;
 }

@@ -66,11 +66,39 @@ function suggestion(zones: Zones, name: string): string | undefined {
   return zones.names.find((known) => known.toLowerCase().endsWith(`/${city}`)) ?? nearestName(name, zones.names);
 }
 
+/** Whether a word has the form of a zone name. The zone need not exist. */
+export function looksLikeZone(word: string): boolean {
+  return /^(?:UTC|(?:Africa|America|Asia|Atlantic|Australia|Etc|Europe|Indian|Pacific)\/[\w/+-]+)$/i.test(word);
+}
+
+/** Returns the zone that people usually mean by an abbreviation or offset in upper case, such as `CET` or `UTC+2`. */
+export function zoneOfAbbreviation(name: string): string | undefined {
+  return ABBREVIATIONS.get(name) ?? EVERYDAY_ABBREVIATIONS.get(name) ?? fixedOffset(name);
+}
+
 /** Converts `UTC+2` or `+02:00` to an IANA name. IANA inverts the sign: `Etc/GMT-2` is two hours ahead of UTC. */
 function fixedOffset(name: string): string | undefined {
   const [, sign, hours] = /^(?:UTC|GMT)?([+-])0?([1-9]|1[0-4])(?::?00)?$/i.exec(name) ?? [];
   return hours === undefined ? undefined : `Etc/GMT${sign === '+' ? '-' : '+'}${hours}`;
 }
+
+/** In a sentence, these mean a region's local time, although some of them are also the names of zones. */
+const EVERYDAY_ABBREVIATIONS: ReadonlyMap<string, string> = new Map([
+  ['CET', 'Europe/Berlin'],
+  ['CST', 'America/Chicago'],
+  ['CT', 'America/Chicago'],
+  ['EET', 'Europe/Athens'],
+  ['EST', 'America/New_York'],
+  ['ET', 'America/New_York'],
+  ['GMT', 'Europe/London'],
+  ['HST', 'Pacific/Honolulu'],
+  ['JST', 'Asia/Tokyo'],
+  ['MST', 'America/Denver'],
+  ['MT', 'America/Denver'],
+  ['PST', 'America/Los_Angeles'],
+  ['PT', 'America/Los_Angeles'],
+  ['WET', 'Europe/Lisbon'],
+]);
 
 /** Common abbreviations that Node does not know, or maps to a different zone. */
 const ABBREVIATIONS: ReadonlyMap<string, string> = new Map([

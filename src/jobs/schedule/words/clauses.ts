@@ -1,8 +1,11 @@
 /** Splits a phrase into clauses, which may come in any order. Every word must belong to a clause. */
 import { AND, listOf, MONTH, ORDINAL, rangesOf, TIME, TO, UnclearPhrase, WEEKDAY } from './vocabulary.ts';
+import { zoneQuestion } from './zone-question.ts';
 
 type ClauseName =
   | 'interval'
+  | 'cycle'
+  | 'start'
   | 'firstTime'
   | 'from'
   | 'to'
@@ -31,7 +34,9 @@ export function readClauses(phrase: string): Clauses {
   for (let rest = phrase; rest !== ''; ) {
     const match = firstMatch(rest);
     if (match === undefined)
-      throw new UnclearPhrase(`is not a complete schedule: '${rest.slice(0, 40)}' is not understood`);
+      throw (
+        zoneQuestion(rest) ?? new UnclearPhrase(`is not a complete schedule: '${rest.slice(0, 40)}' is not understood`)
+      );
     for (const [name, words] of Object.entries(match.groups ?? {})) {
       if (words === undefined) continue;
       if ((clauses[name] ?? words) !== words)
@@ -54,9 +59,15 @@ const DAYS = listOf(`(?:weekdays?|weekends?|${WEEKDAY}(?:${TO}${WEEKDAY})?)`);
 const DAY_NUMBER = `(?:${ORDINAL}|[0-9]{1,2})`;
 const YEAR = '(?:,? (?<year>[0-9]{4}))?';
 const PERIOD = '(?<period>day|week|month|quarter|year)';
+const DATE = `[0-9]{4}-[0-9]{2}-[0-9]{2}|(?:${MONTH} DAY|(?:the )?DAY (?:of )?${MONTH}),? [0-9]{4}`.replaceAll(
+  'DAY',
+  '[0-9]{1,2}(?:st|nd|rd|th)?',
+);
 
 const PATTERNS: readonly RegExp[] = [
   `(?:on |every )?(?:the )?(?<nth>${ORDINAL}(?:${AND}(?:the )?${ORDINAL})*) (?<nthDay>${WEEKDAY}|weekday)`,
+  `(?:once |of )?every (?<cycle>other (?:day|week)|[0-9]+ ?(?:d|days?|w|weeks?))(?!(?: and | )?${AMOUNT})`,
+  `(?:(?:counted )?from|(?:starting|beginning)(?: on| from)?) (?<start>${DATE})(?:t(?<times>${TIME}))?`,
   `(?:once |of )?every (?<interval>second|minute|hour|${AMOUNT}(?:(?: and | )?${AMOUNT})*)`,
   `the first time at (?<firstTime>${TIME})`,
   '(?:on |at )?(?<date>[0-9]{4}-[0-9]{2}-[0-9]{2})',

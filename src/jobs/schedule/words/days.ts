@@ -44,7 +44,10 @@ function writeImpliedDays(clauses: Clauses): string {
 function writeDaysOfMonth(clauses: Clauses): string {
   const { nth, nthDay = '', monthDays = '', period, dateMonth, months = dateMonth } = clauses;
   if (period === 'week' || (nth !== undefined && (period === 'day' || (period ?? months) === undefined)))
-    throw new UnclearPhrase('is that a day of the month?', 'the second Tuesday of the month at 9am');
+    throw new UnclearPhrase(
+      "is that a day of the month? For alternate weeks, write 'every other Tuesday'",
+      'the second Tuesday of the month at 9am',
+    );
   if (dateMonth !== undefined && (period === undefined ? clauses.year === undefined : period !== 'year'))
     throw new UnclearPhrase('every year, or once? Add "every year", or the year', 'every year on March 3 at 9am');
   const days = itemsOf(nth ?? monthDays).map((range) => range.split(new RegExp(TO)).map(readOrdinal).join('-'));

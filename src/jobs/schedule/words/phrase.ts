@@ -2,8 +2,10 @@
  * Translates a schedule in English, such as "weekdays at 9:00", into an expression. A phrase is understood as a whole
  * or not at all, and its meaning never depends on the current time.
  */
+import { SCHEDULE_LENGTH_MAX } from '../cron/parse-cron.ts';
 import { toGoDuration } from '../time/duration.ts';
 import { type Clauses, readClauses } from './clauses.ts';
+import { EVERY_OTHER_MONDAY, readCycle } from './cycles.ts';
 import { EVERY_DAY, writeDays } from './days.ts';
 import {
   followsClock,
@@ -14,7 +16,7 @@ import {
   writeListedTimes,
   writeTimes,
 } from './times.ts';
-import { itemsOf, MONTH, readMonths, readOrdinal, TIME, TO, UnclearPhrase } from './vocabulary.ts';
+import { itemsOf, MONTH, ORDINAL, readMonths, readOrdinal, TIME, TO, UnclearPhrase, WEEKDAY } from './vocabulary.ts';
 
 export type Phrase =
   /** `zone` is a zone or city in lower case. Neither it nor the expression has been validated. */
@@ -36,7 +38,13 @@ const PARTS_MAX = 5;
 
 /** Returns undefined if the text does not look like a phrase. Semicolons and line breaks separate several phrases. */
 export function readPhrase(text: string): Phrase | undefined {
-  if (text.length > LENGTH_MAX || !PHRASE.test(text) || EXPRESSION.test(text.trim())) return undefined;
+  // The patterns are slow on long texts.
+  const start = text.slice(0, SCHEDULE_LENGTH_MAX);
+  if (!PHRASE.test(start) || EXPRESSION.test(start.trim())) return undefined;
+  if (text.length > LENGTH_MAX) {
+    const allowed = `words of at most ${LENGTH_MAX} characters, or cron expressions of at most ${SCHEDULE_LENGTH_MAX}`;
+    return { type: 'unclear', message: `the text has ${text.length} characters`, allowed };
+  }
   const phrase = translated.get(text) ?? translateOrAsk(text);
   if (translated.size >= TRANSLATED_MAX) translated.clear();
   translated.set(text, phrase);
@@ -73,7 +81,13 @@ function translate(phrase: string): Phrase {
   if (parts.some((part) => (part.zone ?? zone) !== zone))
     throw new UnclearPhrase('all phrases share one time zone, which comes last');
   const lines = parts.map((part) => writeOnce(part) ?? writeInterval(part, parts.length === 1) ?? writeCron(part));
-  return { type: 'expression', expression: lines.join('\n'), ...(zone !== undefined && { zone }) };
+  const expression = lines.join('\n');
+  if (expression.length > SCHEDULE_LENGTH_MAX)
+    throw new UnclearPhrase(
+      `its cron expressions would have ${expression.length} characters, and the limit is ${SCHEDULE_LENGTH_MAX}`,
+      WORKING_HOURS,
+    );
+  return { type: 'expression', expression, ...(zone !== undefined && { zone }) };
 }
 
 const NUMBERS = 'one two three four five six seven eight nine ten eleven twelve'.split(' ');
@@ -82,6 +96,7 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
   [/\s*\n\s*/g, '; '],
   [/[\s()]+/g, ' '],
   [/ ?, ?(?!\d{3}\b)/g, ', '],
+  [/(?<=[a-z]): /g, ' '],
   [/–/g, '-'],
   [/ & /g, ' and '],
   [/(\d) ?([ap])\.?m\b\.?/g, '$1$2m'],
@@ -94,6 +109,11 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
   [/\bevery quarter(?: of an)?[ -]hour\b/g, 'every 15 minutes'],
   [/\b(?:daily|everyday)\b/g, 'every day'],
   [/\bannually\b/g, 'every year'],
+  [/\bevery 1 (month|quarter|year)s?\b/g, 'every $1'],
+  [/\b(?:fortnightly|(?:every|once a) fortnight)\b/g, 'every other week'],
+  [/\bevery other (minute|hour)\b/g, 'every 2 $1s'],
+  [/\bevery other (morning|afternoon|evening|night)\b/g, 'every other day $1'],
+  [new RegExp(`\\b(?:on )?(?:every other|alternate) (?=(?:${WEEKDAY}|weekends?)\\b)`, 'g'), 'every other week on '],
   [/\b(minute|hour|night|week|month|quarter|year)ly\b/g, 'every $1'],
   [/\bonce (?:an?|per) (second|minute|hour)\b/g, 'every $1'],
   [/\bevery (morning|afternoon|evening|night)\b/g, 'every day $1'],
@@ -110,19 +130,49 @@ function normalize(text: string): string {
   return SYNONYMS.reduce((phrase, [pattern, replacement]) => phrase.replace(pattern, replacement), withDigits);
 }
 
-const QUESTIONS: readonly (readonly [pattern: RegExp, question: string, example: string])[] = [
+type Question = readonly [pattern: RegExp, question: string, example: string];
+
+const BUSINESS_DAY = '(?:business |working |work ?)days?\\b';
+
+/** Only a calendar knows the holidays, so the first or last business day of a period is a day that `on_closed` moves. */
+function businessDayQuestions(period: string): readonly Question[] {
+  const ends = [
+    ['first', '(?:first|1st)', 'next'],
+    ['last', '(?<!(?:to|second|third|2nd|3rd)[ -])last', 'previous'],
+  ];
+  return ends.map(([end, pattern, direction]) => [
+    new RegExp(`^(?=.*\\b${pattern} ${BUSINESS_DAY})${period === 'month' ? '' : `.*${period}`}`),
+    `do holidays count? To skip them, use 'the ${end} day of the ${period} at 9am' with on_closed: ${direction} and a calendar of weekends and holidays. To skip only weekends, write 'weekday'`,
+    `the ${end} weekday of the ${period} at 9am`,
+  ]);
+}
+
+const QUESTIONS: readonly Question[] = [
+  [
+    /\bevery (?:other|\d+ (?:day|week)).*\b(?:today|tonight|tomorrow|next|this|now)\b/,
+    'would mean other days whenever it is saved: from which date?',
+    EVERY_OTHER_MONDAY,
+  ],
   [
     /\b(?:today|tonight|tomorrow|next|now)\b|^in (?:an?|\d{1,3}) ?[a-z]/,
     'would mean another time whenever it is saved: on which date?',
     'once on 2030-01-31 at 3pm',
   ],
   [/\bevery (?:other|\d+) (?:month|year)/, 'in which months?', 'on the 1st in January and July at 9am'],
-  [
-    /\bevery other\b|\bfortnight|\bbi-?(?:every|week|month)/,
-    'at what interval, and when is the first run?',
-    'every 2 weeks from 2030-01-08T09:00',
-  ],
+  [/\bbi-?month|\bbi-every month/, 'twice a month, or in which months?', 'on the 1st and 15th at 9am'],
+  [/\bevery other (?!(?:day|week)\b)|\bbi-?(?:every|week)/, 'at what interval, and on which days?', EVERY_OTHER_MONDAY],
   [/\b(?:business|office|working|work) hours\b/, 'which hours and days are those?', WORKING_HOURS],
+  [
+    new RegExp(`${BUSINESS_DAY} (?:of|in) (?:the|every) week\\b`),
+    'on which day of the week? A calendar and on_closed move it to the next or previous business day',
+    'Fridays at 9am',
+  ],
+  ...['quarter', 'year', 'month'].flatMap(businessDayQuestions),
+  [
+    new RegExp(`${BUSINESS_DAY}.*\\b(?:month|quarter|year|before|after)|(?:${ORDINAL}) ${BUSINESS_DAY}`),
+    'business days cannot be counted: is a fixed day enough? A calendar and on_closed move it to the next or previous business day',
+    'monthly on the 3rd at 9am',
+  ],
   [
     /\b(?:business |working |work ?|holi)days?\b/,
     'do you mean weekdays, from Monday to Friday? To skip holidays, add a calendar',
@@ -184,17 +234,20 @@ function writeOnce(clauses: Clauses): string | undefined {
 
 /** An `@every` cannot be combined with other lines. */
 function writeInterval(clauses: Clauses, isAlone: boolean): string | undefined {
-  const { interval } = clauses;
-  if (!isAlone || interval === undefined || !hasOnly(clauses, 'interval')) return undefined;
+  // Without a time, a day or a start date, "every 2 weeks" is a fixed interval.
+  const { interval = clauses.cycle } = clauses;
+  if (!isAlone || interval === undefined || interval.startsWith('other')) return undefined;
+  if (!hasOnly(clauses, 'interval') && !hasOnly(clauses, 'cycle')) return undefined;
   return followsClock(intervalSeconds(interval))
     ? undefined
     : `@every ${toGoDuration(withAmount(interval)) ?? interval}`;
 }
 
-function writeCron(clauses: Clauses): string {
+function writeCron(given: Clauses): string {
+  const { clauses, cycle } = readCycle(given);
   const { count, period, year } = clauses;
   const days = writeDays(clauses);
-  const times = readTimes(clauses, days === EVERY_DAY);
+  const times = readTimes(clauses, days === EVERY_DAY && cycle === undefined);
   if (count !== undefined && readCount(count) !== new Set(times).size * daysPerPeriod(clauses))
     throw period === 'day'
       ? new UnclearPhrase(`${count} a day, at which times?`, 'every day at 9am and 5pm')
@@ -202,6 +255,7 @@ function writeCron(clauses: Clauses): string {
   const fields = clauses.times === undefined ? writeTimes(times) : writeListedTimes(times);
   return fields
     .map((time) => (year === undefined ? `${time.replace(/^0 /, '')} ${days}` : `${time} ${days} ${year}`))
+    .map((line) => (cycle === undefined ? line : `${line} ${cycle}`))
     .join('\n');
 }
 

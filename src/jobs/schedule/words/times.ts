@@ -44,10 +44,15 @@ function repeatedTimes(clauses: Clauses, isEveryDay: boolean): readonly number[]
   const { interval = 'hour', minutes, from, to, firstTime } = clauses;
   const step = intervalSeconds(interval);
   if (step === 0) throw new UnclearPhrase('the interval must be whole seconds');
-  if (step >= DAY_SECONDS) throw new UnclearPhrase('when is the first run?', `every ${interval} from 2030-01-08T09:00`);
+  if (step % DAY_SECONDS === 0)
+    throw new UnclearPhrase('is that a number of days, at a local time?', 'every 2 days at 9am');
+  if (step > DAY_SECONDS) throw new UnclearPhrase('when is the first run?', `every ${interval} from 2030-01-08T09:00`);
   if (clauses.times !== undefined) throw new UnclearPhrase('has an interval and a time: which applies?', TWO_SCHEDULES);
   if (clauses.dayPart !== undefined || (from === undefined && DAY_SECONDS % step !== 0))
-    throw new UnclearPhrase('from when to when on each day?', `every ${interval} from 9am to 5pm`);
+    throw new UnclearPhrase(
+      'from when to when on each day?',
+      step % 60 === 0 ? `every ${interval} from 9am to 5pm` : WORKING_HOURS,
+    );
 
   const [first = 0, last = DAY_SECONDS - 1] = readClockTimes([from ?? firstTime, to].flatMap((word) => word ?? []));
   if (firstTime !== undefined && (first >= step || (from ?? minutes) !== undefined))

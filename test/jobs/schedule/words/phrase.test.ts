@@ -39,7 +39,7 @@ test('an ambiguous phrase gets a question, with an example that is understood', 
     'nightly',
     'weekly at 9am',
     'biweekly',
-    'every other week on tuesday at 9am',
+    'every other week at 9am',
     'every second Tuesday',
     'every second weekend',
     'every second last Friday of the month',
@@ -49,7 +49,7 @@ test('an ambiguous phrase gets a question, with an example that is understood', 
     'every 5 minutes; weekdays only',
     'daily at 9am\nexcept weekends',
     'hourly except Sunday from 2am to 4am',
-    'every 2 days at 9am',
+    'every 2 days on Monday at 9am',
     'every 3 months',
     'monthly on Monday',
     'Friday the 13th',
@@ -119,6 +119,10 @@ test("a schedule's description is read as the same times, or is refused", SLOW, 
     { arbitrary: cron, weight: 6 },
     fc.tuple(cron, cron).map((lines) => lines.join('\n')),
     interval,
+    fc
+      .tuple(cron, fc.constantFrom('2 weeks', '3 days', '5 weeks from 2030-03-06', '10 days from 2030-03-06'))
+      .map((parts) => parts.join(' every '))
+      .filter((text) => parseSchedule(text).type === 'schedule'),
     fc.constantFrom('@manually', '@reboot', '@at 2031-03-03T15:00:07+01:00', '*/10 * * * * *', '* * * * * *'),
   );
   const context = { zone: UTC, anchorMs: 7_000 };
