@@ -100,13 +100,12 @@ const EXTENDED = {
     debian: SYSTEM_TOOLS,
   },
   'old-releases': {
-    about: 'rolling upgrades from earlier releases, and the differential test against four',
+    about: 'rolling upgrades from earlier releases, and the differential test against five',
     items: [
       against('9c52d5a6', 'integration/upgrade-from'),
-      against('887c6b13', 'integration/upgrade-hold'),
-      against('b4f45f00', 'integration/upgrade-hold'),
+      ...['887c6b13', 'b4f45f00', 'a4a1ec50'].map((commit) => against(commit, 'integration/upgrade-hold')),
       ...['integration/upgrade-from', 'differential/differential', 'released/client-types'].flatMap((file) =>
-        ['5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00'].map((commit) => against(commit, file)),
+        ['5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00', 'a4a1ec50'].map((commit) => against(commit, file)),
       ),
     ],
   },

@@ -23,6 +23,7 @@ const OWED_JOIN_WAS_UNNEEDED: IntendedDifference = {
 
 /** By release. */
 export const INTENDED_DIFFERENCES: Readonly<Record<string, readonly IntendedDifference[]>> = {
+  '841d5fd0': [],
   a4a1ec50: [OWED_JOIN_WAS_UNNEEDED],
   b4f45f00: [OWED_JOIN_WAS_UNNEEDED, OLDER_CYCLE_DISPLACED_NEWER],
   '887c6b13': [OWED_JOIN_WAS_UNNEEDED, OLDER_CYCLE_DISPLACED_NEWER],

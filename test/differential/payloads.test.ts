@@ -124,11 +124,7 @@ for (const flags of [[], ['--literal-payloads']])
       outcomesOn(context, undefined, flags),
     ]);
 
-    // 0.15.0 ignored an invalid body, and started the run without its payload.
-    const invalid = TEXTS.flatMap((text, at) => (isJson(`{"payload":${text}}`) ? [] : `run ${at}`));
-    for (const [name, outcome] of released)
-      if (invalid.includes(name)) assert.match(String(current.get(name)), /^the body is not JSON/, name);
-      else assert.deepEqual([name, current.get(name)], [name, outcome]);
+    for (const [name, outcome] of released) assert.deepEqual([name, current.get(name)], [name, outcome]);
   });
 
 test('a list that the release accepted in several parts is recognised when it is repeated', async () => {

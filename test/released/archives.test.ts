@@ -10,18 +10,20 @@ import { openLevelStorage } from '../../src/store/level-storage.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
-/** The archive, an entry, and the row hash to which a4a1ec50 replays it. */
+/** A release, its archive, an entry, and the row hash to which the release replays it. */
 const POINTS = [
-  ['backups', 281, 1271907181],
-  ['backups', 344, 1967233488],
-  ['kiosk', 16, 1399815092],
+  ['a4a1ec50', 'backups', 281, 1271907181],
+  ['a4a1ec50', 'backups', 344, 1967233488],
+  ['a4a1ec50', 'kiosk', 16, 1399815092],
+  ['841d5fd0', 'backups', 553, 483483981],
+  ['841d5fd0', 'backups', 596, 3688226735],
 ] as const;
 
-for (const [archive, untilIndex, hash] of POINTS)
-  test(`the archive "${archive}" of release a4a1ec50 replays to the released rows at entry ${untilIndex}`, async (t) => {
+for (const [commit, archive, untilIndex, hash] of POINTS)
+  test(`the archive "${archive}" of release ${commit} replays to the released rows at entry ${untilIndex}`, async (t) => {
     const folder = await temporaryDirectory();
-    execFileSync('tar', ['xzf', join(projectRoot(), 'test/released/data-a4a1ec50-single.tgz'), '-C', folder]);
-    const [span] = await readSpans(openFolderStore(join(folder, 'a4a1ec50', archive)));
+    execFileSync('tar', ['xzf', join(projectRoot(), `test/released/data-${commit}-single.tgz`), '-C', folder]);
+    const [span] = await readSpans(openFolderStore(join(folder, commit, archive)));
     const storage = await openLevelStorage(join(folder, 'state'));
     t.after(() => storage.close());
     const options = { openStorage: async () => storage, onProgress() {}, warn: assert.fail };

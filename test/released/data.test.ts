@@ -10,7 +10,7 @@ import { gunzipSync } from 'node:zlib';
 import { connect, type NatsConnection } from 'nats';
 import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
-import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { carillon, type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type ApiClient, assertNoGaps, type Fire } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
 import { bundledNatsServer, findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
@@ -23,7 +23,9 @@ import {
   assertAnswers,
   assertFormat2Content,
   assertInterruptedWork,
+  assertMatches,
   assertNatsLogins,
+  assertResultsAndKeys,
   drainFormat2,
   type Format2Content,
 } from './format-2-content.ts';
@@ -36,6 +38,14 @@ import {
   type Level14Content,
 } from './level-14-content.ts';
 import { assertStep, drainLevel15, type Level15Content, startInboxes } from './level-15-content.ts';
+import {
+  assertIncidents,
+  assertLevel16Content,
+  assertReplayed,
+  continueIncidents,
+  drainLevel16,
+  type Level16Content,
+} from './level-16-content.ts';
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 import { startReceivers } from './stored-receivers.ts';
@@ -172,7 +182,7 @@ test('a server opens the data and incidents that release a4a1ec50 stored, and fi
     Pick<Level13Content, 'problems'> &
     Pick<Level14Content, 'receivers'> &
     Level15Content;
-  const inboxes = await startInboxes(t, content);
+  const inboxes = await startInboxes(t, content.use_level_15);
   const { server } = await startWithStreams(t, released, 'a4a1ec50', inboxes.environment);
   const api = apiClientOf(server);
 
@@ -189,7 +199,12 @@ for (const name of ['a restore to the end', 'a restore to a point in time'])
     const released = await unpack('data-a4a1ec50-single');
     const content = released.content as Level15Content;
     await rm(join(released.folder, 'a4a1ec50/single'), { recursive: true });
-    const { server } = await startWithStreams(t, released, 'a4a1ec50', (await startInboxes(t, content)).environment);
+    const { server } = await startWithStreams(
+      t,
+      released,
+      'a4a1ec50',
+      (await startInboxes(t, content.use_level_15)).environment,
+    );
     const steps = content.replays[name] ?? [];
     const flags = /backups (.*) --url/.exec(steps[1]?.run ?? '')?.[1] ?? assert.fail('no recorded restore');
 
@@ -200,6 +215,96 @@ for (const name of ['a restore to the end', 'a restore to a point in time'])
     assert.equal((await server.stop()).code, 0);
   });
 
+test('a server opens the data, incidents and restored runs that release 841d5fd0 stored, and finishes its work', async (t) => {
+  const released = await unpack('data-841d5fd0-single');
+  const content = { ...EMPTY_CONTENT, ...released.content } as unknown as Format2Data &
+    Pick<Level13Content, 'problems'> &
+    Pick<Level14Content, 'receivers'> &
+    Level16Content;
+  const inboxes = await startInboxes(t, content.use_level_16);
+  const { server } = await startWithStreams(t, released, '841d5fd0', inboxes.environment);
+  const api = apiClientOf(server);
+
+  assertReceivers((await api.call('GET', '/v1/messages')).body, content.receivers);
+  await assertFormat2Data(content, released.moving, api);
+  await assertProblems(content, api);
+  await assertResultsAndKeys(content, api);
+  await assertLevel16Content(content, api);
+  await drainLevel16(content, api);
+  await continueIncidents(content, api, inboxes);
+
+  assert.equal((await server.stop()).code, 0);
+});
+
+test('the archive and the backup of release 841d5fd0 pass verification and a restore drill', async () => {
+  const { folder, content } = await unpack('data-841d5fd0-single');
+
+  for (const { run = '', prints } of (content as Level16Content).replays['the archive alone'] ?? assert.fail()) {
+    const { code, out, error } = await carillon(wordsOf(run, folder));
+
+    assert.equal(code, 0, error);
+    if (prints !== undefined) assertMatches(JSON.parse(out), prints, run);
+  }
+});
+
+for (const name of ['a restore to the end', 'a restore of an ordinary backup'])
+  test(`the backups of release 841d5fd0 allow ${name}`, async (t) => {
+    const released = await unpack('data-841d5fd0-single');
+    await rm(join(released.folder, '841d5fd0/single'), { recursive: true });
+
+    const server = await replayLevel16(t, released, name);
+
+    assert.equal((await server.stop()).code, 0);
+  });
+
+test('the purges and the deletion of release 841d5fd0 can be undone, also the purge that followed a restart', async (t) => {
+  const released = await unpack('data-841d5fd0-single');
+  const archive = join(released.folder, '841d5fd0/backups');
+  const flags = ['--backup-dir', archive, '--backup-continuous'];
+  const server = await replayLevel16(t, released, 'late incidents, a purge and a deleted job', flags);
+  const api = apiClientOf(server);
+  // `queue purge` prints this command.
+  const { body: purge } = await api.call('GET', '/v1/queues/purged-later/purge');
+  const asOf = new Date(Date.parse(String(purge['started_at'])) - 1).toISOString();
+
+  const { code, error } = await server.cli('restore', archive, '--job', 'purged-later', '--as-of', asOf);
+
+  assert.equal(code, 0, error);
+  await assertStep({ answers: { '/v1/queues/purged-later?consistent=true': { waiting: 2 } } }, api);
+  await assertStep({ post: '/v1/jobs/purged-later/resume', drain: { 'purged-later': ['first', 'second'] } }, api);
+  assert.equal((await server.stop()).code, 0);
+});
+
+/** Starts a server, and runs the recorded steps. */
+async function replayLevel16(
+  t: TestContext,
+  released: ReleasedData,
+  name: string,
+  flags: readonly string[] = [],
+): Promise<DevNode> {
+  const { replays, use_level_16: sent } = released.content as Level16Content;
+  const inboxes = await startInboxes(t, sent);
+  const { server } = await startWithStreams(t, released, '841d5fd0', inboxes.environment, flags);
+  for (const step of replays[name] ?? assert.fail(name)) {
+    if (step.run !== undefined) {
+      const { code, error } = await server.cli(...wordsOf(step.run, released.folder));
+      assert.equal(code, 0, error);
+    }
+    await assertReplayed(step, apiClientOf(server));
+    await assertIncidents(sent, inboxes, step.incidents);
+  }
+  return server;
+}
+
+/** The arguments of a recorded command of 841d5fd0, with absolute paths and without its URL. */
+function wordsOf(line: string, folder: string): readonly string[] {
+  const words = line
+    .replace(/ --url \S+/, '')
+    .split(' ')
+    .slice(2);
+  return words.map((word) => (word.startsWith('841d5fd0/') ? join(folder, word) : word));
+}
+
 type Format2Data = Content & AdminContent & Backlog & Format2Content;
 type Environment = Readonly<Record<string, string>>;
 
@@ -208,12 +313,13 @@ async function startWithStreams(
   released: ReleasedData,
   commit: string,
   environment: Environment = {},
+  flags: readonly string[] = [],
 ): Promise<{ server: DevNode; publisher: NatsConnection }> {
   const config = `jetstream { store_dir: "${join(released.folder, commit, 'streams')}" }`;
   const nats = await startNatsServer({ config, binary: await bundledNatsServer() });
   const publisher = await connect({ servers: `127.0.0.1:${nats.port}`, token: nats.token });
   t.after(() => publisher.close().finally(() => nats.stop()));
-  const server = (await released.start(nats.url, environment))[0] as DevNode;
+  const server = (await released.start(nats.url, environment, flags))[0] as DevNode;
   await until('the server is ready', () => isReady(server), READY_MS_MAX);
   return { server, publisher };
 }
@@ -238,7 +344,7 @@ interface ReleasedData {
   /** The address of the built-in NATS, if the set uses it. */
   readonly natsAddress: string;
   /** Starts the nodes with the recorded commands, on free ports. */
-  start(natsUrl?: string, environment?: Environment): Promise<readonly DevNode[]>;
+  start(natsUrl?: string, environment?: Environment, flags?: readonly string[]): Promise<readonly DevNode[]>;
 }
 
 async function unpack(name: string, script: 'start' | 'restore' = 'start'): Promise<ReleasedData> {
@@ -259,8 +365,8 @@ async function unpack(name: string, script: 'start' | 'restore' = 'start'): Prom
     folder,
     natsAddress,
     needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
-    start: (natsUrl = '', environment = {}) =>
-      Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment))),
+    start: (natsUrl = '', environment = {}, flags = []) =>
+      Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags))),
   };
 }
 
@@ -270,6 +376,7 @@ async function startAsListed(
   folder: string,
   natsUrl: string,
   environment: Environment,
+  flags: readonly string[],
 ): Promise<DevNode> {
   const [kind, ...args] = line
     .replace(/ &( +#.*)?$/, '')
@@ -283,7 +390,7 @@ async function startAsListed(
   const path = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
   const node = await startNode(kind, {
     directory: join(folder, directory),
-    args,
+    args: [...args, ...flags],
     environment: { ...path, ...environment },
     workingDirectory: folder,
   });

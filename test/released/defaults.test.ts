@@ -18,7 +18,7 @@ type Defaults = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 /** The conversion to data format 2 replaces these with the job's index of active runs. */
 const CONVERTED = ['status.openHead', 'status.delayedHead', 'status.keysHead', 'status.pendingRuns'];
 
-for (const commit of ['0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00', 'a4a1ec50']) {
+for (const commit of ['0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00', 'a4a1ec50', '841d5fd0']) {
   test(`the default values that release ${commit} omitted from stored rows are unchanged and in the same order`, () => {
     const file = join(projectRoot(), 'test/released', commit, 'defaults.json');
     const released = JSON.parse(readFileSync(file, 'utf8')) as Defaults;

@@ -13,7 +13,7 @@ import { type Checkpoint, readLogs, replay } from './replay.ts';
 
 const { loadStateMachine } = await import(packageFile('dist/format-1/server.js'));
 
-for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00', 'a4a1ec50'])
+for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00', 'a4a1ec50', '841d5fd0'])
   test(`the indexes find the same failures as a full scan in the data of ${build}`, async () => {
     const isFormat1 = build === 'a339be8' || build === '5c8facfa';
     const machine = isFormat1 ? await loadStateMachine() : { apply, State, decodeCommand };
@@ -21,8 +21,8 @@ for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00', 'a
 
     for (const log of readLogs(build)) {
       const indexes = [log.hashes[log.hashes.length >> 1]?.index, log.hashes.at(-1)?.index];
-      // Halfway through this release's second log, a restore has loaded only some of the rows.
-      if (build === 'a4a1ec50') indexes.shift();
+      // Halfway through these releases' second logs, a restore has loaded only some of the rows.
+      if (build === 'a4a1ec50' || build === '841d5fd0') indexes.shift();
       await replay(machine, log, async (checkpoint) => {
         if (!indexes.includes(checkpoint.state.meta.appliedIndex)) return;
         const storage = isFormat1 ? await convertedStorage(checkpoint) : flushedStorage(checkpoint);

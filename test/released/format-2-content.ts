@@ -52,22 +52,26 @@ export async function assertAnswers(released: Format2Content, api: ApiClient): P
     if (!hasExpired(released.lapses, path)) await assertResponse(api, path, answer);
 }
 
-export async function assertFormat2Content(released: Format2Content, api: ApiClient): Promise<void> {
+export async function assertResultsAndKeys(released: Format2Content, api: ApiClient): Promise<void> {
   for (const [id, digest] of Object.entries(released.large_results)) {
     const [attempt] = (await api.call('GET', `/v1/runs/${id}`)).body['executions'] as Item[];
     assert.equal(digestOf(attempt?.['result']), digest);
   }
-  for (const [query, ids] of Object.entries(released.searches))
-    assertMatches(
-      await readPages(api, `/v1/search?${query}`),
-      ids.map((id) => ({ run: { id } })),
-      query,
-    );
   for (const [key, ids] of Object.entries(released.by_key))
     assertMatches(
       await readPages(api, `/v1/runs?key=${key}`),
       ids.map((id) => ({ id })),
       key,
+    );
+}
+
+export async function assertFormat2Content(released: Format2Content, api: ApiClient): Promise<void> {
+  await assertResultsAndKeys(released, api);
+  for (const [query, ids] of Object.entries(released.searches))
+    assertMatches(
+      await readPages(api, `/v1/search?${query}`),
+      ids.map((id) => ({ run: { id } })),
+      query,
     );
   const headers = { Authorization: `Bearer ${released.metrics_token}` };
   for (const [path, status] of Object.entries({ '/metrics': 200, '/v1/jobs': 403 }))

@@ -36,7 +36,7 @@ interface SentWork {
   readonly held: ByName<string>;
 }
 
-const CREATED: RetryOptions = { status: 201 };
+export const CREATED: RetryOptions = { status: 201 };
 export const ACCEPTED: RetryOptions = { status: 202 };
 
 export async function assertLevel14Content(content: Level14Content, api: ApiClient): Promise<void> {

@@ -31,7 +31,7 @@ export interface Level15Content extends Content {
   };
 }
 
-interface RestoreStep {
+export interface RestoreStep {
   readonly run?: string;
   readonly post?: string;
   readonly answers?: ByName<unknown>;
@@ -45,27 +45,30 @@ interface Event {
   readonly run: { readonly id: string };
 }
 
-interface Inboxes {
+export interface Inboxes {
   readonly environment: ByName<string>;
   /** Waits for at least `count` different events. */
   eventsAt(path: string, count: number): Promise<readonly Event[]>;
+  bodiesAt(path: string): readonly string[];
   mailTo(address: string): Promise<unknown>;
 }
 
 export async function startInboxes(
   context: TestContext,
-  { use_level_15: { ports } }: Level15Content,
+  { ports }: Pick<Level15Content['use_level_15'], 'ports'>,
 ): Promise<Inboxes> {
   const [site, mail] = [await startWebReceiver(() => [200, '']), await startMailServer()];
   context.after(() => Promise.all([site.close(), mail.close()]));
+  const bodiesAt = (path: string) => site.requests.filter((one) => one.path === path).map(({ body }) => body);
   return {
     environment: redirecting({ [ports[0]]: Number(new URL(site.url).port), [ports[1]]: mail.port }),
     eventsAt: (path, count) =>
       until(`${count} events at ${path}`, async () => {
-        const events = site.requests.filter((one) => one.path === path).map(({ body }): Event => JSON.parse(body));
+        const events = bodiesAt(path).map((body): Event => JSON.parse(body));
         const unique = new Map(events.map((event) => [event.id, event]));
         return unique.size < count ? undefined : [...unique.values()];
       }),
+    bodiesAt,
     mailTo: (address) => until('an email', async () => mail.mails.find(({ to }) => to.includes(address))),
   };
 }
@@ -73,10 +76,7 @@ export async function startInboxes(
 /** Runs the backlog, to check state that no response exposes. */
 export async function drainLevel15(content: Level15Content, api: ApiClient, inboxes: Inboxes): Promise<void> {
   const { use_level_15: sent } = content;
-  for (const [path, pieces] of Object.entries(content.texts)) {
-    const { text } = await api.call('GET', path);
-    for (const piece of pieces) assert.ok(text.includes(piece), `${path} lacks ${piece}`);
-  }
+  await assertTexts(content, api);
   await api.call('POST', '/v1/resume?all=true');
   await assertNotifications(content, api, inboxes);
   for (const [job, payload, state, codes] of sent.exit_codes)
@@ -93,6 +93,13 @@ export async function drainLevel15(content: Level15Content, api: ApiClient, inbo
   for (const [post, mail] of sent.restored_job.steps) await assertStep({ post, drain: { mail } }, api);
   if (!hasExpired(content.lapses, 'joins')) await finishJoins(content, api);
   assert.doesNotMatch((await api.call('GET', '/metrics')).text, /^carillon_damaged/m);
+}
+
+export async function assertTexts({ texts }: Pick<Level15Content, 'texts'>, api: ApiClient): Promise<void> {
+  for (const [path, pieces] of Object.entries(texts)) {
+    const { text } = await api.call('GET', path);
+    for (const piece of pieces) assert.ok(text.includes(piece), `${path} lacks ${piece}`);
+  }
 }
 
 export async function assertStep(
@@ -118,7 +125,7 @@ async function assertNotifications(
     late.map(({ happening, run }) => [happening, run.id]),
     sent.deliveries,
   );
-  for (const job of ['resolved', 'recovered', 'open-failure', 'deadline']) await succeed(api, job);
+  for (const job of ['resolved', 'recovered', 'open-failure', 'deadline']) await runOnWorker(api, job);
   await api.call('DELETE', '/v1/jobs/open-backlog');
   for (const [path, ends] of Object.entries(sent.incidents)) {
     const events = await inboxes.eventsAt(path, ends.length);
@@ -131,7 +138,7 @@ async function assertNotifications(
 async function finishJoins({ use_level_15: { joins } }: Level15Content, api: ApiClient): Promise<void> {
   await drain(api, 'half-right', 1, 1, { result: 'right' });
   await drain(api, 'early-right', 1, 1, { error: 'the original fails' });
-  for (const job of ['blocked-right', 'done-right']) await succeed(api, job, { result: 'new right' });
+  for (const job of ['blocked-right', 'done-right']) await runOnWorker(api, job, { result: 'new right' });
   for (const [job, results] of Object.entries(joins)) {
     const tasks = await drain(api, job, results.length, 50);
     assert.deepEqual(
@@ -142,7 +149,8 @@ async function finishJoins({ use_level_15: { joins } }: Level15Content, api: Api
   }
 }
 
-async function succeed(api: ApiClient, job: string, outcome: ByName<unknown> = {}): Promise<void> {
+/** The run succeeds unless `outcome` has an error. */
+export async function runOnWorker(api: ApiClient, job: string, outcome: ByName<unknown> = {}): Promise<void> {
   await api.call('POST', `/v1/jobs/${job}/run?wait=false`, ACCEPTED);
   await drain(api, job, 1, 1, outcome);
 }

@@ -43,7 +43,17 @@ interface OperationContract {
   readonly fields: readonly string[];
 }
 
-for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00', 'a4a1ec50'])
+for (const commit of [
+  'b34cc85',
+  '0bc3d6cc',
+  '9c52d5a6',
+  '5c8facfa',
+  'b9ba543a',
+  '887c6b13',
+  'b4f45f00',
+  'a4a1ec50',
+  '841d5fd0',
+])
   suite(commit, () => testContract(readContract(commit)));
 
 test('each job field that the latest release lacks needs a higher feature level than it has', () => {

@@ -143,7 +143,7 @@ test('an expected failure excuses only its own rule, in its own circumstance', (
 test('the faults of the previous release are not excused in a later one', () => {
   assert.equal(
     LATEST_RELEASE,
-    'a4a1ec50',
+    '841d5fd0',
     'revise `previous-release`, `previous-level`, `hasOldNodes` and `rollsBack`',
   );
 });
