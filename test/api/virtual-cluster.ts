@@ -153,6 +153,17 @@ export class VirtualCluster {
     await this.settled(backend.catchUp().then(() => backend.refreshFacts()));
   }
 
+  /** After a restart, `start` returns before the nodes can run jobs again. */
+  async untilSessionsOpen(): Promise<void> {
+    await this.#until(() =>
+      [...this.servers, ...this.#agents].every(({ id, running }) => {
+        const row = this.state.get(keys.node(id));
+        return row?.isOpen === true && row.boot === running?.self.boot;
+      }),
+    );
+    await this.settled(this.context.backend.catchUp());
+  }
+
   /** Crashes the leader, and starts it again once another server leads. */
   async failOver(): Promise<void> {
     const old = this.server;

@@ -1,6 +1,7 @@
 /** A virtual cluster for tests of workflow runs. Attempts succeed after 10 ms, unless their job is `failing` or `slow`. */
 import assert from 'node:assert/strict';
 import type { WholeWorkflowRun, WorkflowRun } from '../../src/api/workflows/schemas.ts';
+import { startWithPast } from '../helpers/cluster-past.ts';
 import { at, type Reply } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -26,7 +27,7 @@ export async function workflowFixture(jobs: Record<string, object>, level?: numb
     outcome: failing.has(job) ? 'failed' : 'succeeded',
     outputBytes: 0,
   });
-  await cluster.start();
+  await startWithPast(cluster);
   const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
     (await cluster.send([{ method, url, body, headers }]))[0] as Reply;
   /** Sends a request that must succeed, and returns the response body. */

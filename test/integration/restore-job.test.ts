@@ -11,18 +11,18 @@ import { openBackup } from '../../src/backup/backup-file.ts';
 import { backupName } from '../../src/backup/backup-store.ts';
 import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
-import { carillon, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { carillon, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 import { bySize } from '../helpers/size.ts';
 import { eventually } from '../helpers/stream-job.ts';
 
 const DELAYED = bySize({ quick: 200, all: 200, long: 100_000 });
 const directory = await temporaryDirectory();
 const [store, file] = [join(directory, 'store'), join(directory, 'backup.gz')];
-const node = await startDevNode({ args: ['--backup-dir', store, '--backup-continuous'] });
+const node = await startNodeWithPast({ args: ['--backup-dir', store, '--backup-continuous'] });
 after(() => node.stop());
 before(async () => {
   await call('POST', 'jobs', { name: 'tick', schedule: '* * * * * *', command: 'true', start_within: '1m' });
-  await eventually(0, async () => (await node.cli('backup', 'show', store)).code);
 });
 
 test('waiting runs continue in order, failures keep their error, and a repeat after they have run adds nothing', async () => {

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type DevNode, type ProcessResult, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 
 /** Returns each job's command, concurrency limits and pause reason. */
 async function jobsOf(node: DevNode): Promise<Readonly<Record<string, unknown>>> {
@@ -22,7 +23,7 @@ function expectSuccess({ code, out, error }: ProcessResult): string {
 }
 
 test("a backup's jobs are added to a running cluster, and overwrite existing ones only with --replace", async (t) => {
-  const [source, target] = await Promise.all([startDevNode(), startDevNode()]);
+  const [source, target] = await Promise.all([startDevNode(), startNodeWithPast()]);
   t.after(() => Promise.all([source.stop(), target.stop()]));
   const job = { schedule: '@yearly', command: 'true' };
   await source.call('PUT', '/v1/limits/db?units=4');
@@ -51,7 +52,7 @@ test("a backup's jobs are added to a running cluster, and overwrite existing one
 });
 
 test('calendars are restored with the jobs that use them, and existing ones are kept by default', async (t) => {
-  const [source, target] = await Promise.all([startDevNode(), startDevNode()]);
+  const [source, target] = await Promise.all([startDevNode(), startNodeWithPast()]);
   t.after(() => Promise.all([source.stop(), target.stop()]));
   const closed = { feasts: ['12-25'], nights: ['mon-fri 18:00-24:00'], same: ['01-01'], unused: ['05-01'] };
   for (const [name, days] of Object.entries(closed))
@@ -80,7 +81,7 @@ test('calendars are restored with the jobs that use them, and existing ones are 
 });
 
 test('--prune counts the schedules of a renamed queue, and restore --schedules brings them back', async (t) => {
-  const node = await startDevNode();
+  const node = await startNodeWithPast();
   t.after(() => node.stop());
   const path = '/v1/queues/report/schedules';
   const save = (...schedules: object[]) => node.call('PUT', path, { body: { schedules } });
@@ -118,7 +119,7 @@ test('--prune counts the schedules of a renamed queue, and restore --schedules b
 });
 
 test('restored intervals keep their next times, also when they are saved again or replace newer ones', async (t) => {
-  const node = await startDevNode();
+  const node = await startNodeWithPast();
   t.after(() => node.stop());
   const path = '/v1/queues/renew/schedules';
   const save = async (next?: string): Promise<void> => {

@@ -3,12 +3,12 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
-import { eventually } from '../helpers/stream-job.ts';
+import { temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 
 test('the printed commands undo `apply --prune`, and run the times that passed meanwhile', async (t) => {
   const folder = await temporaryDirectory();
-  const node = await startDevNode({ args: ['--backup-dir', join(folder, 'backups'), '--backup-continuous'] });
+  const node = await startNodeWithPast({ args: ['--backup-dir', join(folder, 'backups'), '--backup-continuous'] });
   t.after(() => node.stop());
   const cli = async (line: string): Promise<string> => {
     const { code, out, error } = await node.cli(...line.split(' '));
@@ -18,7 +18,6 @@ test('the printed commands undo `apply --prune`, and run the times that passed m
   for (const [name, schedule] of Object.entries({ a: '@every 1s', b: '@yearly' }))
     await node.call('POST', '/v1/jobs', { body: { name, schedule, command: 'true', metadata: { team: 'db' } } });
   await writeFile(join(folder, 'jobs.json'), '[]');
-  await eventually(0, async () => (await node.cli('backup', 'show', join(folder, 'backups'))).code);
 
   const pruned = await cli(`apply -f ${join(folder, 'jobs.json')} --prune --label team=db --yes`);
   await sleep(1_000);

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 
 test('`restore --job` refuses a purged queue, and suggests the command that undoes the purge', async (t) => {
   const file = join(await temporaryDirectory(), 'backup.gz');
-  const node = await startDevNode();
+  const node = await startNodeWithPast();
   t.after(() => node.stop());
   for (const args of [
     ['job', 'add', 'mail', '--command', 'true'],

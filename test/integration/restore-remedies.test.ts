@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { carillon, type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -30,7 +31,7 @@ async function groupsOf(node: DevNode, job: string): Promise<readonly { readonly
 }
 
 test('after a restore', async (t) => {
-  const [source, target, folder] = await Promise.all([startDevNode(), startDevNode(), temporaryDirectory()]);
+  const [source, target, folder] = await Promise.all([startNodeWithPast(), startDevNode(), temporaryDirectory()]);
   t.after(() => Promise.all([source.stop(), target.stop()]));
   const [backup, sent] = [join(folder, 'backup'), join(folder, 'sent')];
   await source.call('PUT', '/v1/queues/mail', { body: { command: `grep -v bad >>${sent}`, retries: 0 } });

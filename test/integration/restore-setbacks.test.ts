@@ -4,15 +4,16 @@ import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { readSpans } from '../../src/backup/archive/span.ts';
-import { listTimelines } from '../../src/backup/archive/timeline.ts';
+import { listTimelines, type Timeline } from '../../src/backup/archive/timeline.ts';
 import { backupName } from '../../src/backup/backup-store.ts';
 import { openStore } from '../../src/backup/system-backup-location.ts';
 import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 import { eventually } from '../helpers/stream-job.ts';
 
 const store = await temporaryDirectory();
 const args = ['--backup-dir', store, '--backup-continuous'];
-let node = await startDevNode({ args });
+let node = await startNodeWithPast({ args });
 after(() => node.stop());
 before(async () => {
   await call('PUT', 'queues/first', {});
@@ -61,7 +62,7 @@ test('with a gap in the archive', async (t) => {
     await eventually(1, async () => JSON.parse(await call('GET', `runs?job=${name}&phase=cancelled`)).items.length);
   }
   await takeBase();
-  const [timeline = assert.fail()] = await listTimelines(openStore(store));
+  const timeline = await newestTimeline();
   for (const file of await timeline.lastSegments()) if (file.first > beforeGap) await file.store.remove(file.name);
 
   await t.test('an earlier purge is undone, and runs that may have been retried return as missed', async () => {
@@ -104,7 +105,7 @@ test('after a return to a disk snapshot, the advised command returns only the lo
   await node.stop();
   node = await startDevNode({ args, directory: snapshot });
   await enqueue('mail', 'after');
-  await eventually(2, async () => (await readSpans(openStore(store))).length);
+  await eventually(3, async () => (await readSpans(openStore(store))).length);
   await eventually(/archive-ahead/, () => call('GET', 'cluster'));
   const advice = await call('GET', 'cluster');
   assert.match(advice, /Runs that finished after the snapshot may run again/);
@@ -119,7 +120,7 @@ test('after a return to a disk snapshot, the advised command returns only the lo
   assert.ok(!JSON.parse(await call('GET', 'jobs/quiet')).paused);
   assert.equal(JSON.parse(await call('POST', 'exec?timeout=10s', { command: 'true' })).run.state, 'succeeded');
   await rm(folder, { recursive: true });
-  assert.equal((await listTimelines(openStore(store))).length, 1);
+  assert.equal((await listTimelines(openStore(store))).length, 2);
 });
 
 async function call(method: string, path: string, body?: object): Promise<string> {
@@ -148,12 +149,16 @@ async function commitIndex(): Promise<number> {
   return JSON.parse(await call('GET', 'cluster')).commit_index;
 }
 
+async function newestTimeline(): Promise<Timeline> {
+  const spans = (await readSpans(openStore(store))).toSorted((left, right) => left.firstMs - right.firstMs);
+  return spans.at(-1)?.timeline ?? assert.fail('no timeline');
+}
+
 /** Returns the last index of the segments, once they have all writes. A base backup can be ahead of them. */
 async function shipped(): Promise<number> {
   const index = await commitIndex();
   return until('the log is shipped', async () => {
-    const [span] = await readSpans(openStore(store));
-    const last = (await span?.timeline.lastSegments())?.[0]?.last ?? 0;
+    const last = (await (await newestTimeline()).lastSegments())[0]?.last ?? 0;
     return last >= index ? last : undefined;
   });
 }

@@ -6,6 +6,7 @@ import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect, createInbox, nanos } from 'nats';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { bundledNatsServer, startNatsServer } from '../helpers/nats-server.ts';
+import { startNodeWithPast } from '../helpers/node-past.ts';
 import { eventually, type StreamJob, streamJob, widenFilter } from '../helpers/stream-job.ts';
 
 const directory = await temporaryDirectory();
@@ -28,7 +29,7 @@ interface Setup {
 
 async function setUp(t: TestContext, prefix: string, level: number): Promise<Setup> {
   const options = { args: ['--jetstream-url', nats.url], environment: { CARILLON_HOLD_FEATURE_LEVEL: `${level}` } };
-  let node = await startDevNode(options);
+  let node = await startNodeWithPast(options);
   t.after(() => node.stop());
   const jobs: StreamJob[] = [];
   return {

@@ -111,12 +111,15 @@ export class Machine {
   readonly schedules = new Schedules(schedules.zones, { get: (key) => this.state.get(key) });
   state: State;
   nowMs = NOON_MS;
+  /** The term of subsequent entries. */
+  term = 1;
   /** The events of the last applied entry. */
   events: readonly StateEvent[] = [];
   /** The caller of subsequent requests. */
   caller: Attributed & { readonly callerKey?: string } = {};
   expectsFailures = false;
   #requests = 0;
+  readonly #terms: number[] = [];
   readonly #random: Random;
 
   constructor(seed = 1) {
@@ -140,7 +143,12 @@ export class Machine {
   /** Applies the entry after the last applied one. */
   replayNext(): readonly StateEvent[] {
     const index = this.state.meta.appliedIndex + 1;
-    this.events = apply(this.state, { index, term: 1 }, decodeCommand(this.log[index - 1] as Uint8Array));
+    this.#terms[index] ??= this.term;
+    this.events = apply(
+      this.state,
+      { index, term: this.#terms[index] },
+      decodeCommand(this.log[index - 1] as Uint8Array),
+    );
     this.checkFailures(this.events);
     return this.events;
   }

@@ -6,8 +6,9 @@ import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import type { WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, stepsOf, workflowView } from '../../src/scheduler/state/model/workflow-views.ts';
+import { machineWithPast } from '../helpers/cluster-past.ts';
 import { checkState } from './invariants.ts';
-import { Machine, type RunWithState } from './machine.ts';
+import type { Machine, RunWithState } from './machine.ts';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
@@ -26,7 +27,7 @@ export function settle(machine: Machine): void {
 
 /** Creates a dependency graph from jobs by name. A string lists the job's parents; an empty one makes a manual job. */
 export function graph(jobs: Record<string, string | Partial<Job>>) {
-  const machine = new Machine();
+  const machine = machineWithPast();
   const target = machine.node('n1', { slots: 10_000 });
   const put = (name: string, job: string | Partial<Job>) =>
     machine.put({ name, ...(typeof job !== 'string' ? job : job === '' ? {} : { after: job.split(', ') }) });

@@ -1,6 +1,7 @@
 /** The backfill operations, against a real server on a virtual clock. */
 import assert from 'node:assert/strict';
 import type { WholeBackfill } from '../../../src/api/backfills/schemas.ts';
+import { startWithPast } from '../../helpers/cluster-past.ts';
 import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
@@ -9,7 +10,7 @@ const BACKFILLS_URL = '/v1/jobs/a/backfills';
 
 async function start(fields: object = {}) {
   const cluster = new VirtualCluster(1);
-  await cluster.start();
+  await startWithPast(cluster);
   const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
     (await cluster.send([{ method, url, body, headers }]))[0] as Reply;
   const get = async (url: string) => (await call('GET', url)).json;

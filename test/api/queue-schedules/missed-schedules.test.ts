@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { BackfilledSchedules, MissedSchedules } from '../../../src/api/queue-schedules/schemas.ts';
 import { DAY_MS, HOUR_MS } from '../../../src/base/time-units.ts';
+import { startWithPast } from '../../helpers/cluster-past.ts';
 import { responseMismatches } from '../../helpers/response-schema.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
@@ -15,7 +16,7 @@ async function afterOutage(schedules: readonly object[], hours: number, queue: o
   const newestLevel = cluster.server.knownLevel;
   cluster.server.knownLevel = level ?? newestLevel;
   cluster.replica.startAtLevel(cluster.server.knownLevel);
-  await cluster.start();
+  await startWithPast(cluster);
   const send = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) => {
     const [reply = assert.fail()] = await cluster.send([{ method, url, body, headers }]);
     if (reply.status === 200) assert.deepEqual(responseMismatches(method, url, reply.text), []);

@@ -1,6 +1,7 @@
 /** The queue `mail` on a virtual cluster, for tests of repairs. */
 import assert from 'node:assert/strict';
 import type { Task } from '../../../src/executors/executor.ts';
+import { startWithPast } from '../../helpers/cluster-past.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -12,7 +13,7 @@ export async function setup(fields: object = {}) {
     tasks.push(task);
     return { runMs: 0, outcome: 'failed', outputBytes: 0 };
   };
-  await cluster.start();
+  await startWithPast(cluster);
   const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
     (await cluster.send([{ method, url, body, headers }]))[0] as Reply;
   const post = (url: string, body?: unknown, headers?: Record<string, string>) => call('POST', url, body, headers);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import type { Random } from '../../../src/base/random.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../src/base/time-units.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { startWithPast } from '../../helpers/cluster-past.ts';
 import { pick } from '../../helpers/seed.ts';
 import { NOON_MS } from '../../scheduler/machine.ts';
 import { chance } from '../../sim/draw.ts';
@@ -56,7 +57,7 @@ export class Incident {
 
   async begin(): Promise<void> {
     const { cluster, subject, random } = this;
-    await cluster.start();
+    await startWithPast(cluster);
     const timing = { schedule: '30 12-15 * * *', catch_up: 'none' };
     const common = { command: 'true', timezone: 'UTC', targets: 1, retries: 0 };
     const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures_for: '1d' }]) };

@@ -19,6 +19,7 @@ import { silentLog } from '../../../src/base/telemetry.ts';
 import type { ExportAnswer } from '../../../src/raft/model/raft-protocol.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { type ClusterOptions, VirtualCluster } from '../../api/virtual-cluster.ts';
+import { startWithPast } from '../../helpers/cluster-past.ts';
 import { CLUSTER_UUID } from '../../sim/runtime/members.ts';
 import { MemoryDatabase } from '../../store/memory-storage.ts';
 
@@ -59,7 +60,7 @@ export class ArchivedCluster {
   static async start(t: TestContext, options: ClusterOptions = {}): Promise<ArchivedCluster> {
     const archived = new ArchivedCluster(mkdtempSync(join(tmpdir(), 'carillon-archive-')), options);
     t.after(() => rmSync(archived.folder, { recursive: true, force: true }));
-    await archived.cluster.start();
+    await startWithPast(archived.cluster);
     // A new leader writes entries of its own.
     await archived.cluster.runFor(6_000);
     await archived.call('PUT', 'queues/mail', {});

@@ -5,8 +5,9 @@ import type { WorkflowRun } from '../../../src/api/workflows/schemas.ts';
 import { carillon, spawnCarillon } from '../../cli/cli.ts';
 import { startDevNode, until } from '../../helpers/dev-node.ts';
 import { NIGHTS, putNightly, SLOW_COMMAND } from '../../helpers/nightly-workflow.ts';
+import { startNodeWithPast } from '../../helpers/node-past.ts';
 
-let node = await startDevNode();
+let node = await startNodeWithPast();
 after(() => node.stop());
 
 const cli = (...args: string[]) => carillon(args, { env: { CARILLON_URL: node.url } });

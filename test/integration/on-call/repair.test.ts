@@ -8,8 +8,9 @@ import { connect } from '../../../src/client/connect.ts';
 import { carillon } from '../../cli/cli.ts';
 import { startDevNode, temporaryDirectory } from '../../helpers/dev-node.ts';
 import { failingQueue, REJECTED, TIMEOUT } from '../../helpers/failing-queue.ts';
+import { startNodeWithPast } from '../../helpers/node-past.ts';
 
-const node = await startDevNode();
+const node = await startNodeWithPast();
 after(() => node.stop());
 const RUNS = [{ payload: TIMEOUT }, { payload: REJECTED }];
 

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { HOUR_MS } from '../../../../src/base/time-units.ts';
 import { VirtualCluster } from '../../../api/virtual-cluster.ts';
+import { startWithPast } from '../../../helpers/cluster-past.ts';
 import { test } from '../../../helpers/slow.ts';
 import { carillon } from '../../cli.ts';
 
@@ -34,7 +35,7 @@ test("the commands report, explain and backfill the times that a queue's schedul
   slow: true,
 }, async (t) => {
   const cluster = new VirtualCluster(1);
-  await cluster.start();
+  await startWithPast(cluster);
   const schedules = ['a', 'b', 'c'].map((key) => ({ key, schedule: '30 12 * * *', catch_up: 'none' }));
   await cluster.send([{ method: 'PUT', url: '/v1/queues/mail', body: { timezone: 'UTC', max_backlog: 2 } }]);
   await cluster.send([{ method: 'PUT', url: '/v1/queues/mail/schedules', body: { schedules } }]);
@@ -67,7 +68,7 @@ test("the commands report, explain and backfill the times that a queue's schedul
 
 test('the commands tell open work from repaired work, and report what they skip', { slow: true }, async (t) => {
   const cluster = new VirtualCluster(1);
-  await cluster.start();
+  await startWithPast(cluster);
   const cli = await commandsFor(t, cluster);
   const send = (method: string, url: string, body: object) => cluster.send([{ method, url, body }]);
   await send('POST', '/v1/jobs', { name: 'bill', command: 'bill', schedule: '0 0 1 6 *', timezone: 'UTC' });
@@ -93,7 +94,7 @@ test('times between a backup and its restore are backfilled only with --restored
   slow: true,
 }, async (t) => {
   const cluster = new VirtualCluster(1);
-  await cluster.start();
+  await startWithPast(cluster);
   const restored = { backup: 'b', untilMs: Date.parse('2026-01-01T14:00:00Z') };
   cluster.state.meta = { ...cluster.state.meta, restored };
   cluster.replica.patchMeta({ restored });

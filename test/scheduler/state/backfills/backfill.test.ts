@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import type { Cause, RunOverrides } from '../../../../src/jobs/run.ts';
 import { priorityOfCause } from '../../../../src/scheduler/leader/cache/priorities.ts';
+import { machineWithPast } from '../../../helpers/cluster-past.ts';
 import { checkState } from '../../invariants.ts';
-import { Machine, MINUTE_MS, NOON_MS } from '../../machine.ts';
+import { MINUTE_MS, NOON_MS } from '../../machine.ts';
 
 test('a backfill run has the lowest priority, and does not change the recorded outcome of its scheduled time', () => {
-  const machine = new Machine();
+  const machine = machineWithPast();
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * *', targets: 1, disabled: true });
   machine.nowMs += 3 * MINUTE_MS;
@@ -30,7 +31,7 @@ test('a backfill run has the lowest priority, and does not change the recorded o
 
 /** A job with six missed scheduled times. */
 function missedTimes() {
-  const machine = new Machine();
+  const machine = machineWithPast();
   const uid = machine.put({ schedule: '* * * * *', targets: 1, catchUp: 'none' });
   machine.nowMs += 8 * MINUTE_MS - 1;
   machine.fire(uid);
@@ -105,7 +106,7 @@ test('a backfill for a time that was never scheduled leaves the history unchange
 });
 
 test('a backfill leaves the history intact if several triggers share its millisecond', () => {
-  const machine = new Machine();
+  const machine = machineWithPast();
   machine.node('n1');
   machine.put({ name: 'parent' });
   const child = machine.put({ name: 'child', schedule: '', parentJob: 'parent' });

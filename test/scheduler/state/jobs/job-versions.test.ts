@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastChangeOf } from '../../../../src/scheduler/state/audit/audit.ts';
+import { idIndex } from '../../../../src/scheduler/state/cluster/id-index.ts';
 import type { VersionRow } from '../../../../src/scheduler/state/model/audit-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
-import { Machine, MINUTE_MS } from '../../machine.ts';
+import { machineWithPast } from '../../../helpers/cluster-past.ts';
+import { type Machine, MINUTE_MS } from '../../machine.ts';
 
 const ANN = { door: 'http', name: 'ann' } as const;
 const BOB = { door: 'nats', name: 'bob' } as const;
 
 function setup(): Machine {
-  const machine = new Machine();
-  return machine;
+  return machineWithPast();
 }
 
 function versions({ state }: Machine, name = 'job'): readonly VersionRow[] {
@@ -24,7 +25,7 @@ test('editing a job keeps the previous version, with its author and time', () =>
   const machine = setup();
   machine.caller = { by: ANN };
   machine.put({ schedule: '@hourly' });
-  const { appliedIndex: index, loggedMs: atMs } = machine.state.meta;
+  const [index, atMs] = [idIndex(machine.state.meta), machine.state.meta.loggedMs];
   machine.caller = { by: BOB };
   machine.nowMs += MINUTE_MS;
 
@@ -65,14 +66,15 @@ test("a deleted job's versions expire with the deletion's audit record, but thos
   machine.put({ retries: 1 });
   machine.put({ retries: 2 });
   machine.submit({ type: 'delete-job', name: 'job' });
-  assert.equal(versions(machine).at(-1)?.deleted?.index, machine.state.meta.appliedIndex);
+  assert.equal(versions(machine).at(-1)?.deleted?.index, idIndex(machine.state.meta));
   machine.nowMs += 60 * 24 * 60 * MINUTE_MS;
   machine.put({ retries: 3 });
   machine.put({ retries: 4 });
   assert.equal(versions(machine).length, 3);
 
   machine.nowMs += 31 * 24 * 60 * MINUTE_MS;
-  machine.put({ name: 'other' });
+  // Each entry drops only a few audit records.
+  for (const name of ['other', 'another']) machine.put({ name });
 
   assert.deepEqual(
     versions(machine).map(({ job }) => job.retries),

@@ -8,10 +8,11 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
 import { blockerOf } from '../../../../src/scheduler/state/queue/blocker.ts';
 import { CANCELLED_PER_ENTRY } from '../../../../src/scheduler/state/runs/apply-queue-purge.ts';
+import { machineWithPast } from '../../../helpers/cluster-past.ts';
 import { test } from '../../../helpers/slow.ts';
 import { assertBounded } from '../../count-rows.ts';
 import { checkState } from '../../invariants.ts';
-import { Machine, MINUTE_MS, SECOND_MS } from '../../machine.ts';
+import { MINUTE_MS, SECOND_MS } from '../../machine.ts';
 import { put, Server } from '../../server.ts';
 
 const DELAYED = { delayMs: MINUTE_MS };
@@ -19,7 +20,7 @@ const DELAYED = { delayMs: MINUTE_MS };
 const MANY = 250;
 
 function setup(job: Partial<Job> = {}) {
-  const machine = new Machine();
+  const machine = machineWithPast();
   const node = machine.node('n1');
   const uid = machine.put({ targets: 1, keepRuns: 1_000, ...job });
   const enqueue = (count: number, terms: EnqueueOptions = {}) => {

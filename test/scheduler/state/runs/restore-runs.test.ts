@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RunsStep, readJobRestoreStep } from '../../../../src/api/backup/job-restore-step.ts';
 import { restoreSourceOf } from '../../../../src/scheduler/state/model/job-restore.ts';
+import { machineWithPast } from '../../../helpers/cluster-past.ts';
 import { restoredRun, restoreStep } from '../../../helpers/job-restore.ts';
 import { checkState } from '../../invariants.ts';
-import { Machine, MINUTE_MS, NOON_MS } from '../../machine.ts';
+import { MINUTE_MS, NOON_MS } from '../../machine.ts';
 
 function setup() {
-  const machine = new Machine();
+  const machine = machineWithPast();
   const uid = machine.put({ name: 'job', maxBacklog: 1, keepFailures: 1 });
   const send = (fields: Partial<RunsStep>): string => {
     const { type } = machine.submit({ type: 'restore-runs', name: 'job', ...restoreStep(uid, fields) });
@@ -151,7 +152,7 @@ for (const [knownRetries, phase] of [
   });
 
 test('a job that is disabled for its restore asks producers to retry', () => {
-  const machine = new Machine();
+  const machine = machineWithPast();
   machine.put({ name: 'job', disabled: true, displayName: 'unfinished restore of 1-0@0' });
 
   const result = machine.submit({ type: 'run-job', name: 'job', terms: { delayMs: MINUTE_MS } });
