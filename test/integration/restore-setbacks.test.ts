@@ -1,6 +1,6 @@
 /** `carillon restore --job` after a gap in the archive, a forgotten deletion, and a return to a disk snapshot. */
 import assert from 'node:assert/strict';
-import { cp, rm } from 'node:fs/promises';
+import { cp, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { readSpans } from '../../src/backup/archive/span.ts';
@@ -45,6 +45,26 @@ test('a forgotten deletion is found before the last base backup, also when the r
 
   assert.match(await cli('restore', store, '--job', 'edited', '--merge'), /restored with 1 run/);
   assert.match(await cli('restore', store, '--job', 'edited'), /restored already/);
+});
+
+test('undoing a purge waits for the log, although a later backup has been stored', async () => {
+  const folder = await temporaryDirectory();
+  const [copy, link] = [join(folder, 'copy'), join(folder, 'link')];
+  await call('PUT', 'queues/unshipped', {});
+  await enqueue('unshipped', 'purged');
+  const flags = ['--job', 'unshipped', '--as-of', `entry:${await shipped()}`, '--dry-run'];
+  await cp(store, copy, { recursive: true, filter: (path) => !path.endsWith('.part') });
+  await symlink(copy, link);
+  await cli('queue', 'purge', 'unshipped');
+  await shipped();
+  await cli('backup', join(copy, backupName('dev', Date.now())), '--force');
+
+  const restoring = cli('restore', link, ...flags);
+  await cli('restore', store, ...flags);
+  await symlink(store, `${link}.new`);
+  await rename(`${link}.new`, link);
+
+  assert.match(await restoring, /just before its purge:\n.*\n +1 delayed run/);
 });
 
 test('with a gap in the archive', async (t) => {

@@ -14,8 +14,9 @@ export interface Span {
   /** The latest time in the last segment or base backup. */
   readonly lastMs: number;
   readonly lastIndex: number;
-  /** The latest time in the last segment. A new base backup can be stored before the entries that precede it. */
+  /** The end of the last segment. A new base backup can be stored before the entries that precede it. */
   readonly shippedMs: number;
+  readonly shippedIndex: number;
   /** Signs of a later cluster with the same name that has no timeline to choose. */
   readonly rivals?: readonly { readonly text: string; readonly atMs: number }[];
 }
@@ -60,10 +61,11 @@ export async function readSpan(timeline: Timeline, scheduled: readonly StoredBac
   const [oldest, newest] = [bases[0], bases.at(-1)];
   if (oldest === undefined || newest === undefined) return undefined;
   const files = await timeline.lastSegments();
-  const lastIndex = Math.max(newest.index, files[0]?.last ?? 0);
+  const shippedIndex = files[0]?.last ?? 0;
+  const lastIndex = Math.max(newest.index, shippedIndex);
   const shippedMs = await lastLoggedMs(timeline, files);
   const lastMs = Math.max(newest.loggedMs, shippedMs);
-  return { timeline, bases, firstMs: oldest.loggedMs, lastMs, lastIndex, shippedMs };
+  return { timeline, bases, firstMs: oldest.loggedMs, lastMs, lastIndex, shippedMs, shippedIndex };
 }
 
 /** The last segments may be damaged, or have only the empty entries of new leaders. */

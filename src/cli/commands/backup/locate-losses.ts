@@ -21,6 +21,7 @@ import {
   LAG_WAIT_MS,
   readTarget,
   replayArchive,
+  SHIPPED_WITHIN_MS,
   untilDeletionShipped,
   withReplays,
 } from './replay-archive.ts';
@@ -163,10 +164,15 @@ async function findLossesSince(
   const hasLiveJob = jobs.some(({ liveUid }) => liveUid !== undefined);
   const deletedMs = lastDeletionMs(jobs);
   const isShipped = (span: Span): boolean =>
-    hasLiveJob ? span.lastIndex >= presentIndex : Math.max(span.firstMs, span.shippedMs) >= deletedMs;
-  const deadlineMs = performance.now() + LAG_WAIT_MS;
+    hasLiveJob
+      ? Math.max(basesFor(span, asOf).at(-1)?.index ?? 0, span.shippedIndex) >= presentIndex
+      : Math.max(span.firstMs, span.shippedMs) >= deletedMs;
+  const startedMs = performance.now();
+  // If a later base backup stays ahead of the segments, the log has a gap, which the replay reports.
+  const mayCatchUp = ({ lastIndex }: Span): boolean =>
+    performance.now() < startedMs + (hasLiveJob && lastIndex >= presentIndex ? SHIPPED_WITHIN_MS : LAG_WAIT_MS);
   let span = await findSpan();
-  for (; !isShipped(span) && performance.now() < deadlineMs; span = await findSpan()) await pause(LAG_POLL_MS);
+  for (; !isShipped(span) && mayCatchUp(span); span = await findSpan()) await pause(LAG_POLL_MS);
   if (!hasLiveJob && deletedMs <= (asOf.untilMs ?? 0)) return new Map();
   const search = { jobs, asOf, until: hasLiveJob ? {} : { untilMs: deletedMs } };
   const { losses, end } = await withReplays(session, (options, save) => findLosses(span, { ...search, save }, options));

@@ -52,7 +52,7 @@ export interface BackupArgument {
 const CLOCK_SKEW_MS = 60_000;
 const PROGRESS_EVERY_MS = 5_000;
 /** By then, a deletion from just before the command has been shipped. */
-const SHIPPED_WITHIN_MS = 6_000;
+export const SHIPPED_WITHIN_MS = 6_000;
 export const LAG_WAIT_MS = 30_000;
 export const LAG_POLL_MS = 1_000;
 
