@@ -129,3 +129,7 @@ test('other intervals, and whole days in a zone without DST, get no warning', ()
   for (const zone of ['UTC', 'Asia/Tokyo', 'America/Sao_Paulo'])
     assert.deepEqual(check('@every 14d', zone).warnings, []);
 });
+
+test('weekdays without separators are refused without exponential backtracking', () => {
+  assert.notEqual(check(`${'mon'.repeat(60)}!`).refusal, '');
+});

@@ -3,7 +3,8 @@ import type { CrontabMistake } from './crontab-mistakes.ts';
 import { parseCron } from './parse-cron.ts';
 
 const SETTING = /^OnCalendar\s*=\s*/i;
-const WEEKDAYS = '(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*(?:,|\\.\\.|-)?)+';
+const WEEKDAY = '(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*';
+const WEEKDAYS = `${WEEKDAY}(?:(?:,|\\.\\.|-)${WEEKDAY})*,?`;
 const VALUE = '[\\d*][\\d*,./]*';
 /** As in `Mon..Fri 2030-*-01 04:45:00 Europe/Berlin`. Every part is optional. */
 const CALENDAR = new RegExp(
