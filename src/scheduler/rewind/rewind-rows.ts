@@ -114,7 +114,10 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   problems: timestamps,
   incident: timestamps,
   audit: timestamps,
-  version: timestamps,
+  version: rewrite({
+    change: ({ deleted }, { future }) =>
+      deleted?.pause && { deleted: { ...future.rewound(deleted), pause: future.period(deleted.pause) } },
+  }),
   versions: timestamps,
   request: timestamps,
   node: timestamps,

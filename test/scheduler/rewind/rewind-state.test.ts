@@ -3,6 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { rewindState } from '../../../src/scheduler/rewind/rewind-state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { NEVER_MS } from '../../../src/scheduler/state/model/rows.ts';
+import { restoreStep } from '../../helpers/job-restore.ts';
 import { test } from '../../helpers/slow.ts';
 import { allRows, busyState } from '../invariants/busy-state.ts';
 import { checkRows } from '../invariants.ts';
@@ -115,4 +116,20 @@ test('a token keeps its expiry, or its lifetime if it was created in the false f
 
   assert.equal(machine.state.get(keys.token('old'))?.value.expiresMs, NOON_MS + DAY_MS);
   assert.equal(machine.state.get(keys.token('new'))?.value.expiresMs, NOON_MS + MINUTE_MS + DAY_MS);
+});
+
+test("a deleted job's pause keeps its length, and the time of a restore's backup moves to the present", async () => {
+  const machine = new Machine();
+  const [uid] = [machine.put({ name: 'restored' }), machine.put({ name: 'deleted' })];
+  machine.submit({ type: 'restore-runs', name: 'restored', ...restoreStep(uid, { backupMs: NOON_MS }) });
+  const pause = { untilMs: NOON_MS + MINUTE_MS, reason: 'outage' };
+  machine.submit({ type: 'set-pause', of: { type: 'job', name: 'deleted' }, pause });
+  machine.submit({ type: 'delete-job', name: 'deleted' });
+  const nowMs = NOON_MS - YEAR_MS;
+
+  await rewind(machine, nowMs);
+
+  const [version] = [...machine.rows().values()].filter((row) => row.type === 'version');
+  assert.equal(version?.deleted?.pause?.untilMs, nowMs + MINUTE_MS);
+  assert.equal(machine.status(uid).restores?.[0]?.backupMs, nowMs);
 });
