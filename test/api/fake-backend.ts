@@ -364,7 +364,7 @@ export class FakeBackend implements Backend {
 
   readonly tokens: Backend['tokens'] = { recordsIndex: () => this.index, list: async () => [...this.records.values()] };
 
-  readonly secrets: Backend['secrets'] = { list: async () => [], has: () => false };
+  readonly secrets: Backend['secrets'] = { list: async () => [], users: async () => new Map(), has: () => false };
 
   readonly calendars: Backend['calendars'] = { list: async () => [] };
 
