@@ -56,6 +56,27 @@ test('--replace restores the definition after a --merge, and no run twice', asyn
   assert.match(await cli(replace), /restored already/);
 });
 
+test('repeating a finished restore with --replace keeps later edits', async () => {
+  await cli('queue create edited');
+  const replace = printed(await cli('job delete edited --yes'), 'to undo this').replace('--merge', '--replace');
+  await cli(replace);
+  await cli('job update edited --retries 7');
+
+  assert.match(await cli(replace), /restored already: nothing has changed/);
+
+  assert.equal((await jobOf('edited')).retries, 7);
+});
+
+test('the deletion of a job that has never read its stream does not warn of repeated messages', async () => {
+  await node.call('POST', '/v1/jobs', {
+    body: { name: 'unread', nats_stream: 'UNREAD', command: 'true', disabled: true },
+  });
+
+  const deletion = await cli('job delete unread --yes');
+
+  assert.doesNotMatch(deletion + (await cli(printed(deletion, 'to restore only its definition'))), /oldest/);
+});
+
 test('--merge says nothing about a definition that is the same', async () => {
   await cli('queue create same');
   const undo = printed(await cli('job delete same --yes'), 'to undo this');

@@ -43,7 +43,7 @@ export function remainsWarnings(context: ApiContext, restore: VersionRestore): r
 
 /** Whether the version ended with a deletion that kept no position in its stream, as below feature level 17. */
 export function lostStream({ job, deleted }: VersionView): boolean {
-  return deleted !== undefined && deleted.stream === undefined && job.natsStream !== '';
+  return deleted !== undefined && (deleted.stream ?? deleted.isStreamUnread) === undefined && job.natsStream !== '';
 }
 
 /** The pause of the job that the version belonged to, unless it has ended. */

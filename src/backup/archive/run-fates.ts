@@ -14,6 +14,7 @@ import type { Command } from '../../scheduler/state/model/command.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import type { Result } from '../../scheduler/state/model/intent.ts';
 import { type RestoreRuns, restoreSourceOf } from '../../scheduler/state/model/job-restore.ts';
+import { workOfRun } from '../../scheduler/state/model/owed-work.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findAttempt, findRun } from '../../scheduler/state/model/run-lookup.ts';
@@ -85,6 +86,9 @@ export class RunFates {
 
   #noteNamed(state: State, id: string, type: Command['type'] | undefined): void {
     const run = findRun(state, id);
+    // Cancelling a run also discards its latest copy, if that has been purged.
+    const copy = type === 'stop-run' && run ? findRun(state, workOfRun(state, run).run ?? id) : undefined;
+    if (copy?.isDiscarded) this.#fates.set(copy.id, 'settled');
     if (run?.retriedAs || run?.supersededBy || run?.isDiscarded) this.#fates.set(id, 'settled');
     else if (run === undefined || type === 'run-job' || (type === 'stop-run' && run.isStopped)) this.#markUncertain(id);
     else if (type === 'settle-failures') this.#noteEdit(state, id);

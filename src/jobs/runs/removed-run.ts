@@ -11,7 +11,7 @@ export function removedRunMessage(run: string): string {
 
 /** For a run that went with its job. It may never have started, so callers must not report the work as accepted. */
 export function deletedRunMessage(run: string): string {
-  return `the request was accepted earlier as run ${run}, but its job has been deleted since, so it may not have run: restore the job with its runs, or send the request with a new key`;
+  return `the request was accepted earlier as run ${run}, but its job has been deleted since, so it may not have run: check whether it ran or has been restored before you send the request with a new key`;
 }
 
 /** Returns the run's ID, or undefined for any other refusal. Only the message has it on servers of every version. */

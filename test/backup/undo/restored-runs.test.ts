@@ -43,6 +43,18 @@ for (const way of WAYS_BACK) {
     assert.match(refusal, /has been done by run/);
   });
 
+  test(`${way} omits a purged copy whose original has been cancelled by its ID`, SLOW, async (t) => {
+    const cluster = await UndoCluster.start(t);
+    const [original] = await cluster.enqueue(delayed('work-a'), delayed('work-b'));
+    await cluster.cli(printed(await cluster.cli('queue purge mail'), way));
+    const undo = printed(await cluster.cli('queue purge mail'), way);
+    await cluster.cli(`run cancel ${original}`);
+
+    await cluster.cli(undo);
+
+    assert.deepEqual(await cluster.drain(), ['work-b']);
+  });
+
   test(`${way} omits the runs that their application has cancelled since the purge`, SLOW, async (t) => {
     const cluster = await UndoCluster.start(t);
     const [purged] = await cluster.enqueue(delayed('work-a'), delayed('work-b'));

@@ -57,7 +57,8 @@ type Counts = Record<'waiting' | 'delayed' | 'failures' | 'missed' | 'schedules'
 export async function restoreJob(session: Session, plan: Plan, flags: JobRestoreFlags): Promise<void> {
   const { note, where } = session;
   const { name } = plan.row.job;
-  if (plan.isDone && flags.replace && differingFields(plan).length > 0) return replaceDefinition(session, plan, flags);
+  if (plan.isDone && plan.isMerged && flags.replace && differingFields(plan).length > 0)
+    return replaceDefinition(session, plan, flags);
   if (plan.isDone)
     return report(
       session,

@@ -151,6 +151,7 @@ export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext,
   const remains = hasFeature(state, 'faithful-restores') && {
     ...(paused !== null && !hasPauseEnded(paused, loggedMs) && { pause: paused }),
     ...(cursor !== null && { stream: { cursor, ledger } }),
+    ...(cursor === null && before.job.natsStream !== '' && { isStreamUnread: true as const }),
   };
   addVersion(state, before, { index, atMs: loggedMs, ...signature, ...(isDue && { dueMs: nextMs }), ...remains });
 }

@@ -86,6 +86,8 @@ export interface WithRemains {
 export interface DeletionStamp extends ChangeStamp, JobRemains {
   /** The oldest scheduled time that was due but had no outcome yet, for example because of jitter. */
   readonly dueMs?: number;
+  /** The job had a stream, but no position in it yet. From feature level 17. */
+  readonly isStreamUnread?: true;
 }
 
 /** `version/<name>/<n>`: an earlier definition of a job. */

@@ -26,10 +26,11 @@ import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-
 import { releaseUnits } from '../limits/shared-limits.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
+import { workOfRun } from '../model/owed-work.ts';
 import { executionsOf, finishedRun, jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
-import { waitOf } from '../model/run-lookup.ts';
+import { findRun, waitOf } from '../model/run-lookup.ts';
 import {
   type EndedRun,
   hasEnded,
@@ -186,9 +187,10 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
   const run = job && state.get(keys.run(...partsOfRun(id)));
   if (job === undefined || run === undefined) return refused('not-found', noSuch('run', id));
   const { by } = applying.signature;
-  // The caller is told that the run is cancelled, so undoing the purge must not bring it back.
-  if (run.wasPurged && isOpenFailure(state, id)) markSettled(applying, id, { isDiscarded: true });
-  else cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
+  // The caller is told that the run is cancelled, so undoing a purge must not bring back the run or its latest copy.
+  const latest = run.phase === 'cancelled' ? findRun(state, workOfRun(state, run).run ?? id) : undefined;
+  if (latest?.wasPurged && isOpenFailure(state, latest.id)) markSettled(applying, latest.id, { isDiscarded: true });
+  cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
   return {
     result: { type: 'run', job: jobView(state, job), run: runView(runRow(state, id)) },
     answer: { type: 'run', run: id },
