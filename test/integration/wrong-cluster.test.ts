@@ -100,6 +100,25 @@ test('a command with piped input takes the answer from the terminal', async () =
   assert.match(await auditOf(production), /secret/);
 });
 
+test('a command in a background process group cannot ask, so it keeps the precedence and the warning', async () => {
+  // `timeout` puts its command into a new process group.
+  const { code, text, questions } = await onTerminal(
+    'true; timeout 20 carillon job delete invoices --context staging </dev/null; exit $?',
+    'n\n',
+  );
+
+  assert.deepEqual([code, questions], [0, 0], text);
+  assert.match(text, /context staging is ignored/);
+  assert.deepEqual(await jobsOf(production), ['report']);
+});
+
+test('a secret is read from a pipe whose writer is slower than the command', async () => {
+  const writer = `for turn in 1 2 3; do ${CARILLON} job list >/dev/null; done; echo hunter2`;
+  const child = spawn('sh', ['-c', `(${writer}) | ${CARILLON} secret set slow`], { env, stdio: 'ignore' });
+
+  assert.deepEqual(await once(child, 'close'), [0, null]);
+});
+
 test('reads, dry runs, logins and an address on the command line need no confirmation', async () => {
   for (const line of [
     'carillon job list',

@@ -9,6 +9,7 @@ export interface InputLimit {
   readonly lines?: number;
   /** Counted as commas and opening brackets, because JSON can have any number of values on one line. */
   readonly values?: number;
+  readonly advice?: string;
 }
 
 export const INPUT_LIMITS = {
@@ -17,7 +18,13 @@ export const INPUT_LIMITS = {
   runs: { name: 'a list of runs', mebibytes: 16, lines: 1_000_000, values: 2_000_000 },
   schedules: { name: 'a list of queue schedules', mebibytes: 192, lines: 2_000_000, values: 8_000_000 },
   jobs: { name: 'all job files of a command', mebibytes: 128, lines: 5_000_000, values: 8_000_000 },
-  yaml: { name: 'one YAML file', mebibytes: 32, lines: 500_000, values: 500_000 },
+  yaml: {
+    name: 'one YAML file',
+    mebibytes: 32,
+    lines: 500_000,
+    values: 500_000,
+    advice: ': split it into several files',
+  },
   plan: { name: 'a saved plan', mebibytes: 256, values: 16_000_000 },
   calendar: { name: 'a calendar', mebibytes: 32, lines: 1_000_000, values: 5_000_000 },
   crontab: { name: 'a crontab', mebibytes: 8, lines: 100_000 },
@@ -32,8 +39,8 @@ export function requireJobCount(count: number, subject: string): void {
   if (count > JOBS_MAX) throw tooLarge(subject, `${JOBS_MAX.toLocaleString('en-US')} jobs`, INPUT_LIMITS.jobs);
 }
 
-function tooLarge(subject: string, exceeded: string, { name }: InputLimit): CodedError {
-  return new CodedError('too-large', `${subject} exceeds the limit of ${exceeded} for ${name}`);
+function tooLarge(subject: string, exceeded: string, { name, advice = '' }: InputLimit): CodedError {
+  return new CodedError('too-large', `${subject} exceeds the limit of ${exceeded} for ${name}${advice}`);
 }
 
 const [LINE_FEED, CARRIAGE_RETURN, COMMA, BRACKET, BRACE] = [0x0a, 0x0d, 0x2c, 0x5b, 0x7b];

@@ -1,8 +1,10 @@
 /** Asks a yes-or-no question on the terminal. */
-import { openSync } from 'node:fs';
+import { existsSync, openSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { ReadStream } from 'node:tty';
 import { escapeControls } from './terminal.ts';
+
+const PROCESS_STATUS = '/proc/self/stat';
 
 export async function isConfirmed(question: string, input: NodeJS.ReadableStream = process.stdin): Promise<boolean> {
   const terminal = createInterface({ input, output: process.stderr });
@@ -15,7 +17,7 @@ export async function isConfirmed(question: string, input: NodeJS.ReadableStream
 
 /** Also asks if standard input is a pipe, as with `job put -` or `xargs`. Undefined if there is no terminal. */
 export async function askOnTerminal(question: string): Promise<boolean | undefined> {
-  if (process.stderr.isTTY !== true) return undefined;
+  if (process.stderr.isTTY !== true || isInBackground()) return undefined;
   if (process.stdin.isTTY === true) return isConfirmed(question);
   let keyboard: ReadStream;
   try {
@@ -25,4 +27,14 @@ export async function askOnTerminal(question: string): Promise<boolean | undefin
     return undefined;
   }
   return isConfirmed(question, keyboard).finally(() => keyboard.destroy());
+}
+
+/** Reading from the terminal would stop a process of a background group, as under `timeout`. Only Linux shows this. */
+function isInBackground(): boolean {
+  if (!existsSync(PROCESS_STATUS)) return false;
+  const status = readFileSync(PROCESS_STATUS, 'utf8');
+  const [_state, _parent, group, _session, _terminal, foregroundGroup] = status
+    .slice(status.lastIndexOf(')') + 2)
+    .split(' ');
+  return group !== foregroundGroup;
 }

@@ -5,6 +5,7 @@ import { decodeText } from '../../../base/text/decode.ts';
 import { InputMeter, type InputKind } from './input-limits.ts';
 
 const CHUNK_BYTES = 65_536;
+const EMPTY_PIPE_WAIT_MS = 5;
 
 const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOENT', 'there is no such file'],
@@ -37,7 +38,7 @@ export function readBytes(file: string | 0, subject: string, limit: InputKind | 
   const chunks: Buffer[] = [];
   try {
     for (;;) {
-      const chunk = buffer.subarray(0, readSync(descriptor, buffer));
+      const chunk = buffer.subarray(0, readWaiting(descriptor, buffer));
       if (chunk.length === 0) return Buffer.concat(chunks);
       meter.require(chunk, subject);
       chunks.push(Buffer.from(chunk));
@@ -45,6 +46,17 @@ export function readBytes(file: string | 0, subject: string, limit: InputKind | 
   } finally {
     if (file !== 0) closeSync(descriptor);
   }
+}
+
+/** A pipe may be non-blocking, because `process.stdin` or another process has made it so. */
+function readWaiting(descriptor: number, buffer: Buffer): number {
+  for (;;)
+    try {
+      return readSync(descriptor, buffer);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, EMPTY_PIPE_WAIT_MS);
+    }
 }
 
 export async function readBody({ body }: Pick<Response, 'body'>, subject: string, kind: InputKind): Promise<Buffer> {
