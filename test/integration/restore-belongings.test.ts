@@ -160,6 +160,24 @@ test('restore-version continues in the stream where the job stopped, also in a r
   await job.ran('a', 'b', 'c', 'd');
 });
 
+test('restore-version warns of the messages whose runs were deleted, and a later restore runs them once', async () => {
+  const job = await readingJob('bills', node);
+  await cli('job pause bills');
+  await job.publish('eu', 'c', 'd');
+  await job.acknowledged(4);
+  const deletion = await cli('job delete bills --yes');
+
+  const text = await cli(printed(deletion, 'to restore only its definition'));
+  await cli(printed(deletion, 'to undo this'));
+  await cli('job resume bills');
+
+  assert.match(
+    text,
+    /continues in stream bills after message 4.* 2 unfinished or failed runs.*restore .*--job bills --merge/,
+  );
+  await job.ran('a', 'b', 'c', 'd');
+});
+
 test('while the feature level is held, the deletion and restore-version warn that the stream runs again', async (t) => {
   const held = await otherNode(t, { CARILLON_HOLD_FEATURE_LEVEL: '16' });
   const job = await readingJob('held', held);

@@ -1,4 +1,5 @@
 /** What the restore of a version returns to a job that has been deleted: its pause and its position in a stream. */
+import { pluralize } from '../../base/text/pluralize.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { hasPauseEnded, type Pause, reasonSuffix } from '../../jobs/pause.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -37,6 +38,11 @@ export function remainsWarnings(context: ApiContext, restore: VersionRestore): r
   if (reader?.deleted && lostStream(reader) && live?.streamCursor === undefined && !streamOf(context, restore))
     warnings.push(
       `the deletion of job ${name} did not keep its position in stream ${natsStream}, so stored messages run again from the oldest, unless starts_at is ${writeInstant(reader.deleted.atMs)} or later`,
+    );
+  const { stream, owedRuns = 0 } = reader?.deleted ?? {};
+  if (stream !== undefined && owedRuns > 0 && live?.streamCursor === undefined)
+    warnings.push(
+      `job ${name} continues in stream ${natsStream} after message ${stream.cursor.sequence}, so the ${pluralize(owedRuns, 'unfinished or failed run')} that its deletion removed will not run. To get that work back, run carillon restore BACKUP --job ${shellQuote(name)} --merge, or delete the job and create it with a starts_at before those messages`,
     );
   return warnings;
 }

@@ -18,6 +18,7 @@ const JOB_RESTORES = object(
         done: bool('whether the restore is complete'),
       }),
     ),
+    kept_position: optional(bool("true if `version-restore` has given the job a deleted job's position in its stream")),
   },
   'JobRestores',
 );

@@ -36,7 +36,7 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
   return withWarnings(restoresOf(job), undoesDeletion ? await restoreWarnings(context, name, backupMs) : []);
 }
 
-function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {
+function restoresOf({ restores = [], hasKeptPosition }: Pick<JobView, 'restores' | 'hasKeptPosition'>): ApiResponse {
   const items = restores.map(
     ({ source, runs, missed, skipped = 0, backupIndex, isMerged: merged, isDone: done, hasLatestPayloads }) => ({
       source,
@@ -49,5 +49,5 @@ function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {
       done,
     }),
   );
-  return { status: 200, headers: {}, body: { items } };
+  return { status: 200, headers: {}, body: { items, kept_position: hasKeptPosition } };
 }

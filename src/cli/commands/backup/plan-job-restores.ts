@@ -42,6 +42,7 @@ interface Target extends WantedJob {
   readonly live: Job | undefined;
   readonly deletions: readonly Version[];
   readonly restores: readonly RestoreProgress[];
+  readonly hasKeptPosition: boolean;
 }
 
 type Snapshot = Pick<Plan, 'backup' | 'state'> & { readonly rows: Storage };
@@ -118,7 +119,8 @@ async function readTarget(session: Session, name: string): Promise<Target> {
     done && index !== undefined ? { origin: source.split('+')[0] ?? '', index, hasLatestPayloads: isLatest } : [],
   );
   const hasRestore = items.length > 0 || live?.displayname.startsWith(PLACEHOLDER_PREFIX) === true;
-  return { name, live, hasRestore, liveUid: live?.uid, deletions, deletedMs, restores: items, restoredStates };
+  const progress = { hasRestore, restores: items, restoredStates, hasKeptPosition: restores?.kept_position === true };
+  return { name, live, liveUid: live?.uid, deletions, deletedMs, ...progress };
 }
 
 async function loadSnapshot({ warn }: Session, file: string, rows: Storage): Promise<Snapshot> {
@@ -187,7 +189,10 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
   const isMerged = earlier[0]?.merged ?? isRecreated;
   // A job that has read its stream from an earlier position has its own runs for these messages.
   const rereads =
-    (purge === undefined || live?.uid !== row.uid) && (isMerged || doneIndex > 0) && Boolean(live?.nats_stream);
+    (purge === undefined || live?.uid !== row.uid) &&
+    (isMerged || doneIndex > 0) &&
+    Boolean(live?.nats_stream) &&
+    !target.hasKeptPosition;
   const { uid } = row;
   async function* runs(): AsyncGenerator<RestoredRun> {
     for await (const run of sortedRuns(sorted, uid))

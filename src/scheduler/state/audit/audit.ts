@@ -146,11 +146,13 @@ export function keepVersion(applying: ApplyContext, before: JobRow, job: Job): P
 
 /** Stores a deleted job's last version. The versions are dropped when the deletion's audit row expires. */
 export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext, before: JobRow): void {
-  const { nextMs, paused, streamCursor: cursor, streamLedger: ledger } = statusRow(state, before.uid);
+  const status = statusRow(state, before.uid);
+  const { nextMs, paused, streamCursor: cursor, streamLedger: ledger } = status;
+  const owedRuns = status.openRuns + status.delayedRuns + status.failedRuns;
   const isDue = nextMs !== null && nextMs <= loggedMs && hasFeature(state, 'deletion-gaps');
   const remains = hasFeature(state, 'faithful-restores') && {
     ...(paused !== null && !hasPauseEnded(paused, loggedMs) && { pause: paused }),
-    ...(cursor !== null && { stream: { cursor, ledger } }),
+    ...(cursor !== null && { stream: { cursor, ledger }, owedRuns }),
     ...(cursor === null && before.job.natsStream !== '' && { isStreamUnread: true as const }),
   };
   addVersion(state, before, { index, atMs: loggedMs, ...signature, ...(isDue && { dueMs: nextMs }), ...remains });

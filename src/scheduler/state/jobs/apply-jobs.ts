@@ -170,7 +170,7 @@ function returnRemains(state: State, uid: string, { pause, stream }: JobRemains,
   if (!hasFeature(state, 'faithful-restores')) return;
   if (pause !== undefined && isNew) patchStatus(state, uid, { paused: pause });
   if (stream !== undefined && statusRow(state, uid).streamCursor === null)
-    patchStatus(state, uid, { streamCursor: stream.cursor, streamLedger: stream.ledger });
+    patchStatus(state, uid, { streamCursor: stream.cursor, streamLedger: stream.ledger, hasKeptPosition: true });
 }
 
 /** Only a change to an exit code list activates older lists, so that saving the same file again changes no outcome. */
@@ -261,6 +261,7 @@ function deletedView({
   purge: _purge,
   streamLedger: _ledger,
   restores: _restores,
+  hasKeptPosition: _hasKeptPosition,
   exceptions: _exceptions,
   ...view
 }: JobView): JobView {

@@ -86,6 +86,8 @@ export interface WithRemains {
 export interface DeletionStamp extends ChangeStamp, JobRemains {
   /** The oldest scheduled time that was due but had no outcome yet, for example because of jitter. */
   readonly dueMs?: number;
+  /** With `stream`: the active runs and kept failures. Their messages precede the position, so they are not read again. */
+  readonly owedRuns?: number;
   /** The job had a stream, but no position in it yet. From feature level 17. */
   readonly isStreamUnread?: true;
 }

@@ -56,6 +56,7 @@ export function jobView(
     ...(status.streamCursor === null ? {} : { streamCursor: status.streamCursor }),
     ...(status.streamLedger === null ? {} : { streamLedger: status.streamLedger }),
     ...(status.restores === null ? {} : { restores: status.restores }),
+    ...(status.hasKeptPosition && { hasKeptPosition: true }),
     ...(status.natsProblem === null ? {} : { natsProblem: status.natsProblem }),
     ...(status.purge === null ? {} : { purge: status.purge }),
     ...parentsView(source, row, status),

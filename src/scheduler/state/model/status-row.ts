@@ -111,6 +111,8 @@ export interface StatusRow extends ResultSummary {
   readonly missedDeadline: MissedDeadline | null;
   /** The deleted jobs whose runs it has received. From feature level 15. */
   readonly restores: readonly JobRestore[] | null;
+  /** It took over a deleted job's position in the stream, instead of reading it again. From feature level 17. */
+  readonly hasKeptPosition: boolean;
   /** The latest period in which its full backlog has refused runs. From feature level 16. */
   readonly refusals: { readonly sinceMs: number; readonly lastMs: number } | null;
   /** The newest joins that its workflow runs owe, oldest first. From feature level 16. */
@@ -284,6 +286,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   blockedCycle: null,
   missedDeadline: null,
   restores: null,
+  hasKeptPosition: false,
   refusals: null,
   owedJoins: null,
 };

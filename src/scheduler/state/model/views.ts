@@ -51,6 +51,7 @@ export interface JobView extends Attributed, ResultSummary {
   readonly streamCursor?: StreamCursor;
   readonly streamLedger?: StreamLedger;
   readonly restores?: readonly JobRestore[];
+  readonly hasKeptPosition?: true;
   readonly natsProblem?: string;
   /** Only in reads, and if the job has any. `nextMs` is when the earliest is due. */
   readonly queueSchedules?: { readonly count: number; readonly nextMs: number | null };
