@@ -4,10 +4,14 @@ import { OPERATIONS } from '../operation-table.ts';
 import type { ApiRequest } from '../request.ts';
 
 /** After any byte-order mark, read as Latin-1. */
-const OBJECT_START = /^(?:\xEF\xBB\xBF|\xFF\xFE|\xFE\xFF)?\s*(?=\{)/;
-/** A quoted text, a word, or a separator. A quote within a word, or one that is never closed, starts no text. */
-const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*')|[^\s{}[\],:]+|[{}[\],:\n]/gs;
-const NAME = /^\\?["']?(\w+)\\?["']?$/;
+const OBJECT_START = /^(?:\xEF\xBB\xBF|\xFF\xFE|\xFE\xFF)?\s*\{/;
+const FIELD_NAMES = Object.keys(OPERATIONS.run.fields).join('|');
+/** Also matches if a shell has removed or escaped the quotes, or if the colon is missing. */
+const RUN_FIELD = new RegExp(String.raw`\b(?:${FIELD_NAMES})\\?["']?\s*:|[{,]\s*["'](?:${FIELD_NAMES})["']`);
+/** A quoted text that a separator follows, a separator or a stray quote, or whatever is between them. */
+const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*')(?=\s*[,:}\]])|[{}[\],:"']|[^{}[\],:"']+/gs;
+/** The end of a phrase, such as `created-at` or `deployed at`, is not a key of its own. */
+const WORD_IN_PHRASE = /\b[a-z]+[ -](?=\w)/gi;
 
 /**
  * Whether the body is ignored, since Dkron clients may send anything with a run request. A malformed object with a run
@@ -17,34 +21,26 @@ export function hasForeignBody({ body }: Pick<ApiRequest, 'body'>): boolean {
   if (body.byteLength === 0 || isJsonObject(body)) return false;
   // The encoding itself may be the error. This finds ASCII text in any of them, including UTF-16.
   const text = Buffer.from(body).toString('latin1').replaceAll('\0', '');
-  if (!OBJECT_START.test(text)) return true;
+  if (!OBJECT_START.test(text) || !RUN_FIELD.test(text)) return true;
   const isEscaped = /^[^"']*\\["']/.test(text);
-  const object = text.replace(OBJECT_START, '');
-  for (const key of topLevelKeys(isEscaped ? object.replace(/\\(["'\\])/g, '$1') : object))
-    if (Object.hasOwn(OPERATIONS.run.fields, NAME.exec(key)?.[1] ?? '')) return false;
-  return true;
+  const topLevel = withoutValues(isEscaped ? text.replace(/\\(["'\\])/g, '$1') : text);
+  return topLevel !== null && !RUN_FIELD.test(topLevel.replace(WORD_IN_PHRASE, '_'));
 }
 
-/** A key may lack its quotes, which a shell removes, or else its colon or the comma before it. */
-function* topLevelKeys(object: string): Generator<string> {
-  let depth = 0;
+/** Removes quoted and nested values. Returns null if a quote or bracket is misplaced, so that any word may be a key. */
+function withoutValues(object: string): string | null {
+  const closers: string[] = [];
+  let kept = '';
   let previous = '';
-  let isLineStart = false;
-  let beforeColon = '';
   for (const [token, quoted] of object.matchAll(TOKEN)) {
-    if (token === '\n') {
-      isLineStart = true;
-      continue;
+    if (token === '"' || token === "'" || (quoted !== undefined && !/^[{[,:]$/.test(previous))) return null;
+    if (closers.length <= 1 && (quoted === undefined || previous !== ':')) kept += token;
+    if (token === '{' || token === '[') {
+      if (closers.length === 1 && previous !== ':') return null;
+      closers.push(token === '{' ? '}' : ']');
     }
-    if (token === ':') yield beforeColon;
-    const isFirst = depth === 1 && (previous === '{' || previous === ',');
-    if (isFirst && quoted !== undefined) yield token;
-    // A surplus closing brace leaves the remaining keys outside the object.
-    const mayBeKey = quoted === undefined ? isFirst || (depth === 1 && isLineStart) : depth <= 1;
-    beforeColon = mayBeKey ? token : '';
-    if (token === '{' || token === '[') depth += 1;
-    if (token === '}' || token === ']') depth -= 1;
-    previous = token;
-    isLineStart = false;
+    if ((token === '}' || token === ']') && closers.pop() !== token) return null;
+    if (token.trim() !== '') previous = token;
   }
+  return closers.length === 0 ? kept : null;
 }

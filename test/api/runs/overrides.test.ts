@@ -185,6 +185,8 @@ for (const body of [
   String.raw`{\"note\": \"done, at: noon\"}`,
   '{note: deployed at: noon}',
   "{'created-at': None}",
+  "{'deployed at': None}",
+  String.raw`{\\"payload\\": 1}`,
   "{'event': {'id': 1, 'at': None}}",
   "{'tables': ['users', 'env', {'key': 1}]}",
 ]) {
@@ -213,6 +215,14 @@ for (const body of [
   "{'note': '{[', 'event': {'ids': [1]}, 'at': '18:00'}",
   '{"note": 1}, "delay": "3d"}',
   '{\\"payload\\": 1}',
+  '{{"payload":"x","delay":"1h"}}',
+  "{u'payload': u'x'}",
+  String.raw`{"note":"C:\dir\","delay":"1h"}`,
+  '{"meta":{"a":1,"delay":"1h"}',
+  '{"ids":[1,"delay":"1h"}}',
+  '{ /* later */ delay:"1h"}',
+  '{"a":1}\n{"payload":"x"}',
+  '{a:1 delay:1h}',
 ]) {
   test(`invalid JSON with a run field is rejected: ${JSON.stringify(body)}`, async () => {
     const { call, backend } = setupJob();
@@ -228,6 +238,15 @@ test('a run field is recognised in an unreadable body that is not UTF-8', () => 
   const bodies = [Buffer.from('{"payload": "é"}', 'latin1'), Buffer.from('\uFEFF{"payload": NaN}', 'utf16le')];
 
   for (const body of bodies) assert.equal(hasForeignBody({ body }), false);
+});
+
+test('a malformed body of 2 MiB is searched for a run field', () => {
+  for (const part of [' ', 'a', 'a ', ',', '[', '"', '\\"', ':"', ':"",', '\\\\']) {
+    const body = Buffer.from(`{"a":${part.repeat(2 ** 21 / part.length)}, delay: 1h}`);
+
+    assert.equal(hasForeignBody({ body }), false, part);
+  }
+  assert.equal(hasForeignBody({ body: Buffer.from(`{'a': '${'\\n'.repeat(2 ** 20)}, at: noon'}`) }), true);
 });
 
 test('`exec` rejects a JSON body that is not an object', async () => {
