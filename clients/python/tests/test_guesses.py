@@ -18,6 +18,10 @@ def double(number):
     return 2 * number
 
 
+def add_attempt(function, number, context):
+    return function(number) + context.attempt
+
+
 class Decorator:
     def __init__(self, function):
         self.function, self.calls = function, []
@@ -82,6 +86,10 @@ class GuessTest(unittest.TestCase):
             def __call__(self, number, *others):
                 return functools.partial(self.function, number, *others)()
 
+        class Inheriting(Logged):
+            def __call__(self, *arguments):
+                return super().__call__(*arguments)
+
         class Awaiting(Decorator):
             async def __call__(self, *arguments):
                 return await self.function(*arguments)
@@ -96,6 +104,7 @@ class GuessTest(unittest.TestCase):
             self.assertEqual(run_handler(handler, 21).result, 42)
         for handler in (Awaiting(double_async), Logged(double_async), Awaiting(Logged(double_async))):
             self.assertEqual(asyncio.run(run_handler_async(handler, 21)).result, 42)
+        self.assertEqual(run_handler(Inheriting(double), 21).result, 42)
         self.assertEqual(logged.calls, [(21, ())])
         self.assertEqual(run_handler(Logged(lambda _, context: context.attempt), 21, attempt=3).result, 3)
 
@@ -133,9 +142,29 @@ class GuessTest(unittest.TestCase):
             def __call__(self, *arguments):
                 return Indexing(double)(*arguments)
 
-        handlers = [decorator(double) for decorator in (Indexing, Unpacking, Popping, AfterPayload, Delegating)]
+        class Branching(Decorator):
+            def __call__(self, *arguments):
+                if len(arguments) == 2:
+                    return self.function(arguments[0]) + arguments[1].attempt
+                return self.function(*arguments)
+
+        class Inheriting(Indexing):
+            def __call__(self, *arguments):
+                return super().__call__(*arguments)
+
+        class InheritingTwice(Inheriting):
+            def __call__(self, *arguments):
+                return super().__call__(*arguments)
+
+        class WithHelper(Decorator):
+            def __call__(self, *arguments):
+                return add_attempt(self.function, *arguments)
+
+        direct = (Indexing, Unpacking, Popping, AfterPayload, Branching)
+        handlers = [decorator(double) for decorator in (*direct, Delegating, Inheriting, InheritingTwice, WithHelper)]
         for handler in (*handlers, Forwarding(Indexing(double)), functools.wraps(double)(Opaque(double))):
-            self.assertEqual(run_handler(handler, 21).result, 43, type(handler))
+            with self.subTest(type(handler).__name__):
+                self.assertEqual(run_handler(handler, 21).result, 43)
 
     def test_a_forwarding_decorator_runs_once_for_each_attempt(self):
         counts = []

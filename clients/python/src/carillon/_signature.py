@@ -87,9 +87,10 @@ def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> boo
     called = _called_function(function)
     try:
         signature = inspect.signature(called, follow_wrapped=False)
-        if not _is_variadic(signature) or not _takes(signature, position):
-            return _takes(signature, position + 1)
+        if not _is_variadic(signature):
+            return sum(each.kind < each.VAR_POSITIONAL for each in signature.parameters.values()) > position
         definition = ast.parse(textwrap.dedent(inspect.getsource(called))).body[0]
+        variables = inspect.getclosurevars(called)
     except (IndexError, OSError, SyntaxError, TypeError, ValueError):
         return None
     if type(called) is not MethodType or not isinstance(definition, (ast.FunctionDef, ast.AsyncFunctionDef)):
@@ -97,28 +98,36 @@ def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> boo
     names = [parameter.arg for parameter in definition.args.posonlyargs + definition.args.args]
     if not names or definition.args.vararg is None or depth == 0:
         return None
-    owner, named, rest = names[0], names[1:], definition.args.vararg.arg
+    rest, index = definition.args.vararg.arg, position - len(names[1:])
     nodes = list(ast.walk(definition))
-    is_rebound = any(isinstance(node, ast.Name) and node.id == rest and type(node.ctx) is ast.Store for node in nodes)
-    targets = [
-        inspect.getattr_static(called.__self__, node.func.attr, None)
+    if index < 0 or _reads_item(nodes, rest, index):
+        return True
+    if any(isinstance(node, ast.Name) and node.id == rest and type(node.ctx) is ast.Store for node in nodes):
+        return None
+    scope = {**variables.globals, **variables.nonlocals, names[0]: called.__self__}
+    forwarded = {
+        _uses_argument(target, len(node.args) - 1 + index, depth - 1)
         for node in nodes
-        if isinstance(node, ast.Call)
-        and isinstance(node.func, ast.Attribute)
-        and ast.unparse(node.func.value) == owner
-        and [ast.unparse(argument) for argument in node.args] == [*named, f"*{rest}"]
-        and not is_rebound
-    ]
-    methods = [value for base in type(called.__self__).__mro__ for value in vars(base).values()]
-    forwarded = [
-        _uses_argument(MethodType(target, called.__self__) if target in methods else target, position, depth - 1)
-        for target in targets
-        if callable(target)
-    ]
-    if False in forwarded:
-        return False
-    is_used = True in forwarded or len(named) > position or _reads_item(nodes, rest, position - len(named))
-    return True if is_used else None
+        if isinstance(node, ast.Call) and node.args and ast.unparse(node.args[-1]) == f"*{rest}"
+        if callable(target := _call_target(node.func, called.__self__, scope))
+    }
+    return False if False in forwarded else True if True in forwarded else None
+
+
+def _call_target(callee: ast.expr, owner: object, scope: dict[str, Any]) -> Any:
+    """Looks up `name`, `self.name` or `super().name` in a method of `owner`, without running any of its code."""
+    if not isinstance(callee, ast.Attribute):
+        return scope.get(ast.unparse(callee))
+    receiver, bases = ast.unparse(callee.value), type(owner).__mro__
+    if scope.get(receiver) is owner:
+        target = inspect.getattr_static(owner, callee.attr, None)
+    elif receiver.startswith("super(") and scope.get("__class__") in bases:
+        later = bases[bases.index(scope["__class__"]) + 1 :]
+        target = next((vars(base)[callee.attr] for base in later if callee.attr in vars(base)), None)
+    else:
+        return None
+    is_method = type(target) is FunctionType and any(vars(base).get(callee.attr) is target for base in bases)
+    return MethodType(target, owner) if is_method else target
 
 
 def _reads_item(nodes: list[ast.AST], rest: str, index: int) -> bool:
