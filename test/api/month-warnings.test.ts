@@ -165,6 +165,9 @@ test('a refused duration that seems to be in months is told that there is no suc
   for (const text of ['3mo', '3 months', '3 Mon'])
     assert.match(await detailOf({ keep_runs_for: text }), /for months, write 90d/, text);
   assert.match(await detailOf({ schedule: '3M' }), /M means minutes/);
+  assert.match(await detailOf({ schedule: 'every 3M at 9am' }), /M means minutes/);
+  for (const schedule of ['at 9 M-F', '9 M-F', 'every week at 9 M W F'])
+    assert.doesNotMatch(await detailOf({ schedule }), /for months/, schedule);
   assert.doesNotMatch(await detailOf({ retries: '3M' }), /months/);
 });
 

@@ -56,6 +56,7 @@ const PLACE_COLUMN =
   /\b(?:(?:location|region|state|province|canton|office|site|subdivision)s?|countr(?:y|ies)|count(?:y|ies)|cit(?:y|ies)|(?:bundes)?land|kanton|(?:stand)?ort)\b/;
 /** Found in a holiday's name or date, but not in a column name. */
 const HOLIDAY_WORDS = /\d|(?<!\b(?:first|last|start|end|closed)) (?:day|tag)\b/;
+const DATE_STANDARD = /\b(?:iso ?8601|rfc ?3339)\b/;
 const WEEKDAY = /\b(?:mon|tues?|wed(?:nes)?|thu(?:rs?)?|fri|sat(?:ur)?|sun)(?:day)?\b\.?/i;
 const YEAR = /\b(?:19|20)\d\d\b/;
 const RANGE_MARK = /^\s*(?:\.{1,3}|[-–—~]|to|until|through|bis)\s*$/i;
@@ -116,7 +117,7 @@ function convert(text: string, what: string): { entries: (Place & { closure: str
 /** Whether a header clearly labels a column that has dates. `Company Day,3 Febuary` is rather a misspelt holiday. */
 function isAboveDates(header: readonly string[], rows: readonly Row[]): boolean {
   const isLabel = (name: string): boolean =>
-    isDateColumn(name) && !HOLIDAY_WORDS.test(name.replace(YEAR, '')) && !hasMonthName(name);
+    isDateColumn(name) && !HOLIDAY_WORDS.test(name.replace(YEAR, '').replace(DATE_STANDARD, '')) && !hasMonthName(name);
   // A year alone labels the columns of several years, but `Easter 2031` does not.
   const labels = header.map((name) => isLabel(name) && (isLabel(name.replace(YEAR, '')) || !/\p{L}{3}/u.test(name)));
   return rows.some(({ cells }) => entriesOf(withJoinedDate(cells, header)).some(({ column }) => labels[column]));
@@ -365,7 +366,8 @@ function withName(closure: string, unread: readonly string[], header: readonly s
 /** In a row without a name, the text of another column becomes the comment, but is still reported as ignored. */
 function mayHoldNames(header: readonly string[], column: number): boolean {
   const own = header[column] ?? '';
-  if (STATUS_COLUMN.test(own) || (PLACE_COLUMN.test(own) && !/\bholiday\b/.test(own))) return false;
+  if (STATUS_COLUMN.test(own) || (PLACE_COLUMN.test(own) && !/\b(?:holiday|closure|closing)s?\b/.test(own)))
+    return false;
   return (
     NAME_COLUMN.test(own) || isDateColumn(own) || !header.some((name) => NAME_COLUMN.test(name) && !isDateColumn(name))
   );

@@ -44,7 +44,7 @@ const NEEDED =
  * line points to Google's settings.
  */
 const OBSERVANCE =
-  /^DESCRIPTION(?:;[^:]*)?:(?:Observance(?: in .*|\s*(?:\\n.*)?)|(?:[^\\]|\\[,;]){1,2000}\\n.{0,80}Google.{0,60}\s>\s.{1,80})$/;
+  /^DESCRIPTION(?:;[^:]*)?:(?:Observance\s*(?:\\n.*)?|(?:[^\\]|\\[,;]){1,2000}\\n.{0,80}Google[^>]{0,60}\s>\s[^>]{1,80})$/;
 /** How Google marks the name of a public holiday that only some regions have. */
 const REGIONAL = /\(r[eé]gional[^()]*\)\s*$/i;
 

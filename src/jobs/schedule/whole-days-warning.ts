@@ -4,7 +4,7 @@ import { CYCLE_COUNT_MAX } from './cron/day-cycle.ts';
 import { WEEKDAY_NAMES } from './describe-schedule.ts';
 import type { Schedule } from './schedule.ts';
 import { weekdayOf } from './time/civil-date.ts';
-import { writeInstant } from './time/instant.ts';
+import { writeInstant, writeInstantIn } from './time/instant.ts';
 import { offsetAt, offsetPeriodAt, periodEndMs, type ZoneTable } from './time/zone.ts';
 
 /** Warns if the zone's clock changes in (from, to], and recommends the schedule that keeps its local time. */
@@ -30,7 +30,10 @@ export function wholeDaysWarning(
     ...(count > 1 && firstMs !== undefined ? [`from ${date}`] : []),
     ...(ownZone === undefined ? [] : [ownZone]),
   ];
-  return `the interval is exactly ${days * 24} hours, so its local time shifts with daylight saving time in ${zone.zone}: to keep the local time, use a schedule such as '${words.join(' ')}'`;
+  // Only a cycle has a start date of its own.
+  const startsLater = count === 1 && firstMs !== undefined && firstMs > fromMs;
+  const start = startsLater ? ` with starts_at ${writeInstantIn(firstMs, zone)}` : '';
+  return `the interval is exactly ${days * 24} hours, so its local time shifts with daylight saving time in ${zone.zone}: to keep the local time, use a schedule such as '${words.join(' ')}'${start}`;
 }
 
 /** A Monday at 09:00, for an interval whose times depend on when it was saved. */

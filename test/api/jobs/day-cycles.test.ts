@@ -95,6 +95,17 @@ test('the advice for the first or last business day of a month skips weekends an
   }
 });
 
+test('the advice for a weekly interval that starts in the future keeps its first run', async () => {
+  const { send } = await setup();
+  const fixed = await send('POST', '/v1/jobs', { ...JOB, schedule: '@every 7d from 2030-01-08T12:00' });
+  const warning = String(fixed.headers['carillon-warning']);
+  const [, schedule, start] = /such as '(.*?)' with starts_at ([\dT:+-]+)/.exec(warning) ?? assert.fail(warning);
+
+  const advised = await send('POST', '/v1/jobs', { ...JOB, schedule, starts_at: start });
+
+  for (const { json } of [fixed, advised]) assert.equal(at(json, 'next'), '2030-01-08T11:00:00Z');
+});
+
 test('at feature level 16, a cycle is refused for jobs and queue schedules, and nothing is saved', async () => {
   const { send } = await setup(16);
   const schedule = '0 8 * * *\n0 7 * * * every 3 days';

@@ -217,3 +217,12 @@ test('a column of locations causes a warning, also in a row or a table without n
     "list, from line 2: ignored 'Sales' in column 'team'",
   ]);
 });
+
+test('a header may mention a date format, or a place in the label of the names', () => {
+  for (const header of ['Date,State holidays', 'Date,Office closure', 'Date (ISO 8601),Name', 'date_iso8601,name'])
+    assert.deepEqual(
+      readHolidayList(`${header}\n2031-12-25,Christmas`, 'list'),
+      { closed: ['2031-12-25 # Christmas'], warnings: [] },
+      header,
+    );
+});

@@ -224,7 +224,7 @@ test('an observance of some regions is an observance, however many regions it li
   for (const description of [
     `Gedenktag in ${regions}\\nWenn Sie Gedenktage ausblenden möchten\\, rufen Sie die Google Kalender-Einstellungen auf\u00a0> Feiertage in Österreich`,
     `Observance in ${regions}\\nTo hide observances\\, go to Google Calendar Settings > Holidays in Canada`,
-    'Observance in Texas',
+    'Observance in Bavaria, Saxony\\nTo hide observances, go to Google Calendar Settings > Holidays in Germany',
   ]) {
     const text = calendarOf(
       `DTSTART;VALUE=DATE:20270319 | SUMMARY:Local day | DESCRIPTION:${description}`,
@@ -244,5 +244,21 @@ test('a public holiday of some regions is closed with a warning, unless all even
 
     assert.deepEqual(closed, ['2027-03-19 # Family Day (regional holiday)']);
     assert.equal(/1 regional holiday, such as 'Family Day/.test(warnings.join()), choice !== 'keep');
+  }
+});
+
+test("a company's event whose description resembles an observance is not skipped", async () => {
+  for (const description of [
+    'Observance in honor of Labour Day. All offices are closed.',
+    'Observance in honor of Labour Day\\nAll offices are closed.',
+    'All offices are closed for the company retreat\\nSee Google Drive > HR > Holidays',
+  ]) {
+    const text = calendarOf(`DTSTART;VALUE=DATE:20270319 | SUMMARY:Closed | DESCRIPTION:${description}`);
+
+    assert.deepEqual(
+      (await closuresOf(text, 'the file', options, 'skip')).closed,
+      ['2027-03-19 # Closed'],
+      description,
+    );
   }
 });

@@ -293,6 +293,12 @@ test('a section banner is no display name', () => {
   assert.equal(titleBelow('# --force is needed\n#\n# for C++'), '--force is needed for C++');
 });
 
+test('a highlighted notice does not hide the comment above it, and still counts for the name', () => {
+  for (const notice of ['*** DO NOT REMOVE ***', "=== Don't touch ===", '--- Important ---'])
+    assert.equal(jobOf(`# Dump the shop\n# ${notice}\n30 2 * * * /bin/dump\n`)['displayname'], 'Dump the shop', notice);
+  assert.equal(jobOf('# Touch\n# *** DO NOT REMOVE ***\n30 2 * * * cd /srv\n')['name'], 'touch-do-not-remove');
+});
+
 test('a job that is named after its comment keeps the name that earlier releases gave it', () => {
   assert.equal(jobOf('# === CHECKS ===\n# Touch\n30 2 * * * cd /srv\n')['name'], 'checks-touch');
 });

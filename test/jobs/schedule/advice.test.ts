@@ -39,6 +39,13 @@ const REFUSALS: readonly (readonly [schedule: string, advice: RegExp])[] = [
   ['every 7 minutes on weekdays', /'every 7 minutes from 9am to 5pm'/],
   ['0 9 * * 1 every 2 months', /not a number of days or weeks/],
   ['0 9 1 * * every 2 weeks', /cannot be combined with days of the month/],
+  ...['0 9 * * *', '0 0 9 ? * *', '0 0 9 * * ? 2031'].map(
+    (fields) =>
+      [
+        `${fields} every 2 weeks`,
+        /on which days.*'0 9 \* \* 1 every 2 weeks'.*'0 9 \* \* mon-sun every 2 weeks'/,
+      ] as const,
+  ),
   ['0 9 * * 1 every 3 days', /cannot be combined with days of the week/],
   ['0 9 * * 1 every 2 weeks from 2030-13-01', /is not a date/],
   ['@every fortnight or so', /'every 2 weeks on Monday at 9:00'/],
@@ -64,6 +71,8 @@ const REFUSALS: readonly (readonly [schedule: string, advice: RegExp])[] = [
   ['second to last workday of the month', /cannot be counted.*on_closed/],
   ['last business day of the week', /on_closed.*'Fridays at 9am'/],
   ['every business day at 9am', /'weekdays at 9am'/],
+  ['every business day of the month', /'weekdays at 9am'/],
+  ['each workday of the year at 9am', /'weekdays at 9am'/],
 
   ['*-*-* 04:45:00', /systemd.*'45 4 \* \* \*'/],
   ['Mon..Fri 07:00', /systemd.*'0 7 \* \* mon-fri'/],
@@ -121,6 +130,18 @@ test('an interval of whole days in a zone with DST gets a warning, whose remedy 
     assert.match(warnings.join(), /shifts with daylight saving time/);
     assert.deepEqual(recommendedIn(warnings.join()), [remedy]);
     assert.deepEqual(check(remedy), { refusal: '', warnings: [] });
+  }
+});
+
+test('the remedy for an interval of one day or week keeps a start in the future', () => {
+  for (const interval of ['1d', '7d']) {
+    const warning = check(`@every ${interval} from 2030-07-09T12:00`, 'Europe/Berlin').warnings.join();
+
+    assert.match(warning, /12:00' with starts_at 2030-07-09T12:00:00\+02:00$/);
+    assert.doesNotMatch(
+      check(`@every ${interval} from 2029-07-10T12:00`, 'Europe/Berlin').warnings.join(),
+      /starts_at/,
+    );
   }
 });
 

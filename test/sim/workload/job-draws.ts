@@ -29,7 +29,7 @@ const CRON_EXPRESSIONS = [
   '* 2 * * *',
   '*/10 59 1 * * *',
   'TZ=Asia/Tokyo */4 * * * * *',
-  '*/3 * * * * * every 2 days\n*/7 * * * * * every 2 weeks from 2020-01-04',
+  '*/3 * * * * * every 2 days\n*/7 * * * * mon-sun every 2 weeks from 2020-01-04',
 ] as const;
 const TAGS: readonly Job['tags'][] = [
   null,

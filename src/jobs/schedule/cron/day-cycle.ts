@@ -27,6 +27,8 @@ export function withCycle(line: Cron, text: string): Cron | string {
   if (daysOfMonth !== '*' || line.movingWeekdays.length > 0)
     return `every ${count} ${unit} cannot be combined with days of the month`;
   if (unit === 'days' && weekdays !== '*') return `every ${count} days cannot be combined with days of the week`;
+  if (unit === 'weeks' && weekdays === '*')
+    return `on which days of the week? For one day, use '0 9 * * 1 every ${count} weeks'. For all seven, use '0 9 * * mon-sun every ${count} weeks'`;
 
   let cycle: DayCycle = { count, unit };
   if (from !== undefined) {

@@ -12,6 +12,8 @@ const MONTH_UNIT = new RegExp(String.raw`${AMOUNT}(?:mos?|mons?|mths?|months?)\b
 /** In `1H 30M` and `3M30S`, the neighbouring unit shows that minutes are meant. */
 const LARGER_UNIT_BEFORE = /\d\s*[hdw][a-z]*[\s,]*(?:and\s+)?$/i;
 const SECONDS_AFTER = /^[\s,]*(?:and\s+)?[\d.,]+\s*m?s/i;
+/** Elsewhere in a schedule, as in `at 9 M-F`, an `M` is rather Monday. */
+const INTERVAL = /\bevery\s*[\d.,]+\s*M|^\s*[\d.,]+\s*M\s*$/i;
 
 /** `value` is what was given for a duration, a rate or a schedule. Returns at most one warning. */
 export function monthWarnings(field: string, value: unknown): readonly string[] {
@@ -29,7 +31,7 @@ export function withMonthHint(fault: ValidationError): ValidationError {
   const { field, value, allowed, message } = fault;
   if (!isShortText(value) || message.includes('for months')) return fault;
   const isDuration = /\bduration\b|\bper period\b|such as \d+[smhd]\b/.test(allowed);
-  const capital = isDuration || field === 'schedule' ? capitalMIn(value) : undefined;
+  const capital = isDuration || (field === 'schedule' && INTERVAL.test(value)) ? capitalMIn(value) : undefined;
   const match = capital ?? (isDuration ? MONTH_UNIT.exec(value) : null);
   if (match === null) return fault;
   const cause = capital === undefined ? 'durations have no such unit' : 'M means minutes';

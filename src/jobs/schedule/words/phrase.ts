@@ -169,7 +169,9 @@ const QUESTIONS: readonly Question[] = [
   ],
   ...['quarter', 'year', 'month'].flatMap(businessDayQuestions),
   [
-    new RegExp(`${BUSINESS_DAY}.*\\b(?:month|quarter|year|before|after)|(?:${ORDINAL}) ${BUSINESS_DAY}`),
+    new RegExp(
+      `(?<!\\b(?:every|each|all) )${BUSINESS_DAY}.*\\b(?:month|quarter|year|before|after)|(?:${ORDINAL}) ${BUSINESS_DAY}`,
+    ),
     'business days cannot be counted: is a fixed day enough? A calendar and on_closed move it to the next or previous business day',
     'monthly on the 3rd at 9am',
   ],
@@ -246,7 +248,8 @@ function writeInterval(clauses: Clauses, isAlone: boolean): string | undefined {
 function writeCron(given: Clauses): string {
   const { clauses, cycle } = readCycle(given);
   const { count, period, year } = clauses;
-  const days = writeDays(clauses);
+  // A cycle of weeks requires explicit days of the week.
+  const days = cycle?.includes('weeks') ? writeDays(clauses).replace(/\*$/, 'mon-sun') : writeDays(clauses);
   const times = readTimes(clauses, days === EVERY_DAY && cycle === undefined);
   if (count !== undefined && readCount(count) !== new Set(times).size * daysPerPeriod(clauses))
     throw period === 'day'
