@@ -286,9 +286,9 @@ export const NEW_STATUS: Required<StatusRow> = {
   blockedCycle: null,
   missedDeadline: null,
   restores: null,
-  hasKeptPosition: false,
   refusals: null,
   owedJoins: null,
+  hasKeptPosition: false,
 };
 
 /** A parent's latest run that ended with the required outcome. */
