@@ -318,10 +318,13 @@ export function redactUrl(url: string): string {
   return url.replace(/\/\/[^@/]*@/g, '//');
 }
 
-/** Adds the user's connection flags to commands that a server suggests, except the offline `cluster token`. */
-function withConnectionFlags(text: string, where: string): string {
-  return text.replace(/\bcarillon (job|cluster) (?!token\b)[a-z]+/g, (command) => command + where);
+/** Adds the user's connection flags to commands that a server suggests, except the offline ones. */
+export function withConnectionFlags(text: string, where: string): string {
+  return text.replace(SUGGESTED_COMMAND, (command) => command + where);
 }
+
+const SUGGESTED_COMMAND =
+  /\bcarillon (?:restore\b|(?:job|queue|run|workflow|backfill|notification|cluster(?! (?:token|ca|recover)\b)) [a-z-]+)/g;
 
 /** Duration of one long poll, limited so that the next can reach another server. */
 export const LONG_POLL_MS = 20_000;

@@ -93,6 +93,18 @@ test('one yes covers all writes of a command, and the printed undo addresses the
   assert.deepEqual(await jobsOf(production), ['invoices']);
 });
 
+test("a command in a server's warning addresses the cluster of the context", async () => {
+  const inStaging = (line: string) => spawnCarillon(line.split(' '), { env: { ...env, CARILLON_URL: undefined } });
+  await inStaging('job pause invoices --context staging');
+  const deleted = await inStaging('job delete invoices --context staging');
+
+  const { error } = await inStaging(/carillon (job restore-version .*)/.exec(deleted.error)?.[1] ?? assert.fail());
+
+  const resume = /to end that: carillon (.*)/.exec(error)?.[1] ?? assert.fail(error);
+  assert.equal(resume, 'job resume --context staging invoices');
+  assert.match((await inStaging(resume)).out, /invoices is resumed/);
+});
+
 test('a command with piped input takes the answer from the terminal', async () => {
   const { code, text, questions } = await onTerminal('echo hunter2 | carillon secret set db --context staging', 'y\n');
 

@@ -14,6 +14,7 @@ import {
   parseReply,
   redactUrl,
   throwIfError,
+  withConnectionFlags,
 } from '../../../client/client.ts';
 import { transportOf } from '../../../client/client-options.ts';
 import { openClient } from '../../../client/open-client.ts';
@@ -133,7 +134,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     client = guard ? guardClient(open, guard) : open;
     // Scripts get the warnings without links.
     const printWarning = warningPrinter(
-      reporter.warn,
+      (text) => reporter.warn(isJson ? text : withConnectionFlags(text, where)),
       process.stderr.isTTY && !isJson ? webUiRoot(open.url) : undefined,
     );
     process.exitCode = await action({
