@@ -130,10 +130,7 @@ test('queue delete refuses a job that is not a queue, and queue pause warns that
   assert.equal(deleted.code, 125);
   assert.match(deleted.error, /job report was not created as a queue; to delete it: carillon job delete report/);
   assert.match(paused, /^warning: newly enqueued runs still start, because job report does not have on_pause: hold$/m);
-  assert.match(
-    await cli('job', 'delete', 'report'),
-    /^job report is deleted\nto restore only .*\nreport was paused: .*$/,
-  );
+  assert.match(await cli('job', 'delete', 'report'), /^job report is deleted\nto restore only .*$/);
 });
 
 test('queue delete deletes a worker job that was saved with job put', async () => {
