@@ -40,7 +40,8 @@ export async function missScheduledTime(node: DevNode): Promise<Date> {
   await node.call('POST', '/v1/jobs', { body: { ...job, tags: { role: 'db' }, start_within: '1s' } });
   return until('a scheduled time is missed', async () => {
     const { body } = await node.call('GET', '/v1/jobs/backup/fires');
-    const missed = (body['items'] as readonly Record<string, string>[]).findLast(({ outcome }) => outcome === 'missed');
-    return missed && new Date(String(missed['scheduled_at'] ?? missed['first']));
+    // Missed times merge into a range, of which the web UI shows only the ends.
+    const oldest = (body['items'] as readonly Record<string, string>[]).at(-1);
+    return oldest?.['outcome'] === 'missed' ? new Date(String(oldest['first'] ?? oldest['scheduled_at'])) : undefined;
   });
 }

@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
-import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
 import { until } from '../helpers/dev-node.ts';
 import type { ApiClient } from '../helpers/fires.ts';
 import { type ExpiryTimes, hasExpired } from './content.ts';
@@ -63,9 +62,7 @@ export async function assertBacklog(released: Backlog, api: ApiClient): Promise<
 
   for (const [id, run] of Object.entries(released.whole_runs)) {
     const isDue = id in released.timers && run['state'] === 'delayed';
-    // `why` is a sentence for people, and that of a restored run has been reworded.
-    const reworded = run['reason'] === 'restored' && 'why' in run && { why: describeReason('restored') };
-    await expect(`/v1/runs/${id}`, isDue ? { id, payload: run['payload'] } : { ...run, ...reworded });
+    await expect(`/v1/runs/${id}`, isDue ? { id, payload: run['payload'] } : run);
   }
   const backlogOf = (counts: Item): number =>
     Number(counts['waiting']) + Number(counts['delayed']) + Number(counts['retrying']);
