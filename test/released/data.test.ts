@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { connect, type NatsConnection } from 'nats';
+import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
 import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
 import { carillon, type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
@@ -49,6 +50,9 @@ import {
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 import { startReceivers } from './stored-receivers.ts';
+
+/** A sentence for people, which a later version may word differently. */
+const REWORDED = 'it was due after the backup that the cluster was restored from, or its run was waiting then';
 
 const HOUR_MS = 3_600_000;
 const READY_MS_MAX = 60_000;
@@ -349,11 +353,10 @@ interface ReleasedData {
 
 async function unpack(name: string, script: 'start' | 'restore' = 'start'): Promise<ReleasedData> {
   const source = join(projectRoot(), 'test', 'released', name);
-  const manifest = JSON.parse(gunzipSync(await readFile(`${source}.json.gz`)).toString()) as Omit<
-    ReleasedData,
-    'start'
-  > &
-    Record<typeof script, string[]>;
+  const text = gunzipSync(await readFile(`${source}.json.gz`))
+    .toString()
+    .replaceAll(REWORDED, describeReason('restored'));
+  const manifest = JSON.parse(text) as Omit<ReleasedData, 'start'> & Record<typeof script, string[]>;
   const folder = await temporaryDirectory();
   await promisify(execFile)('tar', ['xzf', `${source}.tgz`, '-C', folder]);
   const natsAddress = `127.0.0.1:${await freeJoinPort()}`;
