@@ -1,5 +1,5 @@
 /** Invariants of stored responses: each is in the expiry list, or counts the runs and batches that will release it. */
-import type { RequestRow } from '../state/model/intent.ts';
+import type { RequestRow } from '../state/model/request-row.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { RunRow } from '../state/model/run-row.ts';
 import type { Checks, Inspection } from './inspection.ts';

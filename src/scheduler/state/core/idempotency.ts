@@ -18,13 +18,12 @@ import type {
   JobResult,
   Refusal,
   RequestKey,
-  RequestRow,
   Result,
   RunOutcome,
-  StoredJob,
   Submission,
   WriteCall,
 } from '../model/intent.ts';
+import type { RequestRow, StoredJob } from '../model/request-row.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';

@@ -9,7 +9,7 @@
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { RequestRow } from '../model/intent.ts';
+import type { RequestRow } from '../model/request-row.ts';
 import { type ClockJump, isPartial, JUMPS_MAX } from '../model/meta-fields.ts';
 import { MEMBER_PREFIX } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';

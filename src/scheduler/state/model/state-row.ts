@@ -6,7 +6,7 @@ import type { AuditRow, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { BackfillRows } from './backfill-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
 import type { IncidentRow } from './incident-rows.ts';
-import type { RequestRow } from './intent.ts';
+import type { RequestRow } from './request-row.ts';
 import type { CheckRow, MessageRow, ProblemsRow } from './notification-rows.ts';
 import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
 import type {
