@@ -11,6 +11,7 @@ const { JOB_NAME_BYTES_MAX } = await load('jobs/ids');
 const { DOCUMENT_FIELDS } = await load('jobs/job-fields');
 const { PAYLOAD_BYTES_MAX, RUN_OVERRIDES_BYTES_MAX } = await load('jobs/run');
 const { ENQUEUE_DELAY_MS_MAX, ENQUEUE_OPTIONS, RUN_KEY_BYTES_MAX } = await load('jobs/runs/enqueue-options');
+const { RUN_TYPE_PATTERN } = await load('jobs/runs/run-type');
 const { CRON_FIELDS, DAY_OF_WEEK } = await load('jobs/schedule/cron/parse-field');
 const { DESCRIPTORS } = await load('jobs/schedule/schedule');
 const { PHRASE_PATTERN } = await load('jobs/schedule/words/phrase');
@@ -69,6 +70,7 @@ function optionRule({ json, kind, excludes }) {
     time: {},
     duration: { pattern: DURATION, ms: [kind.isPositive ? 1 : -Number.MAX_SAFE_INTEGER, ENQUEUE_DELAY_MS_MAX] },
     key: { bytes: RUN_KEY_BYTES_MAX },
+    name: { exact: RUN_TYPE_PATTERN },
     number: { pattern: '[0-9]+', range: [0, kind.max] },
     word: { pattern: kind.words?.join('|') },
     map: {

@@ -13,6 +13,7 @@ import {
   type QueryParser,
   runId,
   runKey,
+  runType,
   timeText,
   upToYears,
   wholeNumber,
@@ -140,6 +141,8 @@ function parserOf(kind: Exclude<OptionKind, { readonly type: 'map' }>): QueryPar
       return kind.isPositive === true ? positiveUpToYears : upToYears;
     case 'key':
       return runKey;
+    case 'name':
+      return runType;
     case 'number':
       return numberUpTo(kind.max, 0);
     case 'word':

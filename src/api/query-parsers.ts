@@ -1,6 +1,7 @@
 /** Parsers for single query values. Each has an `allowed` text that describes valid values in error messages. */
 
 import type { Schema } from '../base/json/shape.ts';
+import { isRunType, RUN_TYPE_SYNTAX } from '../jobs/runs/run-type.ts';
 import { DAY_MS, HOUR_MS } from '../base/time-units.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
 import { parseRunId } from '../jobs/ids.ts';
@@ -199,6 +200,11 @@ export const positiveUpToYears: QueryParser<number> = {
 export const runKey: QueryParser<string> = {
   allowed: `a string of at most ${RUN_KEY_BYTES_MAX} bytes`,
   read: (text) => (Buffer.byteLength(text) <= RUN_KEY_BYTES_MAX ? text : undefined),
+};
+
+export const runType: QueryParser<string> = {
+  allowed: RUN_TYPE_SYNTAX,
+  read: (text) => (isRunType(text) ? text : undefined),
 };
 
 /** Null means no rate limit. */

@@ -17,6 +17,7 @@ import { invalid, quotedName, unknownJob } from '../problem.ts';
 import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { OptionGate } from '../runs/check-options.ts';
 import { readSchedules } from './read-request.ts';
 
 const PART_BYTES_MAX = 256 * 1024;
@@ -40,6 +41,8 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
   if (schedules.some(({ timing }) => hasDayCycle(timing.schedule)))
     await requireFeatureLevel(context, 'a schedule of several days or weeks at a local time', levelOf('day-cycles'));
+  const gate = new OptionGate(context);
+  await Promise.all(schedules.map(({ terms }) => gate.check(terms)));
   await requireCalendars(context, schedules);
   const anchored = withAnchors(schedules, sent, context.clock.now());
   const notKept = anchored.some(({ anchorMs }) => anchorMs !== undefined) ? await anchorWarnings(context) : [];

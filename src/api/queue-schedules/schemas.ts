@@ -43,6 +43,7 @@ export const RUN_TERMS = {
   headers: optional(mapOf(text(), ENQUEUE_OPTIONS.headers.meaning)),
   attempt_timeout: optional(text(ENQUEUE_OPTIONS.timeoutMs.meaning)),
   retries: optional(integer(ENQUEUE_OPTIONS.retries.meaning)),
+  type: optional(text(ENQUEUE_OPTIONS.type.meaning)),
 };
 
 export const INHERIT_MEANING =

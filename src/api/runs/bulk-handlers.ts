@@ -1,6 +1,7 @@
 /** Handlers that enqueue a list of runs. */
 
 import type { Writable } from '../../base/defined-fields.ts';
+import { OptionGate } from './check-options.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
@@ -152,10 +153,13 @@ async function readList(
   const view = { zone: found.zone, job: fullJobOf(found) };
   const answers: JsonOut[] = given.map(() => null);
   const runs = new Map<number, Writable<Run>>();
+  const gate = new OptionGate(context);
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
       const run = readRun(context, request, view, { given: checkJson(one), text: written[index]?.text ?? '' });
+      const gated = gate.check(run.terms);
+      if (gated !== undefined) await gated;
       // Submitting checks this too, but would refuse the other calls as well.
       if (kind.isUnbatched === true) context.mayRun?.(found.job, run.change);
       runs.set(index, run);

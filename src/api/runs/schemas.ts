@@ -128,7 +128,12 @@ export const EXECUTION = object(
 );
 export type Execution = ValueOf<typeof EXECUTION>;
 
-const OPTION_SHAPES = { duration: optional(text()), number: optional(integer()), map: optional(mapOf(text())) };
+const OPTION_SHAPES = {
+  name: optional(text()),
+  duration: optional(text()),
+  number: optional(integer()),
+  map: optional(mapOf(text())),
+};
 const OPTION_FIELDS = Object.fromEntries(
   KEPT_OPTIONS.map(([, { json, kind }]) => [
     json,

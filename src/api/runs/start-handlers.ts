@@ -1,5 +1,6 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
+import { OptionGate } from './check-options.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -114,6 +115,8 @@ async function runWithOverrides(
       'cannot be used together with at, delay, priority or a key',
     );
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
+  const gated = new OptionGate(context).check(terms.terms);
+  if (gated !== undefined) await gated;
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
   const stored = { change };

@@ -2,6 +2,7 @@
  * The options of an enqueue request: when the run starts, how duplicates are handled, and its own limits. The type,
  * the API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
  */
+import type { Feature } from '../../base/features.ts';
 import { RETRIES_MADE_MAX } from './retry.ts';
 
 export const RUN_KEY_BYTES_MAX = 255;
@@ -11,7 +12,7 @@ export const ENQUEUE_DELAY_MS_MAX = 10 * 366 * 86_400_000;
 export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
 
 export type OptionKind =
-  | { readonly type: 'time' | 'key' }
+  | { readonly type: 'time' | 'key' | 'name' }
   | { readonly type: 'duration'; readonly isPositive?: true }
   /** Strings by name. `flag` sets one entry, and `bytesMax` limits the JSON text. */
   | { readonly type: 'map'; readonly flag: string; readonly entriesMax: number; readonly bytesMax: number }
@@ -30,6 +31,8 @@ export interface EnqueueOption {
   readonly needsKey?: true;
   /** The run keeps the option in `options` until it ends, and the API shows it under the same name. */
   readonly isKept?: true;
+  /** The option is refused until the cluster has this feature. */
+  readonly feature?: Feature;
 }
 
 /** Add new options at the end: the order is part of the hash by which any build recognises a retried request. */
@@ -95,12 +98,19 @@ export const ENQUEUE_OPTIONS = {
     isKept: true,
     meaning: 'metadata for the handler, such as a tenant or trace ID: at most 32 strings by name, in 4 KiB',
   },
+  type: {
+    json: 'type',
+    kind: { type: 'name' },
+    isKept: true,
+    feature: 'run-types',
+    meaning: 'the type of work, such as `thumbnail`. A worker that declares types gets only runs of those types',
+  },
 } as const satisfies Readonly<Record<string, EnqueueOption>>;
 
 type Table = typeof ENQUEUE_OPTIONS;
 type ValueOf<Kind> = Kind extends { readonly words: readonly (infer Word)[] }
   ? Word
-  : Kind extends { readonly type: 'key' }
+  : Kind extends { readonly type: 'key' | 'name' }
     ? string
     : Kind extends { readonly type: 'map' }
       ? Readonly<Record<string, string>>

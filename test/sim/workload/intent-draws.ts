@@ -387,6 +387,7 @@ const ENQUEUE_OPTIONS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw
     onSameKey: { draw: ({ random }) => pick(random, ON_SAME_KEY) },
     timeoutMs: { draw: ({ random }) => randomInteger(random, 100, 60_000) },
     retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
+    type: { level: 17, draw: ({ random }) => pick(random, ['resize', 'mail:send']) },
     headers: {
       draw: ({ random }) =>
         pick<Record<string, string>>(random, [

@@ -16,7 +16,8 @@ LIMITS: dict[str, dict[str, dict[str, Any]]] = {
     "key_for": {"allowed":"a duration of at most ten years, such as 10m or 30d","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[-9007199254740991,316224000000]},
     "attempt_timeout": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[1,316224000000]},
     "retries": {"allowed":"a whole number from 0 to 1000","pattern":"[0-9]+","range":[0,1000]},
-    "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096}
+    "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096},
+    "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"}
   },
   "job": {
     "id": {},
@@ -142,6 +143,7 @@ LIMITS: dict[str, dict[str, dict[str, Any]]] = {
     "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096},
     "attempt_timeout": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[1,316224000000]},
     "retries": {"allowed":"a whole number from 0 to 1000","pattern":"[0-9]+","range":[0,1000]},
+    "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "inherit": {},
     "next": {},
     "zone": {}

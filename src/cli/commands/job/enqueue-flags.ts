@@ -52,5 +52,5 @@ function flagOf(json: string): string {
 
 function placeholderOf(kind: Exclude<OptionKind, { readonly type: 'map' }>): string {
   if (kind.type === 'number') return `0-${kind.max}`;
-  return { time: 'time', duration: 'duration', key: 'text', word: 'what' }[kind.type];
+  return { time: 'time', duration: 'duration', key: 'text', name: 'name', word: 'what' }[kind.type];
 }
