@@ -112,7 +112,12 @@ const RUN = shapeOf<RestoredRun>({
   scheduledAtMs: orNull(INTEGER),
   change: optional(OVERRIDES),
   options: optional(
-    shapeOf<RunOptions>({ timeoutMs: optional(NUMBER), retries: optional(INTEGER), headers: optional(mapOf(TEXT)) }),
+    shapeOf<RunOptions>({
+      timeoutMs: optional(NUMBER),
+      retries: optional(INTEGER),
+      headers: optional(mapOf(TEXT)),
+      type: optional(TEXT),
+    }),
   ),
   priority: optional(INTEGER),
   key: optional(TEXT),
