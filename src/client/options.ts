@@ -34,6 +34,8 @@ export interface RunOptions {
   readonly retries?: number | undefined;
   /** Metadata for the handler, such as a tenant or trace ID. */
   readonly headers?: Labels;
+  /** The type of work, such as `thumbnail`. A worker that declares types gets only runs of those types. */
+  readonly type?: string | undefined;
 }
 
 export interface CallOptions {
