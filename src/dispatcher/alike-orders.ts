@@ -18,16 +18,18 @@ export function alikeOrders(
 ): readonly ExecuteItem[] {
   const items: ExecuteItem[] = [];
   const listsSchedules = hasFeature(state, 'schedule-bursts');
+  const listsTimes = hasFeature(state, 'run-policies');
   let model: { readonly rows: ExecutionRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
   for (const execution of executions) {
     const rows = rowsOf(state, execution);
     const payload = rows && plainPayload(rows, listsSchedules);
     if (rows && payload !== undefined && model && isAlike(model.rows, rows)) {
-      const { schedule } = rows.run;
+      const { schedule, createdMs } = rows.run;
       model.characters += CHARACTERS_PER_ORDER + payload.length + (schedule?.length ?? 0);
       if (model.characters <= LIST_CHARACTERS_MAX) {
         const order = [execution, rows.row.fence, startByMsOf(rows.row), payload] as const;
-        model.alike.push(schedule === undefined ? order : [...order, schedule]);
+        if (listsTimes) model.alike.push([...order, schedule ?? '', createdMs]);
+        else model.alike.push(schedule === undefined ? order : [...order, schedule]);
         continue;
       }
     }

@@ -8,6 +8,7 @@ import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import { type Finish, isResultOmitted } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { partsOfRun } from '../jobs/ids.ts';
+import type { Job } from '../jobs/job.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
 import { expandStatusClasses } from '../jobs/options/status-codes.ts';
@@ -22,6 +23,7 @@ import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
+import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
 import { findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
@@ -77,9 +79,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
     ...(isSuspect(run) ? { isSuspect: true } : {}),
     ...(row.tries < wanted.retries && isRetriedAfterStop(wanted, row.tries + 1) ? { isRetried: true } : {}),
-    ...(wanted.executor === 'worker'
-      ? { retries: wanted.retries, isLastAttempt: isLastAttempt(wanted, row.tries + 1) }
-      : {}),
+    ...(wanted.executor === 'worker' ? workerContext(state, wanted, found) : {}),
     ...(job.job.keepOutputBytes === JOB_DEFAULTS.keepOutputBytes ? {} : { keepOutputBytes: job.job.keepOutputBytes }),
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
@@ -88,6 +88,12 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     notBeforeMs: 0,
     startByMs: startByMsOf(row),
   };
+}
+
+function workerContext(state: State, job: Job, { run, row: { tries } }: ExecutionRows): Partial<ExecuteItem> {
+  const limits = { retries: job.retries, isLastAttempt: isLastAttempt(job, tries + 1) };
+  if (!hasFeature(state, 'run-policies')) return limits;
+  return Object.assign(limits, { enqueuedMs: run.createdMs }, tries > 0 ? { retriesUsed: tries } : null);
 }
 
 /** Returns the run's payload if no input or secret has to be put into it. */

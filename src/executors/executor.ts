@@ -82,6 +82,9 @@ export interface Task {
   /** Only for workers: the run's `retries` or else the job's, and whether none follows a failure of this attempt. */
   readonly retries?: number;
   readonly isLastAttempt?: boolean;
+  /** Only for workers, from feature level 17: when the run was created, and how many retries it has used, if any. */
+  readonly enqueuedMs?: number;
+  readonly retriesUsed?: number;
   /** The parent runs that triggered this run, in the order in which they finished. */
   readonly parents?: readonly ParentRun[];
   /** Older builds ignore this and the next field. */

@@ -34,13 +34,14 @@ export interface ExecuteItem
   readonly alike?: readonly AlikeOrder[];
 }
 
-/** `input` is JSON text. `scheduleKey` is sent from feature level 13. */
+/** `input` is JSON text. `scheduleKey` is sent from feature level 13. From level 17 it may be empty, and `enqueuedMs` follows. */
 export type AlikeOrder = readonly [
   execution: string,
   fence: number,
   startByMs: number,
   input: string,
   scheduleKey?: string,
+  enqueuedMs?: number,
 ];
 
 export type ToNode =

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers as natsHeaders } from 'nats';
 import type { Span } from '../../src/api/telemetry/run-spans.ts';
+import type { WrittenWorkerAnswer } from '../../src/api/workers/definitions.ts';
 import { createClient } from '../../src/client/connect.ts';
 import { traceIdOf, traceparentOf } from '../../src/jobs/ids.ts';
 import { writeSequencedKey } from '../../src/jobs/runs/sequenced-key.ts';
@@ -119,6 +120,37 @@ test("whether an attempt is flagged as the last depends on the run's retries and
   await assert.rejects(queue.run(1));
 
   assert.deepEqual(seen, ['1 false', '1 false', '1 true', '5 true']);
+});
+
+test('each task has the time at which its run was enqueued, and the number of retries used', async () => {
+  const carillon = openClient();
+  const queue = await carillon.queue<string>('counted', { retries: 1, retry: { delay: 1 } });
+  const runs = [
+    await queue.enqueue('a'),
+    await queue.enqueue('b'),
+    await queue.enqueue('c', { headers: { tenant: 'acme' } }),
+  ];
+  const call = { worker: 'e'.repeat(32), jobs: ['counted'], slots: 3 };
+  let place: string | null = null;
+  const seen = new Map<string, unknown>();
+  const ends = [{ snooze: '1ms' }, { error: 'no' }, {}];
+
+  for (let reports: object[] = []; seen.size < 9; ) {
+    const answer: WrittenWorkerAnswer = await carillon.call('work', {
+      body: { ...call, place, runs: reports as never },
+    });
+    place = answer.place;
+    for (const task of answer.start) seen.set(`${task.run} ${task.attempt}`, [task.enqueued_ms, task.retries_used]);
+    reports = answer.start.map(({ execution, attempt }) => ({ execution, ended: true, ...ends[attempt - 1] }));
+  }
+
+  for (const id of runs) {
+    const enqueuedMs = Date.parse((await carillon.call('run-get', { id })).created_at);
+    assert.deepEqual(
+      [1, 2, 3].map((attempt) => seen.get(`${id} ${attempt}`)),
+      [undefined, undefined, 1].map((used) => [enqueuedMs, used]),
+    );
+  }
 });
 
 test('child runs and batch result listings distinguish an omitted result from a null result', async () => {

@@ -112,6 +112,10 @@ const WORK = object(
     traceparent: optional(text('the W3C Trace Context parent for the spans of the handler')),
     retries: optional(integer('the `retries` of the run, or else of its job')),
     last_attempt: optional(bool('`true`: no retry follows if this attempt fails')),
+    retries_used: optional(integer('how many retries the run has used; absent if none. Snoozes use none')),
+    enqueued_ms: optional(
+      integer('when the run was enqueued, in milliseconds since the epoch. Absent below feature level 17'),
+    ),
     event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     grace_ms: optional(integer("the job's `grace`, if the worker has set `kills`")),

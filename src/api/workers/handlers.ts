@@ -124,7 +124,7 @@ const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);
 function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
   const { workflow, batch, event, headers, leaseMs } = task;
-  const { traceparent, retries, isLastAttempt, scheduleKey } = task;
+  const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = task;
   // Most tasks have no context, and are written several times faster as text.
   if ((parents[0] ?? workflow ?? batch ?? event ?? task.graceMs ?? headers) === undefined && leaseMs !== undefined)
     return new RawJson(
@@ -132,6 +132,8 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
         `"scheduled_at":${scheduledAtMs === null ? null : quotedInstant(scheduledAtMs)},` +
         `"input":${input || null},"parents":[],"timeout_ms":${timeoutMs},` +
         (retries === undefined ? '' : `"retries":${retries},"last_attempt":${isLastAttempt},`) +
+        (enqueuedMs === undefined ? '' : `"enqueued_ms":${enqueuedMs},`) +
+        (retriesUsed === undefined ? '' : `"retries_used":${retriesUsed},`) +
         (traceparent === undefined ? '' : `"traceparent":"${traceparent}",`) +
         `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}` +
         (scheduleKey === undefined ? '}' : `,"schedule_key":${JSON.stringify(scheduleKey)}}`),
@@ -155,6 +157,8 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     timeout_ms: timeoutMs,
     retries,
     last_attempt: isLastAttempt,
+    enqueued_ms: enqueuedMs,
+    retries_used: retriesUsed,
     traceparent,
     max_result_bytes: resultBytesMax,
     again: isTriedAgain,

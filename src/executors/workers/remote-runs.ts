@@ -57,6 +57,7 @@ type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
 export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
   readonly scheduleKey?: string | undefined;
+  readonly enqueuedMs?: number | undefined;
 }
 
 export type StartAttempt = (variant: TaskVariant, ended: (ending: Ending) => void) => void;
@@ -167,11 +168,14 @@ export class RemoteRuns {
       traceparent,
       retries,
       isLastAttempt,
+      retriesUsed: task.retriesUsed,
       scheduleKey,
     });
     const terms = { ...task, timeoutMs };
     if (this.#kills) Object.assign(context, { graceMs: task.graceMs });
-    return ({ execution, run, fence, input = task.input ?? read.options.input, scheduleKey: ownKey }, ended) => {
+    return (variant, ended) => {
+      const { execution, run, fence, input = task.input ?? read.options.input, scheduleKey: ownKey } = variant;
+      const { enqueuedMs = task.enqueuedMs } = variant;
       const work = {
         execution,
         run,
@@ -184,11 +188,12 @@ export class RemoteRuns {
         input,
         timeoutMs,
         leaseMs,
+        ...(enqueuedMs !== undefined && { enqueuedMs }),
       };
       // The attempts that are like the task have no headers, so each has a trace of its own.
       const trace =
         traceparent === undefined || execution === task.execution ? null : { traceparent: traceparentOf(execution) };
-      const schedule = ownKey === undefined ? null : { scheduleKey: ownKey };
+      const schedule = ownKey ? { scheduleKey: ownKey } : null;
       this.#add(execution, terms, Object.assign(work, context, trace, schedule), ended);
     };
   }

@@ -106,6 +106,8 @@ export interface WorkerTask
   /** Only for a worker that `kills`. */
   readonly graceMs?: number;
   readonly event?: string;
+  readonly enqueuedMs?: number;
+  readonly retriesUsed?: number;
 }
 
 /** Returns a request that can be handled a second time without repeating its output. */

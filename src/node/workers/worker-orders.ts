@@ -93,14 +93,27 @@ export class WorkerOrders {
 
   execute(item: ExecuteItem, sinceMs: number): void {
     const { session, job, alike = [] } = item;
-    for (const [execution, fence, startByMs, input, scheduleKey] of [
+    for (const [execution, fence, startByMs, input, scheduleKey, enqueuedMs] of [
       [item.execution, item.fence, item.startByMs] as const,
       ...alike,
     ]) {
       const run =
         input === undefined ? item.run : execution.slice(0, execution.lastIndexOf('-', execution.lastIndexOf('-') - 1));
       const sequence = item.payload === undefined ? fence : null;
-      this.#accept({ execution, run, fence, sequence, input, scheduleKey, startByMs, session, job, item, sinceMs });
+      this.#accept({
+        execution,
+        run,
+        fence,
+        sequence,
+        input,
+        scheduleKey,
+        enqueuedMs,
+        startByMs,
+        session,
+        job,
+        item,
+        sinceMs,
+      });
     }
   }
 
