@@ -382,7 +382,8 @@ export class RequestDraws {
   }
 
   #runMany(name: string, count: number): ApiRequest {
-    const next = chance(this.#random, 0.3) ? [['then', this.#one(this.#name(), { job: name, payload: 'a' })]] : [];
+    const followUp = { job: name, payload: 'a', type: this.#one(null, 'x'), only_if: this.#one(null, 'succeeded') };
+    const next = chance(this.#random, 0.3) ? [['then', this.#one(this.#name(), followUp)]] : [];
     const body = { runs: this.#many(count, () => this.#options()), ...Object.fromEntries(next) };
     return post(`/v1/${this.#one('jobs', 'queues')}/${name}/runs`, body);
   }

@@ -95,6 +95,8 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
     },
   ],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],
+  ['run-policies', call('run-many', JSON.parse('{"runs":[],"then":{"job":"mail","only_if":"succeeded"}}'), 'mail')],
+  ['run-types', call('run-many', JSON.parse('{"runs":[],"then":{"job":"mail","type":"digest"}}'), 'mail')],
   ['schedule-backfills', { operation: 'queue-schedule-backfill', name: 'mail', query: { from: '1h' } }],
   ['slot-sharing', call('work', { worker: 'a'.repeat(32), jobs: ['mail'], ordered: true, slots: 1, wait: '0s' })],
 ];
@@ -138,7 +140,6 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'reserved-siblings',
   'retention-gaps',
   'row-checksums',
-  'run-policies',
   'running-peaks',
   'schedule-bursts',
   'sequenced-requests',

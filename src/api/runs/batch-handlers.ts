@@ -41,10 +41,11 @@ async function getBatch(context: ApiContext, request: ApiRequest): Promise<ApiRe
   return { status: 200, headers: {}, body };
 }
 
-function writeFollowUp({ job, run, refusal }: FollowUp): JsonOut {
+function writeFollowUp({ job, run, refusal, runType: type, needsSuccess, isSkipped: skipped }: FollowUp): JsonOut {
+  const wanted = { job, type, only_if: needsSuccess && 'succeeded' };
   if (refusal !== undefined)
-    return { job, state: 'refused', run: null, problem: problem(refusal.code, refusal.message).body };
-  return { job, state: run === undefined ? 'waiting' : 'started', run: run ?? null };
+    return { ...wanted, state: 'refused', skipped, run: null, problem: problem(refusal.code, refusal.message).body };
+  return { ...wanted, state: run === undefined ? 'waiting' : 'started', run: run ?? null };
 }
 
 async function listResults(context: ApiContext, { id, query }: ApiRequest): Promise<ApiResponse> {

@@ -30,7 +30,10 @@ export const ENDED_BATCH = object({ ...COUNTS, refused: REFUSED }, 'EndedBatch')
 const FOLLOW_UP = object(
   {
     job: text('the job that starts when all runs of the batch have ended'),
+    type: optional(text('the type of its run')),
+    only_if: optional(word(['succeeded'], 'it starts only if every run was accepted and has succeeded')),
     state: word(['waiting', 'started', 'refused'], 'whether its run has been created'),
+    skipped: optional(bool('`true`: it was refused because of `only_if`')),
     run: orNull(text('the ID of its run')),
     problem: optional(anything('why it was refused')),
   },

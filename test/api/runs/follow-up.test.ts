@@ -30,6 +30,10 @@ for (const [what, followUp, token, status, detail] of [
   ['a job outside the scope', { job: 'report', inputs: { album: 'a' } }, 'scoped-runner', 403, 'job report'],
   ['a secret from a runner', { job: 'report', inputs: { album: 'secret:own' } }, 'runner', 403, 'secret:own'],
   ['a command', { job: 'report', command: 'true' }, 'admin', 400, 'then.command'],
+  ['a malformed type', { job: 'report', type: 'a b' }, 'runner', 400, 'then.type'],
+  ['a type that is a list', { job: 'report', type: ['a'] }, 'runner', 400, 'then.type'],
+  ['another condition', { job: 'report', only_if: 'failed' }, 'runner', 400, 'allowed: succeeded'],
+  ['an empty condition', { job: 'report', only_if: '' }, 'runner', 400, 'allowed: succeeded'],
   ['a list of jobs', ['report'], 'runner', 400, 'the name of a job'],
   ['an empty name', '', 'runner', 400, 'the name of a job'],
 ] as const)
@@ -79,6 +83,25 @@ test('a batch reports whether its follow-up run is waiting, has started or was r
   assert.equal(machine.run(String(at(started.json, 'follow_up.run')))?.job, 'report');
   assert.equal(at(refused.json, 'follow_up.problem.detail'), "job 'report' is disabled");
   assert.doesNotMatch((await get(`/v1/batches/${second}`, 'scoped-runner')).text, /report/);
+});
+
+test('a batch shows the type of its follow-up, and why only_if has kept it from starting', async () => {
+  const { post, get, machine } = await setup();
+  const followUp = { job: 'report', type: 'monthly', only_if: 'succeeded' };
+  const batches = [await post([], followUp), await post([{ delay: 'soon' }], followUp)];
+  const ids = batches.map(({ json }) => String(at(json, 'batch')));
+
+  for (const id of ids) machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [id] });
+
+  const [started, skipped] = [await get(`/v1/batches/${ids[0]}`), await get(`/v1/batches/${ids[1]}`)];
+  const run = String(at(started.json, 'follow_up.run'));
+  assert.deepEqual(at(started.json, 'follow_up'), { ...followUp, state: 'started', run });
+  assert.equal(machine.storedRun(run).options?.type, 'monthly');
+  assert.deepEqual(
+    ['state', 'skipped', 'run', 'problem.detail'].map((field) => at(skipped.json, `follow_up.${field}`)),
+    ['refused', true, null, 'only_if requires that all runs succeed, but 1 did not (1 refused)'],
+  );
+  assert.doesNotMatch((await get(`/v1/batches/${ids[0]}`, 'scoped-runner')).text, /monthly/);
 });
 
 test('the results of a batch stored in several chunks are returned in request order, in pages that fit in a NATS message', async () => {

@@ -39,7 +39,7 @@ export class FollowUpChecks {
     if (before === null && started?.createdMs === state.meta.loggedMs) this.#checkStart(state, id, row, started);
   }
 
-  #checkStart(state: State, id: string, { followUp }: BatchRow, { afterBatch }: RunRow): void {
+  #checkStart(state: State, id: string, { followUp }: BatchRow, { afterBatch, options }: RunRow): void {
     const runs = Array.from({ length: (followUp as FollowUp).parts }, (_, number) =>
       keys.batchPart(id, number),
     ).flatMap((key) => state.get(key)?.runs ?? []);
@@ -51,6 +51,11 @@ export class FollowUpChecks {
     check(
       rows.every((row) => row === undefined || hasEnded(row)),
       () => `the follow-up of ${id} starts before its runs have ended`,
+    );
+    check(options?.type === followUp?.runType, () => `the follow-up of ${id} has the wrong type`);
+    check(
+      followUp?.needsSuccess !== true || (afterBatch.succeeded === runs.length && afterBatch.refused === 0),
+      () => `the follow-up of ${id} starts despite only_if`,
     );
     const isDeleted = runs.some((run) => jobRow(state, partsOfRun(run)[0]) === undefined);
     if (rows.includes(undefined)) return check(isDeleted || !this.keepsAllResults, () => `${id} has lost results`);

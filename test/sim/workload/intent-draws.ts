@@ -140,7 +140,9 @@ const INTENTS: IntentDraws = {
       const name = drawName(random);
       const kind = chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
       const hasFollowUp = !('isUnbatched' in kind) && chance(random, 0.7);
-      const followUpField = hasFollowUp ? { followUp: { name: drawName(random), invalidRuns: 0 } } : {};
+      const followUpField = hasFollowUp
+        ? { followUp: { name: drawName(random), invalidRuns: 0, ...drawSome<object>(context, FOLLOW_UP_FIELDS) } }
+        : {};
       const isLast = chance(random, 0.9);
       return { type: 'run-jobs', name, runs, isLast, ...kind, ...followUpField, ...drawVersion(context, name) };
     },
@@ -426,6 +428,11 @@ function isSupported(state: State, { level }: { readonly level?: number }): bool
 function drawRunOverrides(context: DrawContext): RunOverrides {
   return drawSome(context, RUN_OVERRIDES);
 }
+
+const FOLLOW_UP_FIELDS: Readonly<Record<string, Draw<unknown>>> = {
+  runType: ENQUEUE_OPTIONS.type,
+  needsSuccess: { level: 17, draw: () => true },
+};
 
 function drawEnqueueOptions(context: DrawContext): EnqueueOptions {
   const { keyForMs, ...enqueueOptions }: EnqueueOptions = drawSome(context, ENQUEUE_OPTIONS);

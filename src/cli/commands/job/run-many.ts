@@ -10,6 +10,7 @@ import {
   answerOf,
   type ClientFlags,
   collect,
+  definedFields,
   type Session,
   sessionAction,
   withoutWarnings,
@@ -22,6 +23,8 @@ interface ManyFlags extends ClientFlags {
   readonly then?: string;
   readonly thenPayload?: string;
   readonly thenInput?: readonly string[];
+  readonly thenType?: string;
+  readonly thenOnlyIf?: string;
 }
 
 export function addRunMany(job: Command): void {
@@ -38,6 +41,8 @@ export function addRunMany(job: Command): void {
     .option('--then <job>', 'start this job once when all runs have ended; it gets the batch ID and the counts')
     .option('--then-payload <text>', 'payload for the job in --then')
     .option('--then-input <name=value>', 'set an input of the job in --then (repeatable)', collect)
+    .option('--then-type <name>', 'type of the run of the job in --then')
+    .option('--then-only-if <outcome>', 'succeeded: start the job in --then only if every run is accepted and succeeds')
     .option('--wait', 'wait for all runs, and the job in --then, to finish; exit with status 1 unless all succeed')
     .option(
       '--request-id <id>',
@@ -77,19 +82,20 @@ async function runMany(
   if (followUp !== '' && next === undefined) throw new CodedError('conflict', ignoredFollowUp(batch));
   const warning = next === undefined ? undefined : warningOf(reply);
   if (warning !== undefined || refused.length > 0) session.warn(warning ?? describeRefusals(refused, made.length));
-  if (next !== undefined) session.note(`job ${next} starts when batch ${batch} has ended`);
+  const condition = flags.thenOnlyIf === undefined ? '' : ', if all its runs were accepted and have succeeded';
+  if (next !== undefined) session.note(`job ${next} starts when batch ${batch} has ended${condition}`);
   const hasFailed = wait && (await waitForBatch(session, batch)) !== 0;
   return refused.length > 0 || hasFailed ? 1 : 0;
 }
 
 /** Returns the request's member `then` with a leading comma, or '' if there is none. */
 async function followUpField(session: Session, flags: ManyFlags): Promise<string> {
-  const { then: name, thenPayload: payload, thenInput: input } = flags;
+  const { then: name, thenPayload: payload, thenInput: input, thenType: type, thenOnlyIf: only_if } = flags;
   if (name === undefined) {
-    if (payload === undefined && input === undefined) return '';
-    throw new CodedError('invalid', '--then-payload and --then-input need --then');
+    if ((payload ?? input ?? type ?? only_if) === undefined) return '';
+    throw new CodedError('invalid', '--then-payload, --then-input, --then-type and --then-only-if need --then');
   }
   const job = payload === undefined ? undefined : answerOf(await session.ask({ operation: 'get', name }));
   const given = { ...(payload === undefined ? {} : { payload }), ...(input === undefined ? {} : { input }) };
-  return `,"then":${overridesOf({ ...given, payload: payloadFor(job?.executor, given, session.warn) }, { job: name }).body}`;
+  return `,"then":${overridesOf({ ...given, payload: payloadFor(job?.executor, given, session.warn) }, { job: name, ...definedFields({ type, only_if }) }).body}`;
 }

@@ -40,6 +40,13 @@ export interface FollowUp {
   readonly parts: number;
   /** Runs of the request that were refused, and so are not in the batch. */
   readonly refusedRuns: number;
+  readonly runType?: string;
+  /** It starts only if every run of the request was accepted and has succeeded. */
+  readonly needsSuccess?: true;
+  /** With `needsSuccess`: the request's duplicates of runs that had already ended without success. */
+  readonly failedDuplicates?: number;
+  /** `needsSuccess` is the cause of its refusal. */
+  readonly isSkipped?: true;
   /** The batch stopped waiting for further parts. */
   readonly isIncomplete?: true;
   /** The batch's last run was missed because of a restore. */

@@ -3,6 +3,7 @@
  * the job that follows them (`follow-ups.ts`).
  */
 
+import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
@@ -49,19 +50,29 @@ export function newBatch(applying: ApplyContext, { uid, job }: JobRow, wanted?: 
 
 function newFollowUp(
   applying: ApplyContext,
-  { name, change, invalidRuns, offsetMs = 0 }: FollowUpRequest,
+  { name, change, invalidRuns, offsetMs = 0, runType, needsSuccess }: FollowUpRequest,
 ): FollowUp | Refusal {
   const { state } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
   const refusal = followUpRefusal(state, row) ?? admitPayload(applying, row, change);
-  return refusal ?? { job: name, uid: row.uid, offsetMs, parts: 0, refusedRuns: invalidRuns };
+  return (
+    refusal ?? {
+      job: name,
+      uid: row.uid,
+      offsetMs,
+      parts: 0,
+      refusedRuns: invalidRuns,
+      ...definedFields({ runType, needsSuccess }),
+    }
+  );
 }
 
 export interface BatchPart {
   /** The runs that the batch now waits for, in addition to those of earlier parts. */
   readonly added: readonly string[];
   readonly refusedRuns: number;
+  readonly failedDuplicates: number;
   readonly isLast: boolean;
   /** The overrides of the follow-up run, in the first part. */
   readonly change?: RunOverrides | undefined;
@@ -86,7 +97,13 @@ function listPart(applying: ApplyContext, id: string, followUp: FollowUp, part: 
   const change = part.change && holdForFollowUp(applying, followUp.uid, part.change);
   const first = followUp.parts === 0 ? { ...signature, ...(change === undefined ? {} : { change }) } : {};
   state.create(keys.batchPart(id, followUp.parts), { type: 'batch-part', runs, ...first });
-  return { ...followUp, parts: followUp.parts + 1, refusedRuns: followUp.refusedRuns + part.refusedRuns };
+  const failedDuplicates = followUp.needsSuccess ? (followUp.failedDuplicates ?? 0) + part.failedDuplicates : 0;
+  return {
+    ...followUp,
+    parts: followUp.parts + 1,
+    refusedRuns: followUp.refusedRuns + part.refusedRuns,
+    ...(failedDuplicates > 0 && { failedDuplicates }),
+  };
 }
 
 /** Makes the batch wait for an active run that the request at `place` matched. False if it does so already. */
@@ -142,6 +159,23 @@ export function isFollowUpDue({ endedMs, followUp }: BatchRow): boolean {
   return endedMs !== null && followUp !== undefined && followUp.run === undefined && followUp.refusal === undefined;
 }
 
+/** Undefined unless `only_if` keeps the follow-up of a batch that has ended from starting. */
+export function unmetCondition({ failed, cancelled, missed, followUp }: BatchRow): string | undefined {
+  if (followUp?.needsSuccess !== true) return undefined;
+  const { refusedRuns: refused, failedDuplicates = 0 } = followUp;
+  const counts = Object.entries({
+    failed,
+    cancelled,
+    missed,
+    refused,
+    'with the key of an unsuccessful run': failedDuplicates,
+  }).filter(([, count]) => count > 0);
+  if (counts.length === 0) return undefined;
+  const total = counts.reduce((sum, [, count]) => sum + count, 0);
+  const details = counts.map(([outcome, count]) => `${count} ${outcome}`).join(', ');
+  return `only_if requires that all runs succeed, but ${total} did not (${details})`;
+}
+
 /** Records the outcome of starting a due follow-up. After a refusal, the results stay for as long as the batch. */
 export function recordFollowUp(applying: ApplyContext, id: string, outcome: RunOutcome): void {
   const { state, loggedMs, events } = applying;
@@ -154,7 +188,8 @@ export function recordFollowUp(applying: ApplyContext, id: string, outcome: RunO
     return;
   }
   const { code, message } = outcome;
-  state.put(keys.batch(id), withFollowUp(row, { refusal: { code, message }, endedMs: loggedMs }));
+  const skipped = unmetCondition(row) === message && ({ isSkipped: true } as const);
+  state.put(keys.batch(id), withFollowUp(row, { refusal: { code, message }, endedMs: loggedMs, ...skipped }));
   addTimer(applying, id, loggedMs + RETENTION_MS);
   events.push({ type: 'follow-up-refused', batch: id, job, message });
 }

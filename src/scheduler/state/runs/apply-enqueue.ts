@@ -183,6 +183,7 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   if (applying.state.get(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
   const added: string[] = [];
+  let failedDuplicates = 0;
   const runs = command.runs.map((run, place) => {
     const outcome = submit(run, place, batch);
     if (outcome.type !== 'run') return outcome;
@@ -190,10 +191,11 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
     const { id } = outcome.run;
     if (outcome.isRepeated !== true || (isAwaited && joinBatch(applying, batch, runRow(applying.state, id), place)))
       added.push(id);
+    else if (!isAwaited && outcome.run.state !== 'succeeded') failedDuplicates += 1;
     return outcome;
   });
   const refusedRuns = runs.filter(({ type }) => type === 'refused').length;
-  addToBatch(applying, batch, { added, refusedRuns, isLast, change: followUp?.change });
+  addToBatch(applying, batch, { added, refusedRuns, failedDuplicates, isLast, change: followUp?.change });
   return appliedRuns(batch, runs);
 }
 

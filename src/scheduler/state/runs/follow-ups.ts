@@ -9,7 +9,7 @@ import { contain, failedRequest } from '../core/quarantine.ts';
 import type { Refusal, RunOutcome } from '../model/intent.ts';
 import type { BatchPartRow, BatchRow, FollowUp } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import { isFollowUpDue, recordFollowUp } from '../queue/batches.ts';
+import { isFollowUpDue, recordFollowUp, unmetCondition } from '../queue/batches.ts';
 import { followUpRefusal } from '../queue/follow-up-refusal.ts';
 import { submitRun } from './apply-enqueue.ts';
 
@@ -32,6 +32,8 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
   if (followUp.isIncomplete === true) return conflict('only a part of the request with the runs was received');
   if (followUp.isRestored === true || (endedMs ?? 0) <= (state.meta.restored?.untilMs ?? 0))
     return conflict('the batch was restored from a backup, and the job may have run in the earlier cluster');
+  const unmet = unmetCondition(row);
+  if (unmet !== undefined) return conflict(unmet);
   const target = jobRow(state, followUp.uid);
   if (target === undefined) return { type: 'refused', code: 'not-found', message: `job '${followUp.job}' was deleted` };
   const { change, by } = state.get(keys.batchPart(id, 0)) as BatchPartRow;
@@ -45,6 +47,7 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
       {
         targets: [],
         afterBatch,
+        ...(followUp.runType === undefined ? {} : { terms: { type: followUp.runType } }),
         ...(change === undefined ? {} : { change }),
         ...(followUp.offsetMs === 0 ? {} : { offsetMs: followUp.offsetMs }),
       },

@@ -74,6 +74,50 @@ test("a batch's follow-up job starts once after the last run and receives the ou
   );
 });
 
+const IF_SUCCEEDED = { followUp: { ...REPORT, needsSuccess: true } } as const;
+
+test('with only_if, the follow-up starts only for the batch whose runs have all succeeded', () => {
+  const { machine, enqueue, end, advance, followUpRuns, followUp } = setup();
+  const [good, bad] = [enqueue(2, IF_SUCCEEDED), enqueue(3, IF_SUCCEEDED)];
+
+  for (const id of [...good.ids, bad.ids[0]]) end(id);
+  end(bad.ids[1], 'failed');
+  machine.submit({ type: 'stop-run', run: bad.ids[2] as string });
+  advance();
+
+  assert.deepEqual(
+    followUpRuns().map(({ afterBatch }) => afterBatch?.id),
+    [good.batch],
+  );
+  assert.match(followUp(bad.batch)?.refusal?.message ?? '', /2 did not \(1 failed, 1 cancelled\)/);
+});
+
+test('a successful retry does not start a follow-up that only_if has skipped', () => {
+  const { machine, enqueue, end, advance, followUpRuns, followUp } = setup();
+  const { batch, ids } = enqueue(1, IF_SUCCEEDED);
+  end(ids[0], 'failed');
+  advance();
+
+  const retried = machine.submit({ type: 'settle-failures', name: 'job', action: 'retry', runs: ids });
+  assert.ok('outcomes' in retried && retried.outcomes[0]?.type === 'retried');
+  end(retried.outcomes[0].run);
+  advance();
+
+  assert.deepEqual([followUpRuns(), followUp(batch)?.isSkipped], [[], true]);
+});
+
+for (const outcome of ['succeeded', 'failed'] as const)
+  test(`only_if takes into account a duplicate of a run that has ${outcome} and still reserves its key`, () => {
+    const { enqueue, end, advance, followUpRuns } = setup();
+    const runs = [{ terms: { key: 'page-1', keyForMs: HOUR_MS } }];
+    end(enqueue(runs, {}).ids[0], outcome);
+
+    enqueue(runs, IF_SUCCEEDED);
+    advance();
+
+    assert.equal(followUpRuns().length, outcome === 'succeeded' ? 1 : 0);
+  });
+
 test("a batch's follow-up job waits until a pause ends, and does not hold up a manual run", () => {
   const { machine, enqueue, end, advance, followUpRuns } = setup();
   const pause = (isActive: boolean) => {
