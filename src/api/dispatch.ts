@@ -78,6 +78,7 @@ import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
 import { RANGE_HANDLERS } from './streams/handlers.ts';
 import { WEBHOOK_HANDLERS } from './webhooks/handlers.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
+import { saveCheckpoint } from './workers/save-checkpoint.ts';
 import { handleWorkerStream } from './workers/stream-handler.ts';
 import { WORKFLOW_HANDLERS } from './workflows/handlers.ts';
 
@@ -162,6 +163,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   'work-socket': handleWorkerStream,
   'work-stream': handleWorkerStream,
   'work-heartbeat': handleWorkerHeartbeat,
+  'work-checkpoint': saveCheckpoint,
 };
 
 export const API: readonly Operation[] = OPERATION_ENTRIES.map(([name, row]) => ({

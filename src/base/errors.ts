@@ -45,6 +45,7 @@ export const ERROR_REASONS = [
   'proxy-refused',
   'provider-unavailable',
   'expired',
+  'attempt-ended',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

@@ -44,7 +44,7 @@ export function alikeOrders(
 function plainPayload({ run, job, attempt }: ExecutionRows, listsSchedules: boolean): string | undefined {
   const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
   if (scheduledAtMs !== null && !(listsSchedules && run.schedule !== undefined)) return undefined;
-  const hasContext = (options ?? parents ?? workflow ?? afterBatch ?? isStopped) !== undefined;
+  const hasContext = (options ?? parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
   if (hasContext || attempt > 1 || job.readsSecrets === true || job.job.executor !== 'worker') return undefined;
   for (const field in change) if (field !== 'payload' && field !== 'acceptedFor' && field !== 'scope') return undefined;
   return change?.acceptedFor === 'worker' && !overridesMentionSecrets(change) ? change.payload : undefined;

@@ -33,11 +33,12 @@ export function executeBatches(items: readonly ExecuteItem[]): readonly (readonl
     headers,
     scheduleKey,
     input = '',
+    checkpoint = '',
     alike = [],
   }: ExecuteItem) =>
     alike.reduce(
       (bytes, [, , , payload, key = '']) => bytes + 170 + 3 * (payload.length + key.length),
-      600 + 3 * input.length,
+      600 + 3 * (input.length + checkpoint.length),
     ) + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }

@@ -7,7 +7,7 @@ import type { ExecuteItem } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import { type Finish, isResultOmitted } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
-import { partsOfRun } from '../jobs/ids.ts';
+import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import type { Job } from '../jobs/job.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
@@ -26,7 +26,7 @@ import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
-import { findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
+import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import { withoutIgnoredLists } from './listed-exit-codes.ts';
@@ -49,6 +49,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
   const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
+  const checkpoint = wanted.executor === 'worker' ? checkpointFor(state, run, execution) : undefined;
   return {
     execution,
     run: run.id,
@@ -67,6 +68,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     config: readsSecrets && named.length === 0 ? resolveOptions(wanted.executor, config, () => '') : config,
     ...(stored === undefined || isTooOld ? {} : { payload: stored.payload }),
     ...(input === undefined ? {} : { input }),
+    ...(checkpoint === undefined ? {} : { checkpoint }),
     ...(change?.event === undefined ? {} : { event: change.event }),
     ...(named.length > 0 ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
@@ -94,6 +96,10 @@ function workerContext(state: State, job: Job, { run, row: { tries } }: Executio
   const limits = { retries: job.retries, isLastAttempt: isLastAttempt(job, tries + 1) };
   if (!hasFeature(state, 'run-policies')) return limits;
   return Object.assign(limits, { enqueuedMs: run.createdMs }, tries > 0 ? { retriesUsed: tries } : null);
+}
+
+function checkpointFor(state: State, run: RunRow, execution: string): string | undefined {
+  return run.checkpoints ? checkpointOf(state, run, parseExecutionId(execution)?.ordinal ?? 0) : undefined;
 }
 
 /** Returns the run's payload if no input or secret has to be put into it. */

@@ -91,6 +91,8 @@ export interface Task {
   readonly workflow?: TaskWorkflow;
   /** The batch whose end started this run. */
   readonly batch?: EndedBatch;
+  /** For a worker: the JSON text that an earlier attempt saved. It is literal, whatever it contains. */
+  readonly checkpoint?: string;
   /** The key of the queue schedule that enqueued the run. Older builds ignore it. */
   readonly scheduleKey?: string;
   /** The headers that the run was enqueued with. Older builds ignore them. */

@@ -160,6 +160,7 @@ export class FakeBackend implements Backend {
       case 'note-stream':
       case 'settle-ranges':
       case 'discard-upload':
+      case 'save-checkpoint':
         return { type: 'noted' };
       case 'note-results':
         return {

@@ -71,6 +71,7 @@ const call = (operation: ClientCall['operation'], body: object, name?: string): 
 export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ['agent-fleets', call('join-token-create', { ephemeral: true })],
   ['anchored-intervals', call('queue-schedule', { schedules: [{ key: 'anchored', schedule: ANCHORED }] }, 'mail')],
+  ['checkpoints', call('work-checkpoint', { execution: 'none', fence: 1, seq: 1, checkpoint: 1 })],
   ['day-cycles', call('queue-schedule', { schedules: [{ key: 'fortnightly', schedule: FORTNIGHTLY }] }, 'mail')],
   [
     'kept-intervals',
@@ -107,7 +108,6 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'broken-links',
   'clock-jumps',
   'backup-problems',
-  'checkpoints',
   'cluster-problems',
   'deletion-gaps',
   'event-headers',

@@ -165,6 +165,14 @@ export const LARGEST: Entries = {
     machine.put({ name: 'job' });
     return commandFor(machine, { type: 'stage-payload', name: 'job', id: 'a', index: 0, data: 'A'.repeat(196_608) });
   },
+  'save-checkpoint': (machine) => {
+    const worker = machine.node('worker', { via: 'n1', tags: { role: 'worker' }, executors: ['worker'] });
+    const uid = machine.put({ executor: 'worker', executorConfig: {}, tags: { role: 'worker' }, targets: 1 });
+    machine.submit({ type: 'run-job', name: 'job' });
+    const run = machine.openRuns(uid)[0]?.id ?? '';
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [worker] }] });
+    return commandFor(machine, machine.saveOf(`${run}-0-1`, `"${'A'.repeat(16_382)}"`));
+  },
   'discard-upload': (machine) => {
     machine.put({ name: 'job' });
     for (let index = 0; index < 28; index += 1)

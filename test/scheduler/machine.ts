@@ -19,6 +19,7 @@ import { jobRow, statusRow } from '../../src/scheduler/state/core/apply-context.
 import { callOf, limitToFeatureLevel } from '../../src/scheduler/state/core/idempotency.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import { State } from '../../src/scheduler/state/core/state.ts';
+import type { SaveCheckpoint } from '../../src/scheduler/state/model/checkpoint-rows.ts';
 import {
   type Command,
   decodeCommand,
@@ -212,6 +213,7 @@ export class Machine {
       executors,
       knownLevel,
       machine,
+      via,
     } = changes;
     const { nowMs } = this;
     const nodeFields = { node, boot, name, isServer, tags, slots, version, address: '' };
@@ -222,6 +224,7 @@ export class Machine {
       ...(executors === undefined ? {} : { executors }),
       ...(knownLevel === undefined ? {} : { knownLevel }),
       ...(machine === undefined ? {} : { machine }),
+      ...(via === undefined ? {} : { via }),
     });
     const row = this.state.get(keys.node(node)) as NodeRow;
     this.roster.register(row);
@@ -242,6 +245,12 @@ export class Machine {
   finish(execution: string, outcome: ExecutionOutcome, changes: Partial<Finish> = {}): void {
     const finishes = [withReasonCode(makeFinish(execution, outcome, { finishedAtMs: this.nowMs, ...changes }))];
     this.apply({ type: 'finish', nowMs: this.nowMs, finishes });
+  }
+
+  /** The request with which an attempt saves a checkpoint. */
+  saveOf(execution: string, data: string, seq = 1): SaveCheckpoint {
+    const fence = findAttempt(this.state, execution)?.row.fence ?? 0;
+    return { type: 'save-checkpoint', execution, fence, seq, data };
   }
 
   uid(name: string): string | undefined {

@@ -1,5 +1,6 @@
 /** The protocol for workers: external processes that poll the API for attempts to run and report the results. */
 
+import { levelOf } from '../../base/features.ts';
 import {
   anything,
   as,
@@ -16,6 +17,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
+import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { PROBLEM } from '../common-schemas.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { ENDED_BATCH } from '../runs/batch-schemas.ts';
@@ -85,6 +87,7 @@ const WORK = object(
     fence: integer('a fencing token that increases with each attempt'),
     scheduled_at: orNull(time('the scheduled time of the run')),
     input: anything('the input from the job or the run, or null'),
+    checkpoint: optional(anything('what an earlier attempt saved last with `work-checkpoint`')),
     parents: listOf(
       object({
         job: text('the parent job'),
@@ -197,6 +200,16 @@ const WORKER_HEARTBEAT = object(
   'WorkerHeartbeat',
 );
 
+const WORKER_CHECKPOINT = object(
+  {
+    execution: text('the execution ID of the attempt'),
+    fence: integer('the `fence` of the attempt'),
+    seq: integer('grows with each save of the attempt, from 1. A save has no effect unless its number is the highest'),
+    checkpoint: anything(`any JSON of at most ${CHECKPOINT_BYTES_MAX} bytes; null deletes the checkpoint`),
+  },
+  'WorkerCheckpoint',
+);
+
 export const WORKER_OPERATIONS = {
   work: {
     does: 'polls for work on jobs with the `worker` executor: reports results and receives new attempts',
@@ -240,5 +253,15 @@ export const WORKER_OPERATIONS = {
       stall: optional(text('set once the worker is stalled and its unread tasks have expired')),
     }),
     changes: 'runs',
+  },
+  'work-checkpoint': {
+    does: "saves a checkpoint for the run's next attempt, and responds once it is durable",
+    role: 'runner',
+    http: ['POST /v1/work/checkpoint'],
+    nats: 'job.checkpoint',
+    body: WORKER_CHECKPOINT,
+    answer: object({}),
+    changes: 'runs',
+    level: levelOf('checkpoints'),
   },
 } as const satisfies Record<string, OperationDefinition>;

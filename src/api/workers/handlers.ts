@@ -123,10 +123,13 @@ const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);
 
 function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
-  const { workflow, batch, event, headers, leaseMs } = task;
+  const { workflow, batch, event, headers, leaseMs, checkpoint } = task;
   const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = task;
   // Most tasks have no context, and are written several times faster as text.
-  if ((parents[0] ?? workflow ?? batch ?? event ?? task.graceMs ?? headers) === undefined && leaseMs !== undefined)
+  if (
+    (parents[0] ?? workflow ?? batch ?? event ?? task.graceMs ?? headers ?? checkpoint) === undefined &&
+    leaseMs !== undefined
+  )
     return new RawJson(
       `{"execution":"${execution}","run":"${run}","job":${JSON.stringify(job)},"attempt":${attempt},"fence":${fence},` +
         `"scheduled_at":${scheduledAtMs === null ? null : quotedInstant(scheduledAtMs)},` +
@@ -146,6 +149,7 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     fence,
     scheduled_at: scheduledAtMs === null ? null : writeInstant(scheduledAtMs),
     input: input === '' ? null : new RawJson(input),
+    checkpoint: checkpoint === undefined ? undefined : new RawJson(checkpoint),
     parents: parents.map((parent) => ({ ...parent, result: readResult(parent.result) })),
     workflow: workflow && {
       id: workflow.id,

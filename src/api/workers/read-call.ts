@@ -1,18 +1,21 @@
 /** Validates what a worker sends: the body of a poll, or a line of a stream. All functions throw `invalid`. */
 
 import type { ValidationError } from '../../base/errors.ts';
-import { membersOf, partsOf } from '../../base/json/json-parts.ts';
+import { compactJson, membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { keepRawResult } from '../../executors/result-limits.ts';
 import type { StreamLine } from '../../executors/workers/stream-messages.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
 import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX } from '../../jobs/placement/queue-shares.ts';
+import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { progressOf } from '../../jobs/runs/progress.ts';
 import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
 import { parseDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
+import type { SaveCheckpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import { checkJson, readBody, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { HandBack } from './definitions.ts';
@@ -54,6 +57,24 @@ export function readHeartbeat(bytes: Uint8Array): WorkerCall {
     if (!isId(stall)) wrong('stall', stall, '`stall` of the last response');
     if (!Number.isSafeInteger(fence)) wrong('fence', fence, 'a whole number');
     return { ...call, stall: { token: stall as string, fence: fence as number, handsBack: handBack === true } };
+  });
+}
+
+export function readSave(bytes: Uint8Array): Omit<SaveCheckpoint, 'type'> {
+  // The checkpoint is taken from the original text, since parsing may round its numbers.
+  const { text } = readBody(bytes);
+  return validate(bytes, ({ execution, fence, seq, checkpoint }, wrong) => {
+    if (!isId(execution)) wrong('execution', execution, 'the attempt');
+    if (!Number.isSafeInteger(fence)) wrong('fence', fence, 'a whole number');
+    if (!Number.isSafeInteger(seq) || Number(seq) < 1) wrong('seq', seq, 'a whole number from 1');
+    const data = checkpoint === undefined ? '' : compactJson(membersOf(text).get('checkpoint') ?? '');
+    const size = Buffer.byteLength(data);
+    if (size === 0) wrong('checkpoint', null, 'any JSON, or null to delete the checkpoint');
+    else if (size > CHECKPOINT_BYTES_MAX)
+      wrong('checkpoint', `${size} bytes`, `at most ${CHECKPOINT_BYTES_MAX} bytes of JSON`);
+    else if (depthOfJson(data) > JSON_DEPTH_MAX)
+      wrong('checkpoint', data, `nested at most ${JSON_DEPTH_MAX} levels deep`);
+    return { execution: execution as string, fence: fence as number, seq: seq as number, data };
   });
 }
 

@@ -161,6 +161,7 @@ export class RemoteRuns {
     const { workflow, batch, headers, event, traceparent, retries, isLastAttempt, scheduleKey } = task;
     const { timeoutMs } = read.options;
     const context = definedFields({
+      checkpoint: task.checkpoint,
       workflow,
       batch,
       headers,

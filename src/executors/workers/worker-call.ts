@@ -98,6 +98,8 @@ export interface WorkerTask
   readonly scheduledAtMs: number | null;
   /** JSON text, or empty. */
   readonly input: string;
+  /** JSON text. */
+  readonly checkpoint?: string;
   readonly parents: readonly ParentRun[];
   readonly timeoutMs: number | null;
   readonly isTriedAgain: boolean;
@@ -133,7 +135,7 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
 /** Saves serializing a task that has nothing but an input and a schedule key. */
 function bytesAtMost(task: WorkerTask): number {
   const { input, parents, workflow, batch, headers, event, scheduleKey = '' } = task;
-  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event) === undefined;
+  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event ?? task.checkpoint) === undefined;
   return isPlain ? 1_000 + 3 * input.length + 6 * scheduleKey.length : Number.POSITIVE_INFINITY;
 }
 

@@ -13,6 +13,7 @@ import type { StatusRow } from '../state/model/status-row.ts';
 import { timerId } from '../state/model/timer-kinds.ts';
 import { unitEntries } from '../state/model/unit-index.ts';
 import { countInBatches } from './batch-checks.ts';
+import { checkCheckpoint } from './checkpoint-checks.ts';
 import { type Checks, type Inspection, owned } from './inspection.ts';
 import { checkPayloadsOfRun } from './payload-checks.ts';
 import { countRunInResponse } from './response-checks.ts';
@@ -21,6 +22,7 @@ import { checkStepOfRun } from './workflow-checks.ts';
 export const RUN_CHECKS = {
   run: checkRun,
   execution: owned,
+  checkpoint: checkCheckpoint,
   wait: checkWait,
   deadline: owned,
   line: checkConcurrencyKey,
@@ -42,6 +44,7 @@ function checkRun(inspection: Inspection, run: RunRow, uid: string): void {
   for (const entry of unitEntries(run)) inspection.expectEntry(keys.units(uid), entry);
   checkTargets(inspection, run, uid);
   checkPayloadsOfRun(inspection, run, uid);
+  inspection.claim('checkpoints', run.checkpoints ?? 0);
   // An ended run is in one of its job's lists (`history-checks.ts`).
   if (hasEnded(run)) return inspection.expectOwner();
   if (run.wait !== undefined) inspection.count(keys.meta, 'waits');

@@ -61,6 +61,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
 
   run: (row, at) => rewindRun(at, at.future, row),
   execution: partOfRun,
+  checkpoint: partOfRun,
   payload: partOfRun,
   line: rewrite({
     change: ({ started }, { future }) =>

@@ -61,6 +61,7 @@ import { finishExecution } from './runs/apply-finishes.ts';
 import { applyFireItem } from './runs/apply-fires.ts';
 import { continuePurge, purgeQueue } from './runs/apply-queue-purge.ts';
 import { assignWaiting } from './runs/apply-runs.ts';
+import { saveCheckpoint } from './runs/checkpoints.ts';
 import { fillSlots } from './runs/fill-slots.ts';
 import { purge } from './runs/purge.ts';
 import { restoreRuns } from './runs/restore-runs.ts';
@@ -219,6 +220,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return stagePayload(applying, command);
     case 'discard-upload':
       return discardUpload(applying, command);
+    case 'save-checkpoint':
+      return saveCheckpoint(applying, command);
     case 'note-results':
       return importResults(applying, command.results);
     case 'forget-runs':

@@ -29,7 +29,8 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     backfills backfill openapi whoami sign-out`),
   runner: words(`
     run run-many enqueue stream queue-put queue-schedule queue-unschedule queue-schedule-backfill take run-stop workflow-cancel
-    work work-socket work-stream work-heartbeat backfill-start backfill-cancel backfill-resume backfill-check`),
+    work work-socket work-stream work-heartbeat work-checkpoint
+    backfill-start backfill-cancel backfill-resume backfill-check`),
   operator: words(`
     put put-list apply delete version-restore enable disable toggle pause resume unquarantine
     exec run-again workflow-retry queue-retry queue-discard queue-purge ranges-run ranges-dismiss delete-executions

@@ -20,6 +20,7 @@ export const EXEMPT_OPERATIONS: Readonly<Partial<Record<OperationName, string>>>
   'work-socket': LIBRARIES,
   'work-stream': LIBRARIES,
   'work-heartbeat': LIBRARIES,
+  'work-checkpoint': 'the long suite `checkpoints` saves under deploys, kills and failovers',
   restore: 'sent by `carillon restore` for every backup',
   'server-replace': 'sent by the fault `disk-lost`',
   'server-add': MEMBERSHIP,

@@ -1,6 +1,7 @@
 /** Builds a state with rows of every kind, and with work of every sort under way. */
 import assert from 'node:assert/strict';
 import { HAPPENINGS, type Happening } from '../../../src/jobs/happening.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, ManyRuns } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../../src/scheduler/state/model/state-row.ts';
@@ -11,7 +12,16 @@ import { DAY_MS, settle } from '../workflow-graph.ts';
 
 export function busyState(machine = new Machine()): Machine {
   for (const node of ['n1', 'n2']) machine.node(node, { slots: 100, knownLevel: machine.state.meta.featureLevel });
-  for (const add of [addRecords, addHistory, addSchedules, addQueue, addPayloads, addDeletions, addWorkflows])
+  for (const add of [
+    addRecords,
+    addHistory,
+    addSchedules,
+    addQueue,
+    addPayloads,
+    addCheckpoints,
+    addDeletions,
+    addWorkflows,
+  ])
     add(machine);
   return machine;
 }
@@ -89,6 +99,15 @@ function addPayloads(machine: Machine): void {
   const execution = `${start(machine, 'large')}-0-1`;
   machine.apply({ type: 'stage-result', nowMs: machine.nowMs, execution, index: 0, text: '1' });
   machine.finish(execution, 'succeeded', { resultParts: 1 });
+}
+
+function addCheckpoints(machine: Machine): void {
+  if (!hasFeature(machine.state, 'checkpoints')) return;
+  const worker = machine.node('worker', { via: 'n1', tags: { role: 'worker' }, executors: ['worker'] });
+  machine.put({ name: 'import', executor: 'worker', executorConfig: {}, tags: { role: 'worker' }, targets: 1 });
+  const run = start(machine, 'import');
+  machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [worker] }] });
+  submit(machine, machine.saveOf(`${run}-0-1`, '{"row":7}'));
 }
 
 function addDeletions(machine: Machine): void {

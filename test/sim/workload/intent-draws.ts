@@ -28,6 +28,7 @@ import { chance, pick } from '../draw.ts';
 import { drawAgentChange } from './agent-draws.ts';
 import { drawBackfillChange, drawBackfillInputs } from './backfill-draws.ts';
 import { drawBulkAction } from './bulk-action-draws.ts';
+import { CHECKPOINT_DRAWS } from './checkpoint-draws.ts';
 import type { JobDrawContext } from './job-draw-types.ts';
 import { drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
@@ -309,6 +310,7 @@ const INTENTS: IntentDraws = {
   },
   /** Uploads that are abandoned. */
   ...UPLOAD_DRAWS,
+  ...CHECKPOINT_DRAWS,
   ...RANGE_DRAWS,
   ...RESTORE_DRAWS,
   /** Imports counters from another scheduler. */

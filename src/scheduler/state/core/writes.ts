@@ -3,7 +3,7 @@
  * `apply` the command's rules. The handlers are listed in `apply.ts`, so that the API's thread does not load them.
  */
 
-import { parseRunId } from '../../../jobs/ids.ts';
+import { parseRunId, uidOfExecution } from '../../../jobs/ids.ts';
 import type { ClientCommand } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { DesiredJob, Intent } from '../model/intent.ts';
@@ -138,6 +138,13 @@ const WRITES = {
   'purge-queue': { ...ONE_JOB, ...NO_RUNS, audit: () => ['change', 'queue-purge'] },
   'forget-runs': { ...ONE_JOB, ...NO_RUNS, audit: () => ['change', 'delete-executions'] },
   'stage-payload': { ...ONE_JOB, ...ROWS_ONLY, audit: byType },
+  // Like a result, a checkpoint is accepted while disk space is low: it lets accepted work finish.
+  'save-checkpoint': {
+    scope: 'custom',
+    jobUid: ({ execution }) => uidOfExecution(execution),
+    ...NO_RUNS,
+    audit: byType,
+  },
   'discard-upload': { ...ONE_JOB, ...NO_RUNS, audit: byType },
 
   // Backfills and queue schedules

@@ -20,6 +20,7 @@ import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote, WithRemains } from './audit-rows.ts';
 import type { Acted, ActOnRuns } from './bulk-action.ts';
 import type { ReportIncidents } from './incident-rows.ts';
+import type { SaveCheckpoint } from './checkpoint-rows.ts';
 import type { RestoreRuns } from './job-restore.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { AttentionNote, ProblemNote } from './notification-rows.ts';
@@ -128,6 +129,7 @@ export type DirectIntent =
   | SettleRanges
   | RestoreRuns
   | BackfillSchedules
+  | SaveCheckpoint
   | ({ readonly type: 'stage-payload' } & StagedPart)
   /** Deletes the staged parts of a payload, unless a run uses it. From feature level 13. */
   | { readonly type: 'discard-upload'; readonly name: string; readonly id: string }

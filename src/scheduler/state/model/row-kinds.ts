@@ -67,6 +67,12 @@ export const ROW_KINDS = {
       `execution/${uidKey(uid)}/${key}/${padded(ordinal, 5)}/${padded(attempt, 5)}`,
     { feed: 'job' },
   ),
+  checkpoint: ofJob(
+    'checkpoint',
+    'purged',
+    (uid: string, key: string, ordinal: number) => `checkpoint/${uidKey(uid)}/${key}/${padded(ordinal, 5)}`,
+    { feed: 'job' },
+  ),
   wait: ofJob('wait', 'purged', (run: string, ordinal: number | null) =>
     ordinal === null ? keyOfWait(run) : `wait/${run}/${ordinal}`,
   ),

@@ -48,3 +48,9 @@ export function findAttempt(
   const row = parts && run && attemptOf(source, run, parts.ordinal, parts.attempt);
   return run && row && { run, row };
 }
+
+/** Returns a target's checkpoint as JSON text. Reads no row for a run that has saved nothing. */
+export function checkpointOf(source: RowLookup, run: Run, ordinal: number): string | undefined {
+  const data = run.checkpoints && source.get(keys.checkpoint(...partsOfRun(run.id), ordinal))?.data;
+  return data && data !== 'null' ? data : undefined;
+}

@@ -80,6 +80,8 @@ export interface RunNotes {
   readonly lack?: NodeShortage;
   /** How many rows may hold parts of a large result. */
   readonly resultRows?: number;
+  /** How many of its targets have a `checkpoint/` row. From feature level 17. */
+  readonly checkpoints?: number;
   /** It retries a kept failure, so its own failure is kept too. */
   readonly retriesFailure?: true;
   /** It has taken over the work of an unsuccessful run. From feature level 14, as are the next five. */

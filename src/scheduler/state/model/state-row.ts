@@ -4,6 +4,7 @@ import type { ActivityPageRow, ActivityRow } from './activity-rows.ts';
 import type { AgentRows } from './agent-rows.ts';
 import type { AuditRow, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { BackfillRows } from './backfill-rows.ts';
+import type { CheckpointRow } from './checkpoint-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
 import type { IncidentRow } from './incident-rows.ts';
 import type { RequestRow } from './request-row.ts';
@@ -51,6 +52,7 @@ export type StateRow =
   | GenerationRow
   | RunRow
   | ExecutionRow
+  | CheckpointRow
   | OpenRow
   | BackfillRows
   | ScheduleRow

@@ -18,6 +18,7 @@ import { watchWait } from '../notifications/sla-deadlines.ts';
 import { endTargetWait, setWait } from '../queue/job-queue.ts';
 import { withRecheck, withStartBy } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
+import { withoutCheckpoint } from './checkpoints.ts';
 import { classifyFinish, decideNextStep, type EndedAttempt } from './decide-finish.ts';
 import { redeliver } from './redelivery.ts';
 
@@ -53,7 +54,8 @@ function recordAttempt(applying: ApplyContext, attempt: EndedAttempt, ended: Exe
   const { state, events } = applying;
   const { job, run: before, parts, finish, hasStarted, isLate, free } = attempt;
   if (isLate) endTargetWait(applying, before, parts.ordinal);
-  const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended, parts) };
+  const kept = ended.state === 'succeeded' ? withoutCheckpoint(state, before, parts.ordinal) : (free?.run ?? before);
+  const run = { ...kept, ...storeAttempt(state, before, ended, parts) };
   const latenessMs =
     run.scheduledAtMs === null || run.cause !== CAUSE.schedule || finish.startedAtMs === null
       ? null

@@ -70,6 +70,6 @@ export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: Execution
   return waitOf(source, findRun(source, parts.run), parts.ordinal)?.attempt === parts.attempt + 1;
 }
 
-function isOnWorker(source: Pick<RowSource, 'get'>, { node }: ExecutionRow): boolean {
+export function isOnWorker(source: Pick<RowSource, 'get'>, { node }: ExecutionRow): boolean {
   return source.get(keys.node(node))?.via !== undefined;
 }
