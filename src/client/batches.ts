@@ -18,6 +18,10 @@ export interface BatchOptions extends CallOptions {
 
 export interface FollowUp {
   readonly job: string;
+  /** The type of the follow-up run. */
+  readonly type?: string | undefined;
+  /** Starts it only if every run of the batch was accepted and has succeeded. Default: it always starts. */
+  readonly only_if?: 'succeeded' | undefined;
   readonly payload?: unknown;
   readonly inputs?: Readonly<Record<string, string | number | boolean>>;
 }

@@ -27,6 +27,7 @@ import { openTelemetry } from './open-telemetry.ts';
 import { timeoutMsOf } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { RunFailedError } from './run-failed-error.ts';
+import { runType } from './typed-queue.ts';
 
 export type { Member } from '../api/cluster/schemas.ts';
 export type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/failures/schemas.ts';
@@ -48,19 +49,22 @@ export type {
   EnqueueOptions,
   JobOptions,
   QueueOptions,
+  QueueRun,
   RetryOptions,
   RunOptions,
 } from './options.ts';
-export type { Queue, QueueRun } from './queue.ts';
+export type { Queue } from './queue.ts';
 export type { BulkOptions, CountOptions, RunSelection, RunSelector } from './run-selection.ts';
 export type { BulkResult, RunCount } from './scans.ts';
 export type { KeyedSchedule, ListedSchedule, ScheduleOptions, ScheduleOutcome } from './schedules.ts';
+export type { TypeHandle } from './type-handle.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
+export type { RunType, RunTypes, TypedQueue, TypedRun, TypeHandlers } from './typed-queue.ts';
 export type { Work, WorkContext } from './work/handler.ts';
 export type { QueueHandler } from './work/pool.ts';
 export type { CloseOptions, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failed request; its `code` identifies the failure. */
-export { CodedError, type Connection, NonRetryableError, openTelemetry, RefusedRunsError, RunFailedError };
+export { CodedError, type Connection, NonRetryableError, openTelemetry, RefusedRunsError, RunFailedError, runType };
 
 /**
  * Connects to `url`: http://host:8080, https://… or nats://host:4222. Given several addresses, as an array or separated

@@ -14,6 +14,7 @@ import { isFinished } from '../jobs/run.ts';
 import { catchRemovedRun } from '../jobs/runs/removed-run.ts';
 import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
 import { type BatchOptions, type BatchRun, type StartedBatch, startBatch } from './batches.ts';
+import { checkOptions } from './check-options.ts';
 import {
   type Client,
   type ClientCall,
@@ -30,6 +31,7 @@ import { type EndedRun, hasEnded } from './ended-run.ts';
 import { EnqueueChain } from './enqueue-chain.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
+import { hasLevel, newOptionOfCall, newOptionOfRun, requireLevel } from './level-check.ts';
 import { type Middleware, wrapHandler } from './middleware.ts';
 import {
   type CallOptions,
@@ -40,7 +42,7 @@ import {
   serializeJob,
 } from './options.ts';
 import { everyItem, fetchList } from './pagination.ts';
-import { checkOptions, Queue } from './queue.ts';
+import { Queue } from './queue.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import { RunSelection, type RunSelector } from './run-selection.ts';
 import {
@@ -53,10 +55,11 @@ import {
   type ListName,
   serializeCall,
 } from './typed-call.ts';
+import { oncePerKind, type Warn, warnOfLostContent } from './warnings.ts';
 import { workerPort } from './work/client-port.ts';
 import type { Work } from './work/handler.ts';
-import { type PoolQueues, poolOf, type QueueHandler } from './work/pool.ts';
-import { type CloseOptions, WORK_OPTIONS, Worker, type WorkOptions } from './worker.ts';
+import { type PoolQueues, poolOf, type QueueHandler, queuesOf } from './work/pool.ts';
+import { type CloseOptions, POOL_OPTIONS, Worker, type WorkOptions } from './worker.ts';
 import { fetchWorkflow, pollWorkflow } from './workflows.ts';
 
 /** How long the request that starts a run waits for it. Most runs finish in that time. */
@@ -80,6 +83,7 @@ export class Connection {
   readonly #client: Client;
   readonly #note: (text: string) => void;
   readonly #warn: (text: string) => void;
+  readonly #warnOnce: Warn;
   readonly #closing = new AbortController();
   readonly #workers = new Set<Worker>();
   readonly #gatherer: Gatherer;
@@ -99,8 +103,15 @@ export class Connection {
     this.#client = client;
     this.#note = note ?? (() => {});
     this.#warn = note ?? emitWarning;
+    this.#warnOnce = oncePerKind(this.#warn);
     this.#gatherer = new Gatherer({
-      send: async (call) => throwIfError(await client.call(call), client),
+      send: async (call) => {
+        const reply = throwIfError(await client.call(call), client);
+        const text = warningOf(reply);
+        if (text !== undefined) this.#warnOnce({ kind: text.replace(/\d+/g, ''), text: `enqueue: ${text}` });
+        return reply;
+      },
+      requireLevel: (option) => this.#requireLevel(option),
       retryPolicy: () => this.#retryPolicy(),
       startAlone: (job, run, signal) => this.#startAlone(job, JSON.parse(run) as BodyOf<'run'>, { signal }),
       onRefusal: this.#deadlines.noteFailure,
@@ -111,7 +122,11 @@ export class Connection {
 
   /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
   async call<Name extends CallName>(operation: Name, call?: FlatCallOf<Name>): Promise<AnswerOf<Name>> {
-    const { text } = await this.#ask(serializeCall(operation, call, this.#warn));
+    const request = serializeCall(operation, call, this.#warn);
+    // Body fields can also be given at the top level.
+    const { body = { ...call, query: undefined, signal: undefined } } = (call ?? {}) as { readonly body?: unknown };
+    warnOfLostContent(body, request.body ?? '', '', this.#warnOnce);
+    const { text } = await this.#ask(request, undefined, Array.isArray(body) ? body : { ...call, ...Object(body) });
     return JSON.parse(text) as AnswerOf<Name>;
   }
 
@@ -146,7 +161,7 @@ export class Connection {
 
   /** Returns a handle to an existing queue or any other job, without a request. */
   getQueue<Payload = unknown, Result = unknown>(name: string): Queue<Payload, Result> {
-    return new Queue(this, name, this.#enqueueChain);
+    return new Queue(this, name, this.#enqueueChain, this.#warnOnce);
   }
 
   /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */
@@ -188,7 +203,11 @@ export class Connection {
     return this.#enqueueChain.one(job, given ?? {}, (body) => {
       if (requestId !== undefined || !isBatchRun(body)) return this.#startAlone(job, body, { requestId, signal });
       const run = JSON.stringify(body);
-      return this.#deadlines.within({ signal, timeoutMs: this.#timeoutMs }, (own) => this.#gatherer.add(job, run, own));
+      warnOfLostContent(body, run, '', this.#warnOnce);
+      const newOption = this.#unlessSupported(newOptionOfRun(body));
+      return this.#deadlines.within({ signal, timeoutMs: this.#timeoutMs }, (own) =>
+        this.#gatherer.add(job, run, own, newOption),
+      );
     });
   }
 
@@ -286,18 +305,21 @@ export class Connection {
     work: Work<Payload, Result>,
     options: WorkOptions = {},
   ): Worker {
-    return this.#startWorker({ jobs: [job] }, work as Work, options);
+    return this.#startWorker(queuesOf(job, options.types), work as Work, options);
   }
 
   /** Starts one worker whose slots are shared by several queues: by weight, or else in strict priority order. */
-  workMany(handlers: readonly QueueHandler[], options: WorkOptions = {}): Worker {
-    checkOptions('workMany(handlers, options)', options, WORK_OPTIONS, 'worker');
+  workMany(handlers: readonly QueueHandler[], options: Omit<WorkOptions, 'types'> = {}): Worker {
+    checkOptions('workMany(handlers, options)', options, POOL_OPTIONS, 'worker');
     const { queues, work } = poolOf(handlers);
     return this.#startWorker(queues, work, options);
   }
 
   #startWorker(queues: PoolQueues, work: Work, options: WorkOptions): Worker {
-    const port = workerPort(this.#client, this.#note, this.#warn);
+    const port = {
+      ...workerPort(this.#client, this.#note, this.#warn),
+      requireLevel: (option: string) => this.#requireLevel(option),
+    };
     const worker = new Worker(port, queues, wrapHandler(this.#middleware, work), options);
     this.#workers.add(worker);
     return worker;
@@ -324,8 +346,26 @@ export class Connection {
     await this.#client.close();
   }
 
-  readonly #ask: SendRequest = (call) => {
+  #unlessSupported(newOption: string | undefined): string | undefined {
+    return newOption === undefined || hasLevel(this.#client) ? undefined : newOption;
+  }
+
+  async #requireLevel(option: string): Promise<void> {
+    const retryPolicy = this.#retryPolicy();
+    await this.#deadlines.within({ timeoutMs: this.#timeoutMs }, async (signal) => {
+      while (!hasLevel(this.#client))
+        await requireLevel(this.#client, option).catch((error: unknown) => retryPolicy.wait(error, signal));
+    });
+  }
+
+  /** `body` is the request's body before it was serialised. */
+  readonly #ask = (call: ClientCall, _subject?: string, body?: unknown): Promise<ClientReply> => {
+    const newOption = this.#unlessSupported(newOptionOfCall(call.operation, call.query ?? {}, body));
     const ask: SendRequest = async (asked) => {
+      if (newOption !== undefined) {
+        await requireLevel(this.#client, newOption);
+        asked.signal?.throwIfAborted();
+      }
       const reply = await this.#client.call(asked);
       // An unhealthy server returns its health report with status 503.
       const isHealth = asked.operation === 'health' && reply.text.startsWith('{"status":');

@@ -2,6 +2,7 @@
 
 import type { ScheduleDocument } from '../api/queue-schedules/schemas.ts';
 import { CodedError, noSuch } from '../base/errors.ts';
+import { levelOf } from '../base/features.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
@@ -12,12 +13,14 @@ import { wrapHandler } from './middleware.ts';
 import type { EnqueueOptions } from './options.ts';
 import { type HandlerOutcome, runHandler } from './run-handler.ts';
 import type { Work } from './work/handler.ts';
-import { poolOf } from './work/pool.ts';
-import type { Worker } from './worker.ts';
+import { type PoolQueues, poolOf } from './work/pool.ts';
+import { checkSlots, type Worker } from './worker.ts';
 
 export interface FakeRun<Payload = unknown> {
   readonly id: string;
   readonly queue: string;
+  /** Absent if the run has no type. */
+  readonly type?: string;
   readonly payload: Payload;
   /** As sent to a server: 5000 milliseconds are `5000ms`, and a date is a string. */
   readonly options: EnqueueOptions;
@@ -30,6 +33,7 @@ interface StoredRun extends FakeRun {
   state: FakeRun['state'];
   readonly outcomes: HandlerOutcome[];
   readonly abort: AbortController;
+  readonly enqueuedAt: Date;
   /** Its latest attempt. */
   attempt?: Promise<unknown>;
   batch?: EndedBatch;
@@ -39,7 +43,7 @@ interface FakeBatch {
   readonly job: string;
   readonly runs: readonly StoredRun[];
   readonly refused: number;
-  /** Null once it has been enqueued. */
+  /** Null once it has been enqueued or skipped. */
   followUp: FollowUp | null;
 }
 
@@ -48,7 +52,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Records every run. It does not apply delays, keys, priorities, limits or retries, and any queue exists. */
 export class FakeCluster {
   readonly #runs = new Map<string, StoredRun>();
-  readonly #workers = new Set<{ readonly jobs: readonly string[]; readonly work: Work }>();
+  readonly #workers = new Set<PoolQueues & { readonly work: Work }>();
   /** Only those with `then`. */
   readonly #batches = new Map<string, FakeBatch>();
   readonly #schedules = new FakeSchedules();
@@ -75,10 +79,10 @@ export class FakeCluster {
     };
     const workers: Worker[] = [];
     const connection = new Connection(client, { middleware });
-    connection.work = (queue, handler) => connection.workMany([{ queue, handler }]);
+    connection.work = (queue, handler, { types } = {}) => connection.workMany([{ queue, handler, types }]);
     connection.workMany = (handlers) => {
       const { queues, work } = poolOf(handlers);
-      const worker = this.#addWorker(queues.jobs, wrapHandler(middleware, work));
+      const worker = this.#addWorker(queues, wrapHandler(middleware, work));
       workers.push(worker);
       return worker;
     };
@@ -90,13 +94,16 @@ export class FakeCluster {
     return [...this.#runs.values()]
       .filter((run) => queue === undefined || run.queue === queue)
       .map(
-        ({ abort: _abort, attempt: _attempt, batch: _batch, ...run }) =>
+        ({ abort: _abort, attempt: _attempt, batch: _batch, enqueuedAt: _enqueuedAt, ...run }) =>
           ({ ...run, outcomes: [...run.outcomes] }) as FakeRun<Payload>,
       );
   }
 
-  payloads<Payload = unknown>(queue: string): Payload[] {
-    return this.enqueued<Payload>(queue).map(({ payload }) => payload);
+  /** The payloads of a queue's runs, or of those of one type. */
+  payloads<Payload = unknown>(queue: string, type?: string): Payload[] {
+    return this.enqueued<Payload>(queue)
+      .filter((run) => type === undefined || run.type === type)
+      .map(({ payload }) => payload);
   }
 
   /** Gives one attempt to each pending run that has a worker, in order. Runs enqueued meanwhile need another call. */
@@ -109,8 +116,8 @@ export class FakeCluster {
     return outcomes;
   }
 
-  #addWorker(jobs: readonly string[], work: Work): Worker {
-    const entry = { jobs, work };
+  #addWorker(queues: PoolQueues, work: Work): Worker {
+    const entry = { ...queues, work };
     this.#workers.add(entry);
     let end = (): void => {};
     const ended = new Promise<void>((resolve) => {
@@ -120,22 +127,26 @@ export class FakeCluster {
       this.#workers.delete(entry);
       end();
     };
-    return { ended, close } satisfies Pick<Worker, keyof Worker> as unknown as Worker;
+    const setSlots = async (slots: number): Promise<void> => checkSlots(slots);
+    return { ended, close, setSlots } satisfies Pick<Worker, keyof Worker> as unknown as Worker;
   }
 
   async #attempt(run: StoredRun): Promise<HandlerOutcome | undefined> {
-    const worker = [...this.#workers].find(({ jobs }) => jobs.includes(run.queue));
+    const worker = [...this.#workers].find((queues) => receives(queues, run));
     if (worker === undefined || run.state !== 'pending') return undefined;
     run.state = 'running';
     const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
     const batch = run.batch && { batch: run.batch };
     const headers = run.options.headers && { headers: run.options.headers };
-    const attempt = runHandler(worker.work, run.payload, { ...facts, ...batch, ...headers }).then((outcome) => {
-      run.outcomes.push(outcome);
-      if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
-      this.#startFollowUps();
-      return outcome;
-    });
+    const origin = { enqueuedAt: run.enqueuedAt, ...(run.type && { type: run.type }) };
+    const attempt = runHandler(worker.work, run.payload, { ...facts, ...origin, ...batch, ...headers }).then(
+      (outcome) => {
+        run.outcomes.push(outcome);
+        if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
+        this.#startFollowUps();
+        return outcome;
+      },
+    );
     run.attempt = attempt;
     return attempt;
   }
@@ -150,6 +161,8 @@ export class FakeCluster {
   }: ClientCall): Promise<unknown> {
     const fields = JSON.parse(body) as Fields;
     switch (operation) {
+      case 'cluster':
+        return { feature_level: levelOf('run-types') };
       case 'put':
         this.#check('job', name, fields);
         return fields;
@@ -197,7 +210,7 @@ export class FakeCluster {
   #addMany(job: string, fields: Fields): Fields {
     const given = fields['then'] as string | FollowUp | undefined;
     const followUp = typeof given === 'string' ? { job: given } : given;
-    if (followUp !== undefined) this.#check('run', followUp.job, { ...followUp });
+    if (followUp !== undefined) this.#check('follow-up', followUp.job, { ...followUp });
     const outcomes = (fields['runs'] as readonly Fields[]).map((one) => this.#tryAdd(job, one));
     if (followUp === undefined) return { batch: 'batch', runs: outcomes };
     const runs = outcomes.flatMap(({ id }) => this.#runs.get(id as string) ?? []);
@@ -213,9 +226,10 @@ export class FakeCluster {
       if (followUp === null || runs.some(({ state }) => state === 'pending' || state === 'running')) continue;
       const count = (end: FakeRun['state']): number => runs.filter(({ state }) => state === end).length;
       const counts = { succeeded: count('succeeded'), failed: count('failed'), cancelled: count('cancelled') };
-      const { job: next, ...fields } = followUp;
-      this.#add(next, fields).batch = { id, job, runs: runs.length, ...counts, missed: 0, refused };
+      const { job: next, only_if: condition, ...fields } = followUp;
       batch.followUp = null;
+      if (condition && counts.succeeded < runs.length + refused) continue;
+      this.#add(next, fields).batch = { id, job, runs: runs.length, ...counts, missed: 0, refused };
     }
   }
 
@@ -237,12 +251,15 @@ export class FakeCluster {
     const oversized = refusalOf('run', { payload });
     if (oversized !== undefined) throw new CodedError('invalid', oversized);
     this.#check('run', queue, options);
+    const { type } = options;
     const id = `run-${this.#runs.size + 1}`;
     const run: StoredRun = {
       id,
       queue,
+      ...(typeof type === 'string' && type !== '' && { type }),
       payload,
       options,
+      enqueuedAt: new Date(),
       state: 'pending',
       outcomes: [],
       abort: new AbortController(),
@@ -261,12 +278,19 @@ export class FakeCluster {
   async #finish(run: StoredRun): Promise<Fields> {
     await (run.state === 'running' ? run.attempt : this.#attempt(run));
     if (run.state !== 'pending') return describe(run);
-    const why = run.outcomes.length > 0 ? 'its handler snoozed it' : `the queue ${run.queue} has no worker`;
+    const why =
+      run.outcomes.length > 0
+        ? 'its handler snoozed it'
+        : `the queue ${run.queue} has no worker${run.type ? ` for the type ${run.type}` : ''}`;
     throw new Error(`FakeCluster cannot finish ${run.id}: ${why}`);
   }
 }
 
-function describe({ id, queue, payload, state, outcomes }: StoredRun): Fields {
+function receives({ jobs, types = {} }: PoolQueues, { queue, type = '' }: FakeRun): boolean {
+  return jobs.includes(queue) && (!Object.hasOwn(types, queue) || types[queue]?.includes(type) === true);
+}
+
+function describe({ id, queue, type, payload, state, outcomes }: StoredRun): Fields {
   const executions = outcomes.map(({ state: end, result = null, error = '', output }, index) => ({
     attempt: index + 1,
     success: end === 'succeeded',
@@ -274,7 +298,7 @@ function describe({ id, queue, payload, state, outcomes }: StoredRun): Fields {
     result,
     output,
   }));
-  return { id, job: queue, payload, state, reason: '', executions };
+  return { id, job: queue, type, payload, state, reason: '', executions };
 }
 
 function describeResult({ id, state, outcomes }: StoredRun): Fields {

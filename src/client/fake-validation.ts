@@ -3,7 +3,7 @@ import { equivalentOf } from '../base/text/foreign-names.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { LIMITS } from './fake-limits.ts';
 
-export type RequestKind = 'run' | 'job' | 'queue' | 'schedule';
+export type RequestKind = 'run' | 'job' | 'queue' | 'schedule' | 'follow-up';
 
 interface Rule {
   readonly allowed?: string;
@@ -23,10 +23,12 @@ interface Rule {
   readonly names?: string;
 }
 
+const FOLLOW_UP = { ...LIMITS.run, only_if: { allowed: 'succeeded', pattern: 'succeeded' } };
+
 /** Returns why a server would refuse the fields, if that can be foreseen. */
 export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {
-  const owner = kind === 'queue' ? 'job' : kind;
-  const rules: Readonly<Record<string, Rule>> = LIMITS[owner];
+  const owner = kind === 'queue' ? 'job' : kind === 'follow-up' ? 'run' : kind;
+  const rules: Readonly<Record<string, Rule>> = kind === 'follow-up' ? FOLLOW_UP : LIMITS[owner];
   const unknown = Object.keys(fields).find((name) => !Object.hasOwn(rules, name.toLowerCase()));
   if (unknown !== undefined && (kind === 'queue' || kind === 'schedule')) {
     const ours = equivalentOf(owner, unknown);

@@ -24,6 +24,8 @@ export interface GathererPort {
   /** Sends a request once, and throws on an error response. */
   readonly send: SendRequest;
   readonly retryPolicy: () => Pick<RetryPolicy, 'wait'>;
+  /** Throws if the cluster is too old for the option. Retries by itself. */
+  readonly requireLevel: (option: string) => Promise<void>;
   /** Enqueues one run by the operation `run`, which every server has. */
   readonly startAlone: (job: string, run: string, signal?: AbortSignal) => Promise<string>;
   /** Once it is aborted, refused runs are not retried. */
@@ -40,6 +42,8 @@ interface Call {
   readonly run: string;
   readonly sinceMs: number;
   readonly signal: AbortSignal | undefined;
+  /** An option of the run that the cluster is not yet known to support. */
+  readonly newOption: string | undefined;
   readonly resolve: (id: string | Promise<string>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -83,11 +87,11 @@ export class Gatherer {
   }
 
   /** `run` is the JSON text of one item of the request. Returns the run's ID. `signal` withdraws an unsent run. */
-  add(job: string, run: string, signal?: AbortSignal): Promise<string> {
+  add(job: string, run: string, signal?: AbortSignal, newOption?: string): Promise<string> {
     const sinceMs = this.#clock.monotonic();
     if (sinceMs < this.#fallbackUntilMs) return this.#port.startAlone(job, run, signal);
     return new Promise((resolve, reject) => {
-      const call = { run, sinceMs, signal, resolve, reject };
+      const call = { run, sinceMs, signal, newOption, resolve, reject };
       const unsent = this.#unsent.get(job);
       if (unsent === undefined) {
         const first = [call];
@@ -115,6 +119,7 @@ export class Gatherer {
     const calls = unsent.splice(0, countThatFits(unsent));
     withdrawAborted(calls);
     try {
+      if (calls.some(({ newOption }) => newOption !== undefined)) await this.#withdrawUnsupported(calls);
       if (calls.length > 0) await this.#enqueue(job, calls, unsent);
     } catch (error) {
       for (const { reject } of calls) reject(error);
@@ -127,6 +132,24 @@ export class Gatherer {
     if (unsent.length === 0) this.#unsent.delete(job);
     else setImmediate(() => void this.#drain(job, unsent));
     if (this.#unsent.size === 0) for (const notify of this.#onIdle.splice(0)) notify();
+  }
+
+  /** The other calls wait for the check too, which keeps the order. */
+  async #withdrawUnsupported(calls: Call[]): Promise<void> {
+    const checks = new Map<string, Promise<void>>();
+    for (const { newOption } of calls)
+      if (newOption !== undefined && !checks.has(newOption)) checks.set(newOption, this.#port.requireLevel(newOption));
+    const refused = new Set<Call>();
+    await Promise.all(
+      calls.map((call) =>
+        checks.get(call.newOption ?? '')?.catch((error: unknown) => {
+          refused.add(call);
+          call.reject(error);
+        }),
+      ),
+    );
+    calls.splice(0, calls.length, ...calls.filter((call) => !refused.has(call)));
+    withdrawAborted(calls);
   }
 
   async #enqueue(job: string, calls: Call[], unsent: Call[]): Promise<void> {

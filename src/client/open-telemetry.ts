@@ -7,15 +7,17 @@ import type { Middleware } from './middleware.ts';
 /** Pass the module: `import * as api from '@opentelemetry/api'`. This library does not depend on it. */
 export function openTelemetry({ trace, context, propagation, ROOT_CONTEXT }: OpenTelemetryApi): Middleware {
   const inSpan = async <Value>(
-    { type, queue, parent }: { readonly type: keyof typeof KINDS; readonly queue: string; readonly parent: unknown },
+    { type, queue, runType, parent }: SpanFacts,
     act: (span: Span, active: unknown) => Promise<Value>,
   ): Promise<Value> => {
     const attributes = {
       'messaging.system': 'carillon',
       'messaging.destination.name': queue,
       'messaging.operation.type': type,
+      ...(runType && { 'carillon.run.type': runType }),
     };
-    const span = trace.getTracer('carillon').startSpan(`${type} ${queue}`, { kind: KINDS[type], attributes }, parent);
+    const name = runType ? `${type} ${queue} ${runType}` : `${type} ${queue}`;
+    const span = trace.getTracer('carillon').startSpan(name, { kind: KINDS[type], attributes }, parent);
     const active = trace.setSpan(parent, span);
     try {
       return await context.with(active, () => act(span, active));
@@ -31,7 +33,7 @@ export function openTelemetry({ trace, context, propagation, ROOT_CONTEXT }: Ope
   };
   return {
     enqueue: ({ queue, options }, next) =>
-      inSpan({ type: 'send', queue, parent: context.active() }, async (span, active) => {
+      inSpan({ type: 'send', queue, runType: options.type, parent: context.active() }, async (span, active) => {
         const carrier = {};
         propagation.inject(active, carrier);
         options.headers = withTraceHeaders(options.headers, carrier);
@@ -39,14 +41,21 @@ export function openTelemetry({ trace, context, propagation, ROOT_CONTEXT }: Ope
         span.setAttributes({ 'messaging.message.id': id });
         return id;
       }),
-    handle: ({ job, run, attempt, headers, traceparent }, next) => {
+    handle: ({ job, type, run, attempt, headers, traceparent }, next) => {
       const parent = propagation.extract(ROOT_CONTEXT, { ...headers, ...(traceparent && { traceparent }) });
-      return inSpan({ type: 'process', queue: job, parent }, (span) => {
+      return inSpan({ type: 'process', queue: job, runType: type, parent }, (span) => {
         span.setAttributes({ 'messaging.message.id': run, 'carillon.attempt': attempt });
         return next();
       });
     },
   };
+}
+
+interface SpanFacts {
+  readonly type: keyof typeof KINDS;
+  readonly queue: string;
+  readonly runType: string | undefined;
+  readonly parent: unknown;
 }
 
 /** `SpanKind.PRODUCER`, `SpanKind.CONSUMER` and `SpanStatusCode.ERROR`. */

@@ -38,6 +38,11 @@ export interface RunOptions {
   readonly type?: string | undefined;
 }
 
+/** One run for `enqueueMany`. */
+export interface QueueRun<Payload = unknown> extends RunOptions {
+  readonly payload: Payload;
+}
+
 export interface CallOptions {
   /** Ends the call: with `deadline` for `AbortSignal.timeout(…)`, and otherwise `stopped`. It may have taken effect. */
   readonly signal?: AbortSignal | undefined;
@@ -75,6 +80,8 @@ export interface RetryOptions {
   readonly on?: RetryPolicy['on'] | null | undefined;
   /** Node selection for a retry. */
   readonly node?: RetryPolicy['node'] | null | undefined;
+  /** From 0 to 1: each delay is shortened at random by up to this fraction, so that retries are spread out. */
+  readonly jitter?: number | null | undefined;
 }
 
 /** The fields of jobs and runs that can be durations. A test compares them with the server's tables. */
@@ -131,8 +138,12 @@ export function timeoutMsOf(method: string, timeout: Duration = Number.POSITIVE_
   return timeoutMs;
 }
 
+const RUN_DURATIONS = ['delay', 'key_for', 'attempt_timeout', 'start_within'];
+
 export function serializeRun(run: BodyOf<'run'>): BodyOf<'run'> {
-  return withUnits(run, ['delay', 'key_for', 'attempt_timeout']);
+  const fields = withUnits(run, RUN_DURATIONS);
+  const retry = fields?.['retry'] as Fields | undefined;
+  return retry ? ({ ...fields, retry: withUnits(retry, NESTED_DURATIONS.retry) } as Fields) : fields;
 }
 
 export function serializeJob(job: Fields): Fields {

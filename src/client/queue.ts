@@ -4,9 +4,8 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
-import { equivalentOf, type OptionOwner } from '../base/text/foreign-names.ts';
-import { withNearestName } from '../base/text/nearest-name.ts';
 import { type BatchOptions, startBatches } from './batches.ts';
+import { checkOptions } from './check-options.ts';
 import type { EndedRun } from './ended-run.ts';
 import type { EnqueueChain } from './enqueue-chain.ts';
 import type { FailureFilter } from './failures.ts';
@@ -15,8 +14,8 @@ import {
   type Duration,
   type EnqueueOptions,
   type OrIndex,
+  type QueueRun,
   type RequestOptions,
-  type RunOptions,
   timeoutMsOf,
 } from './options.ts';
 import { resultOf } from './run-failed-error.ts';
@@ -28,13 +27,10 @@ import {
   saveSchedules,
 } from './schedules.ts';
 import type { AnswerOf, BodyOf, CallOf, FlatCallOf, ItemOf, ListName, OperationCaller } from './typed-call.ts';
+import { type KnownOptions, type RunTypes, type TypedQueue, typedQueue } from './typed-queue.ts';
+import type { Warn } from './warnings.ts';
 import type { Work } from './work/handler.ts';
 import { WORK_OPTIONS, type Worker, type WorkOptions } from './worker.ts';
-
-/** One run for `enqueueMany`. */
-export interface QueueRun<Payload = unknown> extends RunOptions {
-  readonly payload: Payload;
-}
 
 /** The methods of `Connection` that a queue delegates to. */
 interface QueueConnection extends OperationCaller {
@@ -50,23 +46,23 @@ interface QueueConnection extends OperationCaller {
 
 const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId', 'signal'];
 
-/** Advice that refers to this library's own options. */
-const ADVICE: ReadonlyMap<string, string> = new Map([
-  ['idempotencyKey', 'use requestId, or key with key_for to deduplicate for longer'],
-  ['retries', 'set it on the queue or the run'],
-  ['timeout', 'set it on the queue, or attempt_timeout on the run; signal limits the call'],
-]);
-
 /** The types of payloads and results are not checked at run time, and both travel as JSON. */
 export class Queue<Payload = unknown, Result = unknown> {
   readonly name: string;
   readonly #connection: QueueConnection;
   readonly #enqueueChain: EnqueueChain;
+  readonly #warn: Warn;
 
-  constructor(connection: QueueConnection, name: string, enqueueChain: EnqueueChain) {
+  constructor(connection: QueueConnection, name: string, enqueueChain: EnqueueChain, warn: Warn) {
+    this.#warn = warn;
     this.#enqueueChain = enqueueChain;
     this.#connection = connection;
     this.name = name;
+  }
+
+  /** Declares the named types of work in this queue, without a request. Annotate the payload of each handler. */
+  types<Types extends RunTypes>(types: Types & KnownOptions<Types>): TypedQueue<Types> {
+    return typedQueue<Types>({ queue: this as Queue, warn: this.#warn }, types);
   }
 
   /** Enqueues a run and returns its ID, for `result` or `cancel`. If an active run has the same `key`, returns the ID of that run. */
@@ -195,15 +191,4 @@ export class Queue<Payload = unknown, Result = unknown> {
   async resume(options?: OrIndex<CallOptions>): Promise<void> {
     await this.#connection.call('resume', { name: this.name, signal: options?.signal });
   }
-}
-
-/** A server only warns about unknown fields, so BullMQ's `add(name, data)` would enqueue the name and lose the data. */
-export function checkOptions(method: string, options: object, known: readonly string[], owner?: OptionOwner): void {
-  const [name] = Object.entries(options).find(([key, value]) => value !== undefined && !known.includes(key)) ?? [];
-  if (name === undefined) return;
-  const ours = owner && equivalentOf(owner, name);
-  const advice = ours === undefined ? ADVICE.get(name) : `use ${ours}`;
-  const described = advice === undefined ? withNearestName(name, known) : `${name} (${advice})`;
-  const allowed = ours === undefined ? `; allowed: ${known.join(', ')}` : '';
-  throw new TypeError(`${method}: unknown option ${described}${allowed}`);
 }

@@ -20,7 +20,9 @@ export interface HandlerOutcome<Result = unknown> {
   readonly retry?: boolean;
   /** The delay that the handler passed to `snooze` or `fail`. */
   readonly delayMs?: number;
-  /** The lines passed to `log`, and the stack trace of what the handler threw. */
+  /** True if the handler passed `exact` to `fail`. */
+  readonly exact?: true;
+  /** The lines passed to `log`, warnings, and the stack trace of what the handler threw. */
   readonly output: string;
   /** All progress reports, in order. */
   readonly progress: readonly WorkProgress[];
@@ -32,7 +34,8 @@ export async function runHandler<Payload, Result>(
   payload: NoInfer<Payload>,
   options: AttemptOptions = {},
 ): Promise<HandlerOutcome<Result>> {
-  const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...facts } = options;
+  const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...others } = options;
+  const { retriesUsed, enqueuedAt = new Date(), ...facts } = others;
   const task: Task = {
     job: 'test',
     run,
@@ -45,6 +48,8 @@ export async function runHandler<Payload, Result>(
     again: false,
     timeout_ms: timeout,
     last_attempt: isLastAttempt,
+    retries_used: retriesUsed ?? 0,
+    ...(enqueuedAt !== null && { enqueued_ms: enqueuedAt.getTime() }),
     ...facts,
     input: JSON.parse(JSON.stringify(payload) ?? 'null'),
   };
@@ -52,7 +57,10 @@ export async function runHandler<Payload, Result>(
   const progress: WorkProgress[] = [];
   let thrown: unknown;
   await attempt.run(async (input, context) => {
-    const record: WorkContext['progress'] = (percent, text) => void progress.push(progressOf(percent, text));
+    const record: WorkContext['progress'] = (percent, text) => {
+      progress.push(progressOf(percent, text));
+      context.progress(percent, text);
+    };
     try {
       return await work(input as Payload, { ...context, signal: signal ?? context.signal, progress: record });
     } catch (error) {
@@ -60,10 +68,14 @@ export async function runHandler<Payload, Result>(
       throw error;
     }
   }, task);
-  const { result = null, error } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string };
+  const {
+    result = null,
+    error,
+    exact,
+  } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string; exact?: true };
   const end =
     error === undefined ? ({ state: 'succeeded', result: result as Result } as const) : failureOf(error, thrown);
-  return { ...end, output: attempt.output, progress };
+  return { ...end, ...(exact && { exact }), output: attempt.output, progress };
 }
 
 function failureOf(error: string, thrown: unknown): Omit<HandlerOutcome<never>, 'output' | 'progress'> {

@@ -3,10 +3,10 @@ import type { ListedRun } from '../api/runs/schemas.ts';
 import type { SELECTOR_PARAMS } from '../api/selection/selector.ts';
 import { RUN_FIELDS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
+import { checkOptions } from './check-options.ts';
 import type { ClientCall, SendRequest } from './client.ts';
 import type { CallOptions } from './options.ts';
 import { everyItem } from './pagination.ts';
-import { checkOptions } from './queue.ts';
 import { type BulkOperation, type BulkResult, changeRuns, countRuns, type RunCount } from './scans.ts';
 import { serializeCall } from './typed-call.ts';
 

@@ -7,12 +7,12 @@ import {
   SCHEDULES_MAX,
   type ScheduleDocument,
 } from '../api/queue-schedules/schemas.ts';
-import { type CallOptions, type Duration, type RunOptions, withUnits } from './options.ts';
+import { type CallOptions, type Duration, type RunOptions, serializeRun, withUnits } from './options.ts';
 import { requestParts } from './request-parts.ts';
 import type { OperationCaller } from './typed-call.ts';
 
 export interface ScheduleOptions<Payload = unknown>
-  extends Pick<RunOptions, 'priority' | 'concurrency_key' | 'headers' | 'attempt_timeout' | 'retries'>,
+  extends Pick<RunOptions, 'priority' | 'concurrency_key' | 'headers' | 'attempt_timeout' | 'retries' | 'type'>,
     Partial<Pick<JobDocument, 'calendars' | 'on_closed' | 'clock_change' | 'catch_up'>> {
   /** Words such as `daily at 8am`, a cron expression such as `0 8 * * *`, or `@every 1h`, or `@at` and a time. */
   readonly schedule: string;
@@ -54,5 +54,5 @@ export async function saveSchedules(
 
 /** Dates become text when the request is written as JSON. */
 function serializeSchedule(schedule: KeyedSchedule): ScheduleDocument {
-  return withUnits({ ...schedule }, ['jitter', 'catch_up_within', 'attempt_timeout']) as ScheduleDocument;
+  return withUnits(serializeRun({ ...schedule }), ['jitter', 'catch_up_within']) as ScheduleDocument;
 }

@@ -11,8 +11,10 @@ import { randomBytes } from 'node:crypto';
 import type { Clock, Timer } from '../base/clock.ts';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
+import { WORKER_SLOTS_MAX } from '../jobs/placement/queue-shares.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { ForeignResponseError } from './client.ts';
+import { oncePerKind } from './warnings.ts';
 import type { Launcher } from './work/attempt.ts';
 import { Attempts } from './work/attempts.ts';
 import { ExceptionLog } from './work/exception-log.ts';
@@ -27,6 +29,8 @@ export interface WorkOptions {
   readonly slots?: number;
   /** Tags that jobs use to select workers. */
   readonly tags?: Readonly<Record<string, string>>;
+  /** The worker receives only runs of these types; `''` stands for runs without one. Default: all runs. */
+  readonly types?: readonly string[] | undefined;
   /** Display name. Default: `worker`. */
   readonly name?: string;
   /** Hands all attempts back once the event loop has been blocked for this long, such as `1m`. Default: never. */
@@ -40,7 +44,8 @@ export interface WorkOptions {
   readonly logErrors?: boolean | undefined;
 }
 
-export const WORK_OPTIONS: readonly (keyof WorkOptions)[] = [
+/** In a pool, each queue has its own `types`. */
+export const POOL_OPTIONS: readonly (keyof WorkOptions)[] = [
   'slots',
   'tags',
   'name',
@@ -48,6 +53,7 @@ export const WORK_OPTIONS: readonly (keyof WorkOptions)[] = [
   'stallTimeout',
   'logErrors',
 ];
+export const WORK_OPTIONS: readonly (keyof WorkOptions)[] = [...POOL_OPTIONS, 'types'];
 
 export interface CloseOptions {
   /**
@@ -67,6 +73,8 @@ export class Worker {
   readonly #attempts: Attempts;
   readonly #closeTimers: Timer[] = [];
   readonly #warnedStatuses = new Set<number>();
+  /** Counts the calls of `setSlots`, so that the last one wins. */
+  #slotCalls = 0;
   #giveUp = (): void => {};
   /** Resolves after `close`; rejects if a server permanently rejects the worker. It need not be handled. */
   readonly ended: Promise<void>;
@@ -92,6 +100,7 @@ export class Worker {
       this.#report(new CodedError('not-found', reason), `the worker for ${job} serves only its other queues`);
     const exceptions = new ExceptionLog(job, clock, (text) => port.logError?.(text));
     if (port.logError && options.logErrors !== false) attempts.onException = (text) => exceptions.add(text);
+    attempts.onWarning = oncePerKind(port.warn ?? port.note);
     const onFailure = (error: Error): void => this.#reportFailure(error);
     const streaming =
       port.streams && new Streaming({ attempts, clock, onFailure, port: port.streams, probe: () => polling.probe() });
@@ -99,11 +108,17 @@ export class Worker {
       ...{ attempts, clock, onFailure, call: port.call },
       mayStream: () => streaming?.isDue === true,
       onPolled: (isAnswered) => streaming?.onPolled(isAnswered),
-      onMissingJob: (error) => this.#report(error, `the worker for ${job} is waiting for its job`),
+      onMissingJob: (error) =>
+        this.#report(
+          error,
+          `the worker for ${job} is waiting for ${error.reason === 'upgrade-pending' ? 'an upgrade' : 'its job'}`,
+        ),
     });
     const run = async (): Promise<void> => {
-      if (streaming === undefined) await polling.run(false);
-      else while ((await streaming.run()) === 'must-poll') if ((await polling.run(true)) === 'left') return;
+      if (streaming === undefined) return void (await polling.run(false));
+      // An older server would ignore the types of a stream. A poll checks the feature level first.
+      if (attempts.identity.types !== undefined && (await polling.run(true)) === 'left') return;
+      while ((await streaming.run()) === 'must-poll') if ((await polling.run(true)) === 'left') return;
     };
     const givenUp = new Promise<void>((resolve) => {
       this.#giveUp = resolve;
@@ -128,6 +143,17 @@ export class Worker {
     return this.ended;
   }
 
+  /**
+   * Changes the maximum number of concurrent attempts. After a decrease, the running attempts finish, and no other starts
+   * until there is room. Rejects with `conflict`, and changes nothing, if the cluster is older than 0.17.
+   */
+  async setSlots(slots: number): Promise<void> {
+    checkSlots(slots);
+    const turn = ++this.#slotCalls;
+    if (slots !== this.#attempts.identity.slots) await this.#port.requireLevel?.('setSlots');
+    if (turn === this.#slotCalls) this.#attempts.setSlots(slots);
+  }
+
   #handBackRunning(): void {
     this.#closeTimers.push(this.#clock.after(HAND_BACK_MS, this.#giveUp));
     this.#attempts.handBackRunning();
@@ -148,6 +174,11 @@ export class Worker {
       (this.#port.warn ?? this.#port.note)(`onError failed: ${messageOf(thrown)}`),
     );
   }
+}
+
+export function checkSlots(slots: number): void {
+  if (!Number.isInteger(slots) || slots < 1 || slots > WORKER_SLOTS_MAX)
+    throw new TypeError(`setSlots(slots): slots must be a whole number from 1 to ${WORKER_SLOTS_MAX}, not ${slots}`);
 }
 
 /** Throws a `TypeError` that refers to `option` if the duration is invalid. */

@@ -27,6 +27,7 @@ async function acceptedOrder(refused: number): Promise<readonly number[]> {
       return { status: 202, header: () => undefined, text: JSON.stringify({ runs: outcomes }) };
     },
     retryPolicy: () => ({ wait: (error) => Promise.reject(error) }),
+    requireLevel: async () => {},
     startAlone: () => assert.fail('a run was sent individually'),
     signal: new AbortController().signal,
     note: () => {},

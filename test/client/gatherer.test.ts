@@ -34,6 +34,7 @@ function setup(respond: (runs: readonly Run[], requestNumber: number) => unknown
         if (isPermanent(error) || clock.monotonic() > 30_000) throw error;
       },
     }),
+    requireLevel: async () => {},
     startAlone: async (_job, run) => `alone ${alone.push(run)}`,
     signal: new AbortController().signal,
     note: (text) => notices.push(text),

@@ -9,7 +9,7 @@ import type { StreamLine } from '../../executors/workers/stream-messages.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
 import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
-import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX } from '../../jobs/placement/queue-shares.ts';
+import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX, WORKER_SLOTS_MAX } from '../../jobs/placement/queue-shares.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { progressOf } from '../../jobs/runs/progress.ts';
 import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
@@ -20,8 +20,7 @@ import { checkJson, readBody, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { HandBack } from './definitions.ts';
 
-const SLOTS_MAX = 1_000;
-const RUNS_MAX = 2 * SLOTS_MAX;
+const RUNS_MAX = 2 * WORKER_SLOTS_MAX;
 const WAIT_MS_MAX = 10_000;
 const TAGS_MAX = 100;
 /** Maximum size of all tag names and values together. Tags are stored in the replicated state. */
@@ -127,8 +126,8 @@ function readCall(document: Document, wrong: Wrong, bytes: Uint8Array): WorkerCa
   if (names === undefined || names.length === 0 || names.length > WORKER_QUEUES_MAX)
     wrong('jobs', jobs, `a list of 1 to ${WORKER_QUEUES_MAX} names of jobs`);
   if (typeof name !== 'string' || !/^[\w.-]{1,60}$/.test(name)) wrong('name', name, '1 to 60 letters, digits, . _ -');
-  if (typeof slots !== 'number' || !Number.isInteger(slots) || slots < 1 || slots > SLOTS_MAX)
-    wrong('slots', slots, `a whole number from 1 to ${SLOTS_MAX}`);
+  if (typeof slots !== 'number' || !Number.isInteger(slots) || slots < 1 || slots > WORKER_SLOTS_MAX)
+    wrong('slots', slots, `a whole number from 1 to ${WORKER_SLOTS_MAX}`);
   const tags = document['tags'] ?? {};
   const tagTexts = isJsonMap(tags) ? textsIn(Object.values(tags)) : undefined;
   const tagBytes = Buffer.byteLength([...Object.keys(documentOf(tags)), ...(tagTexts ?? [])].join(''));

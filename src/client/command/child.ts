@@ -2,6 +2,7 @@
 import { pathToFileURL } from 'node:url';
 import { Worker as Thread } from 'node:worker_threads';
 import { messageOf } from '../../base/errors.ts';
+import { oncePerKind } from '../warnings.ts';
 import { Attempt } from '../work/attempt.ts';
 import { describeError } from '../work/describe-error.ts';
 import { type LoadedWorker, readDefinition } from './definition.ts';
@@ -77,7 +78,7 @@ class Child {
   #receive(message: ToChild): void {
     switch (message.carillon) {
       case 'start': {
-        const attempt = new Attempt(message.task, this.#onChange);
+        const attempt = new Attempt(message.task, this.#onChange, this.#onWarning);
         this.#running.set(attempt.execution, attempt);
         return void attempt.run(this.#worker.work, message.task, this.#onException);
       }
@@ -87,6 +88,8 @@ class Child {
         return void this.#exit().catch(exitWith);
     }
   }
+
+  readonly #onWarning = oncePerKind((text) => console.error(`carillon-worker: ${text}`));
 
   readonly #onException = (text: string): void => {
     if (this.#worker.logErrors) console.error(`carillon-worker: ${text}`);

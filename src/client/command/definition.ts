@@ -1,9 +1,9 @@
 /** Validates the module that `carillon-worker` runs. */
 
+import { checkOptions } from '../check-options.ts';
 import { type Address, withDefaults } from '../client-options.ts';
 import type { ConnectOptions } from '../connect-options.ts';
 import { type HandledRun, type Middleware, wrapHandler } from '../middleware.ts';
-import { checkOptions } from '../queue.ts';
 import type { Work } from '../work/handler.ts';
 import { type PoolQueues, poolOf, type QueueHandler } from '../work/pool.ts';
 import { durationMs, type WorkOptions } from '../worker.ts';
@@ -35,7 +35,8 @@ export interface CrashError extends Error {
 
 type CrashedRun = Required<
   Pick<HandledRun, 'run' | 'job' | 'execution' | 'attempt' | 'headers' | 'payload' | 'isLastAttempt'>
->;
+> &
+  Pick<HandledRun, 'type'>;
 
 /** The part of a definition that the supervisor needs, as plain data. */
 export interface WorkerSettings {

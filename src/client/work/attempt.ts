@@ -2,11 +2,13 @@
 
 import { format } from 'node:util';
 import type { HandBack } from '../../api/workers/definitions.ts';
-import { messageOf } from '../../base/errors.ts';
+import { CodedError, messageOf } from '../../base/errors.ts';
 import { type AttemptFailure, failWork, isAttemptFailure, snoozeWork } from '../../executors/attempt-failure.ts';
 import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
+import { oncePerKind, type Warn, type Warning, warnOfLostContent } from '../warnings.ts';
+import { warnOfDelay, warnOfProgress } from './context-warnings.ts';
 import { describeError } from './describe-error.ts';
 import type { Work, WorkContext } from './handler.ts';
 import type { Task } from './port.ts';
@@ -21,6 +23,10 @@ export type AttemptUpdate = Partial<Pick<Attempt, 'output' | 'progress' | 'end'>
 
 /** Servers keep no more output than this. */
 const OUTPUT_CHARACTERS_MAX = 256_000;
+const DROPPED: Warning = {
+  kind: 'dropped output',
+  text: `earlier output was dropped, because only the last ${OUTPUT_CHARACTERS_MAX} characters are kept`,
+};
 const SUCCEEDED = '"ended":true';
 const WITH_RESULT = `${SUCCEEDED},"result":`;
 const RESULT_OMITTED = `${SUCCEEDED},"result_omitted":true`;
@@ -42,10 +48,19 @@ export class Attempt {
   /** Set by a launcher, which ends the attempt only once its handler has stopped. */
   onStop: ((why: StopReason) => void) | undefined;
   readonly #onChange: (attempt: Attempt) => void;
+  readonly #job: string;
+  readonly #onWarning: Warn | undefined;
+  #printWarning: Warn | undefined;
   /** Created on first use, since it costs more than the rest of an attempt. */
   #controller: AbortController | undefined;
 
-  constructor({ execution, again, lease_ms: leaseMs }: Task, onChange: (attempt: Attempt) => void) {
+  constructor(
+    { execution, job, again, lease_ms: leaseMs }: Task,
+    onChange: (attempt: Attempt) => void,
+    onWarning?: Warn,
+  ) {
+    this.#job = job;
+    this.#onWarning = onWarning;
     this.execution = execution;
     this.isRetriedIfLost = again;
     this.leaseMs = leaseMs ?? 0;
@@ -60,6 +75,7 @@ export class Attempt {
       const { result, note } =
         returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned), bytesMax);
       this.#print(note);
+      if (result !== null) warnOfLostContent(returned, result, 'result', this.#warn);
       this.end ??= result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
     } catch (error) {
       this.end ??= this.#failureOf(error, (description) => {
@@ -121,6 +137,7 @@ export class Attempt {
 
   #contextOf(task: Task): WorkContext {
     const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = task;
+    const enqueuedMs = task.enqueued_ms;
     const context: { -readonly [Name in keyof WorkContext]?: WorkContext[Name] } = {
       execution,
       run,
@@ -131,17 +148,31 @@ export class Attempt {
       parents,
       timeout: task.timeout_ms,
       isLastAttempt: task.last_attempt === true,
+      retriesUsed: enqueuedMs === undefined ? null : (task.retries_used ?? 0),
+      enqueuedAt: enqueuedMs === undefined ? null : new Date(enqueuedMs),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);
       },
       progress: (percent, text) => {
+        warnOfProgress(percent, text, this.#warn);
         this.progress = progressOf(percent, text);
         this.#onChange(this);
       },
-      fail: failWork,
-      snooze: snoozeWork,
+      fail: (reason, options) => {
+        if (Object(options).exact && enqueuedMs === undefined)
+          throw new CodedError('conflict', "cannot use fail()'s exact: upgrade the cluster to 0.17", {
+            reason: 'upgrade-pending',
+          });
+        warnOfDelay('the retry delay', options?.retry, this.#warn);
+        return failWork(reason, options);
+      },
+      snooze: (delay) => {
+        warnOfDelay('the snooze delay', delay, this.#warn);
+        return snoozeWork(delay);
+      },
     };
+    if (task.type !== undefined) context.type = task.type;
     if (event !== undefined) context.event = event;
     if (workflow !== undefined) context.workflow = workflow;
     if (batch !== undefined) context.batch = batch;
@@ -157,12 +188,29 @@ export class Attempt {
   /** Drops the oldest output if it is produced faster than it can be sent. */
   #print(text: string): void {
     this.output += text;
-    if (this.output.length > 2 * OUTPUT_CHARACTERS_MAX) this.output = this.output.slice(-OUTPUT_CHARACTERS_MAX);
+    if (this.output.length <= 2 * OUTPUT_CHARACTERS_MAX) return;
+    this.output = `\ncarillon: ${DROPPED.text}\n${this.output.slice(-OUTPUT_CHARACTERS_MAX)}`;
+    this.#report(DROPPED);
+  }
+
+  /** Warns in the output, and through the worker. */
+  readonly #warn: Warn = (warning) => {
+    this.#printWarning ??= oncePerKind((text) => this.#print(`carillon: ${text}\n`));
+    this.#printWarning(warning);
+    this.#report(warning);
+  };
+
+  #report({ kind, text }: Warning): void {
+    this.#onWarning?.({ kind, text: `a handler of ${this.#job}: ${text}` });
   }
 
   #failureOf(error: unknown, log: (description: string) => void): string {
     try {
-      if (isAttemptFailure(error)) return deliberateFailure(error);
+      if (isAttemptFailure(error)) {
+        // The reason is shortened, so the output gets the whole text.
+        if (error.message.length > REASON_CHARACTERS_MAX) this.#print(`${error.message}\n`);
+        return deliberateFailure(error);
+      }
       const description = describeError(error);
       this.#print(`${description}\n`);
       log(description);

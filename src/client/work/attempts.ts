@@ -2,6 +2,7 @@
 
 import type { WrittenWorkerAnswer } from '../../api/workers/definitions.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import type { Warn } from '../warnings.ts';
 import { Attempt, type Launcher } from './attempt.ts';
 import type { Work } from './handler.ts';
 import type { Heartbeat, Identity, Task } from './port.ts';
@@ -14,7 +15,7 @@ export type Change = 'report' | 'output' | 'leave' | 'end';
 const KNOWN_MAX = 10_000;
 
 export class Attempts {
-  readonly identity: Identity;
+  identity: Identity;
   place: string | null = null;
   isLeaving = false;
   hasEnded = false;
@@ -23,6 +24,7 @@ export class Attempts {
   /** Called once for each queue that the worker cannot serve while it serves others. */
   onUnserved: (reason: string) => void = () => {};
   onException: ((text: string) => void) | undefined;
+  onWarning: Warn | undefined;
   #unserved: readonly string[] = [];
   readonly #work: Work | Launcher;
   readonly #clock: Clock;
@@ -35,6 +37,7 @@ export class Attempts {
   #finishedEarlier = new Set<string>();
   #hasHeartbeat = false;
   #highestFence = 0;
+  #slotsChangedMs = Number.NEGATIVE_INFINITY;
   /** When the latest request that renewed the lease was sent, and until when its response is valid. */
   #renewedMs = Number.NEGATIVE_INFINITY;
   #validUntilMs = Number.NEGATIVE_INFINITY;
@@ -91,12 +94,20 @@ export class Attempts {
       if (this.#active.has(execution) || this.#finished.has(execution) || this.#finishedEarlier.has(execution))
         continue;
       // An older server cannot take an attempt back, so a closing worker still runs it.
-      if (this.isLeaving && task.lease_ms !== undefined) this.#add(task).handBack('unstarted');
+      if ((this.isLeaving && task.lease_ms !== undefined) || this.#exceedsNewSlots(sentMs))
+        this.#add(task).handBack('unstarted');
       // Check for each task, because the previous handler may have blocked the event loop.
       else if (this.#clock.monotonic() < sentMs + validMs) this.#start(task);
       else return false;
     }
     return true;
+  }
+
+  setSlots(slots: number): void {
+    if (slots === this.identity.slots || this.isLeaving) return;
+    this.identity = { ...this.identity, slots };
+    this.#slotsChangedMs = this.#clock.monotonic();
+    this.onChange('report');
   }
 
   leave(): void {
@@ -126,6 +137,12 @@ export class Attempts {
     this.onChange('end');
   }
 
+  /** The response to an earlier request may fill slots that the worker no longer has. */
+  #exceedsNewSlots(sentMs: number): boolean {
+    if (sentMs > this.#slotsChangedMs) return false;
+    return [...this.#active.values()].filter(({ end }) => end === null).length >= (this.identity.slots ?? 1);
+  }
+
   #noteUnserved(reasons: readonly string[]): void {
     for (const reason of reasons) if (!this.#unserved.includes(reason)) this.onUnserved(reason);
     this.#unserved = reasons;
@@ -140,7 +157,7 @@ export class Attempts {
   }
 
   #add(task: Task): Attempt {
-    const attempt = new Attempt(task, this.#onAttemptChange);
+    const attempt = new Attempt(task, this.#onAttemptChange, this.onWarning);
     this.#active.set(task.execution, attempt);
     return attempt;
   }

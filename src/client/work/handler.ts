@@ -11,7 +11,24 @@ export type Work<Payload = unknown, Result = unknown> = (
 
 /** The second argument of a worker's handler. */
 export interface WorkContext
-  extends Omit<Task, 'input' | 'again' | 'timeout_ms' | 'lease_ms' | 'grace_ms' | 'max_result_bytes' | 'last_attempt'> {
+  extends Omit<
+    Task,
+    | 'input'
+    | 'again'
+    | 'timeout_ms'
+    | 'lease_ms'
+    | 'grace_ms'
+    | 'max_result_bytes'
+    | 'last_attempt'
+    | 'enqueued_ms'
+    | 'retries_used'
+  > {
+  /** The type of the run, if it has one. */
+  readonly type?: string;
+  /** Unlike `attempt`, it does not count snoozes and deploys. Null with a cluster older than 0.17. */
+  readonly retriesUsed?: number | null;
+  /** When the run was enqueued. Null with a cluster older than 0.17. */
+  readonly enqueuedAt?: Date | null;
   /** The attempt's time limit in milliseconds, or null if it has none. */
   readonly timeout?: number | null;
   /** No retry follows if this attempt fails. Always false with a server older than 0.12. */

@@ -4,15 +4,17 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { ConnectLimit } from './connect-limit.ts';
 
-export type Task = WrittenWorkerAnswer['start'][number];
+export type Task = WrittenWorkerAnswer['start'][number] & { readonly type?: string };
 export type Identity = Pick<
   WrittenWorkerCall,
   'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills' | 'partial'
->;
+> & { readonly types?: Readonly<Record<string, readonly string[]>> };
 
 export interface WorkerPort {
   /** Throws a `CodedError`. */
   readonly call: (body: WrittenWorkerCall, timeoutMs: number) => Promise<WrittenWorkerAnswer>;
+  /** Throws if the cluster is too old for the option. */
+  readonly requireLevel?: (option: string) => Promise<void>;
   readonly note: (text: string) => void;
   /** For what the user should always see. Default: `note`. */
   readonly warn?: (text: string) => void;

@@ -63,6 +63,7 @@ export class Stream {
   #unacknowledgedLength = 0;
   #state: 'connecting' | 'open' | 'moving' | 'ended' = 'connecting';
   #sentPlace: string | null = null;
+  #sentSlots: number | undefined;
   #sentMs = 0;
   #isFlushDue = false;
   #hasSentSinceTick = false;
@@ -103,6 +104,7 @@ export class Stream {
     const { identity, place } = this.#attempts;
     this.#state = 'open';
     this.#sentPlace = place;
+    this.#sentSlots = identity.slots;
     this.#send(this.#attempts.reportAll(), `,${JSON.stringify({ ...identity, place }).slice(1, -1)}`);
   }
 
@@ -130,9 +132,11 @@ export class Stream {
 
   #flush(): void {
     if (this.#state !== 'open') return;
-    const { place, hasChanges } = this.#attempts;
-    const members = place === this.#sentPlace ? '' : `,"place":${JSON.stringify(place)}`;
+    const { place, hasChanges, identity } = this.#attempts;
+    let members = place === this.#sentPlace ? '' : `,"place":${JSON.stringify(place)}`;
+    if (identity.slots !== this.#sentSlots) members += `,"slots":${identity.slots}`;
     this.#sentPlace = place;
+    this.#sentSlots = identity.slots;
     this.#send(hasChanges && !this.#isCongested ? this.#attempts.reportChanges() : null, members);
   }
 

@@ -4,6 +4,7 @@
 export type Sharing = 'ordered' | readonly (readonly [queue: string, weight: number])[];
 
 export const WORKER_QUEUES_MAX = 100;
+export const WORKER_SLOTS_MAX = 1_000;
 export const WEIGHT_MAX = 1_000;
 
 export function isWeight(value: unknown): value is number {

@@ -8,6 +8,7 @@ import { CodedError, messageOf, stackOf } from '../../../base/errors.ts';
 import { URL_DEFAULT } from '../../../client/addresses.ts';
 import {
   type Client,
+  type ClientCall,
   isRequestError,
   type OptionNames,
   parseItems,
@@ -17,6 +18,7 @@ import {
   withConnectionFlags,
 } from '../../../client/client.ts';
 import { transportOf } from '../../../client/client-options.ts';
+import { requireLevelFor } from '../../../client/level-check.ts';
 import { openClient } from '../../../client/open-client.ts';
 import { RetryPolicy } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
@@ -129,9 +131,13 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     const { address, conflict } = flags.saved ? { address: flags } : resolveAddress(flags);
     where = connectionFlags(address);
     // Between two variables, the precedence is the usual way to address another cluster once.
-    const guard = conflict && flags.context !== undefined && createWriteGuard(conflict);
+    const writeGuard = conflict && flags.context !== undefined && createWriteGuard(conflict);
     const open = await openClient({ ...readOptions(flags, reporter), ...own });
-    client = guard ? guardClient(open, guard) : open;
+    const guard = async (call: ClientCall): Promise<void> => {
+      if (writeGuard) await writeGuard(call);
+      await requireLevelFor(open, call);
+    };
+    client = guardClient(open, guard);
     // Scripts get the warnings without links.
     const printWarning = warningPrinter(
       (text) => reporter.warn(isJson ? text : withConnectionFlags(text, where)),
@@ -144,7 +150,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
       where,
       retryPolicy,
       async ask(call, subject) {
-        if (guard) await guard(call);
+        await guard(call);
         const slow = BLOCKING_OPERATIONS.has(call.operation)
           ? undefined
           : setTimeout(noteSlow, SLOW_NOTE_MS, open.url, reporter);

@@ -1,0 +1,120 @@
+/** The handle of one named type of work, which adds the type and its default options to each call. */
+import type { BatchOptions, FollowUp } from './batches.ts';
+import { checkOptions } from './check-options.ts';
+import type { CallOptions, Duration, EnqueueOptions, QueueRun, RunOptions } from './options.ts';
+import type { ScheduleOptions, ScheduleOutcome } from './schedules.ts';
+import type { Warn } from './warnings.ts';
+import type { Work } from './work/handler.ts';
+import type { Worker, WorkOptions } from './worker.ts';
+
+type ResultOptions = CallOptions & { readonly timeout?: Duration | undefined };
+
+export interface QueueParts {
+  /** The members of `Queue` that types delegate to. */
+  readonly queue: {
+    readonly name: string;
+    enqueue(payload: unknown, options: EnqueueOptions): Promise<string>;
+    enqueueMany(runs: readonly QueueRun[], options?: BatchOptions): Promise<readonly string[]>;
+    run(payload: unknown, options: EnqueueOptions): Promise<unknown>;
+    result(run: string, options?: ResultOptions): Promise<unknown>;
+    schedule(key: string, options: ScheduleOptions & CallOptions): Promise<ScheduleOutcome>;
+    work(work: Work, options: WorkOptions): Worker;
+  };
+  readonly warn: Warn;
+}
+
+/** The options of a type that a schedule can have too. */
+export const SCHEDULE_OPTIONS = [
+  'priority',
+  'concurrency_key',
+  'attempt_timeout',
+  'retries',
+  'retry',
+  'start_within',
+  'headers',
+];
+
+/** One type of a queue. The options of a call take precedence over the type's, and `retry` and `headers` are merged. */
+export class TypeHandle<Payload = unknown, Result = unknown> {
+  readonly name: string;
+  readonly #queue: QueueParts['queue'];
+  readonly #warn: Warn;
+  readonly #defaults: RunOptions;
+
+  constructor({ queue, warn }: QueueParts, name: string, defaults: RunOptions) {
+    this.name = name;
+    this.#queue = queue;
+    this.#warn = warn;
+    this.#defaults = defaults;
+  }
+
+  async enqueue(payload: Payload, options: Omit<EnqueueOptions, 'type'> = {}): Promise<string> {
+    return this.#queue.enqueue(payload, withDefaults(this.#defaults, options, this.name));
+  }
+
+  async run(payload: Payload, options: Omit<EnqueueOptions, 'type'> = {}): Promise<Result> {
+    return (await this.#queue.run(payload, withDefaults(this.#defaults, options, this.name))) as Result;
+  }
+
+  /** Waits for a run of this type; see `Queue.result`. */
+  result(run: string, options?: ResultOptions): Promise<Result> {
+    return this.#queue.result(run, options) as Promise<Result>;
+  }
+
+  async enqueueMany(
+    runs: readonly Omit<QueueRun<Payload>, 'type'>[],
+    options?: BatchOptions,
+  ): Promise<readonly string[]> {
+    const complete = runs.map((run) => withDefaults(this.#defaults, run, this.name));
+    return this.#queue.enqueueMany(complete, options);
+  }
+
+  /** The key identifies the schedule among all those of the queue, whatever their types. */
+  async schedule(key: string, options: Omit<ScheduleOptions<Payload>, 'type'> & CallOptions): Promise<ScheduleOutcome> {
+    const defaults = this.#defaultsFor('a schedule', SCHEDULE_OPTIONS);
+    return this.#queue.schedule(
+      key,
+      typeof options === 'object' ? withDefaults(defaults, options, this.name) : options,
+    );
+  }
+
+  /** Returns a value for a batch's `then`. */
+  followUp(payload: Payload, options: Pick<FollowUp, 'only_if'> = {}): FollowUp {
+    checkOptions('followUp(payload, options)', options, ['only_if']);
+    return {
+      ...this.#defaultsFor('a follow-up', ['inputs']),
+      ...options,
+      job: this.#queue.name,
+      type: this.name,
+      payload,
+    };
+  }
+
+  #defaultsFor(what: string, supported: readonly string[]): RunOptions {
+    const all = Object.entries(this.#defaults).filter(([, value]) => value !== undefined);
+    const lost = all.flatMap(([option]) => (supported.includes(option) ? [] : option)).join(', ');
+    const text = `${what} of type ${this.name} does not get these options of the type: ${lost}`;
+    if (lost !== '') this.#warn({ kind: text, text });
+    return Object.fromEntries(all.filter(([option]) => supported.includes(option)));
+  }
+}
+
+const MERGED = new Set(['retry', 'headers', 'inputs']);
+
+export function withDefaults<Given extends object>(defaults: RunOptions, given: Given, type: string): Given {
+  const options: Record<string, unknown> = { ...defaults, type };
+  for (const name in given) {
+    const value = given[name];
+    if (value === undefined) continue;
+    if (name === 'type' && value !== type) throw new TypeError(`a run of type ${type} cannot have the type ${value}`);
+    const isMerged = MERGED.has(name) && options[name] !== undefined && typeof value === 'object' && value !== null;
+    options[name] = isMerged ? { ...(options[name] as object), ...definedIn(value) } : value;
+  }
+  // The two exclude each other.
+  if (options['at'] !== undefined) options['delay'] = (given as RunOptions).delay;
+  return options as Given;
+}
+
+function definedIn(parts: object): object {
+  return Object.fromEntries(Object.entries(parts).filter(([, value]) => value !== undefined));
+}
