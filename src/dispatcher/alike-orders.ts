@@ -1,4 +1,7 @@
-/** Most orders to a worker differ only in their IDs, payloads and schedule keys. One is built in full, and lists the others. */
+/**
+ * Most orders to a worker differ only in their IDs, payloads, types and schedule keys. One is built in full, and lists
+ * the others.
+ */
 
 import type { AlikeOrder, ExecuteItem } from '../executors/protocol.ts';
 import { overridesMentionSecrets } from '../jobs/secrets/payload-references.ts';
@@ -24,11 +27,13 @@ export function alikeOrders(
     const rows = rowsOf(state, execution);
     const payload = rows && plainPayload(rows, listsSchedules);
     if (rows && payload !== undefined && model && isAlike(model.rows, rows)) {
-      const { schedule, createdMs } = rows.run;
-      model.characters += CHARACTERS_PER_ORDER + payload.length + (schedule?.length ?? 0);
+      const { schedule, createdMs, options } = rows.run;
+      const type = options?.type;
+      model.characters += CHARACTERS_PER_ORDER + payload.length + (schedule?.length ?? 0) + (type?.length ?? 0);
       if (model.characters <= LIST_CHARACTERS_MAX) {
         const order = [execution, rows.row.fence, startByMsOf(rows.row), payload] as const;
-        if (listsTimes) model.alike.push([...order, schedule ?? '', createdMs]);
+        if (type !== undefined) model.alike.push([...order, schedule ?? '', createdMs, type]);
+        else if (listsTimes) model.alike.push([...order, schedule ?? '', createdMs]);
         else model.alike.push(schedule === undefined ? order : [...order, schedule]);
         continue;
       }
@@ -40,12 +45,13 @@ export function alikeOrders(
   return items;
 }
 
-/** Returns the payload if it is all that the run adds to the order for its first attempt, apart from its schedule. */
+/** Returns the payload if it is all that the run adds to the order for its first attempt, apart from its schedule and type. */
 function plainPayload({ run, job, attempt }: ExecutionRows, listsSchedules: boolean): string | undefined {
   const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
   if (scheduledAtMs !== null && !(listsSchedules && run.schedule !== undefined)) return undefined;
-  const hasContext = (options ?? parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
+  const hasContext = (parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
   if (hasContext || attempt > 1 || job.readsSecrets === true || job.job.executor !== 'worker') return undefined;
+  for (const option in options) if (option !== 'type') return undefined;
   for (const field in change) if (field !== 'payload' && field !== 'acceptedFor' && field !== 'scope') return undefined;
   return change?.acceptedFor === 'worker' && !overridesMentionSecrets(change) ? change.payload : undefined;
 }

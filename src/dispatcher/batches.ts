@@ -37,7 +37,7 @@ export function executeBatches(items: readonly ExecuteItem[]): readonly (readonl
     alike = [],
   }: ExecuteItem) =>
     alike.reduce(
-      (bytes, [, , , payload, key = '']) => bytes + 170 + 3 * (payload.length + key.length),
+      (bytes, [, , , payload, key = '', , type = '']) => bytes + 170 + 3 * (payload.length + key.length) + type.length,
       600 + 3 * (input.length + checkpoint.length),
     ) + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });

@@ -8,6 +8,7 @@
  *   heartbeat ──► welcome, if the lease needs renewing     silent ──► close-session
  */
 
+import { definedFields } from '../base/defined-fields.ts';
 import type { Clock } from '../base/clock.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -128,7 +129,7 @@ export class Sessions {
     if (isOpen && this.#isClosing(row)) return;
     this.#recordStatus(message);
     if (!isOpen) return this.#open(message, message);
-    this.#recordExecutors(row, message);
+    this.#recordExecutors(row, message, message.slots);
     this.#welcome(row, sentAtMs);
   }
 
@@ -331,7 +332,7 @@ export class Sessions {
     // through the server `via`) still needs one, because the session records that server.
     if (isDraining && declared.via === undefined) return;
     const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = declared;
-    const { machine, outlivedMs, via, sharing } = declared;
+    const { machine, outlivedMs, via, sharing, types } = declared;
     const nowMs = this.#monotonicMs;
     const opening = this.#opening.get(node);
     if (opening !== undefined && opening.untilMs > nowMs) {
@@ -349,14 +350,21 @@ export class Sessions {
     const outlived = outlivedMs !== undefined ? { outlivedMs } : {};
     const agent = via === undefined ? this.#options.state.get(keys.agent(node)) : undefined;
     const isEphemeral = agent?.maxOfflineMs !== undefined || this.row(node)?.isRetired === true;
-    const optional = { ...viaField, ...outlived, ...(sharing && { sharing }), ...(isEphemeral && { isEphemeral }) };
+    const optional = {
+      ...viaField,
+      ...outlived,
+      ...definedFields({ sharing, types }),
+      ...(isEphemeral && { isEphemeral }),
+    };
     this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...optional });
   }
 
-  /** Records a changed or missing executor list. It may be proposed more than once before the entry is applied. */
-  #recordExecutors({ node, session, executors: known }: NodeRow, { executors }: NodeState): void {
-    if (executors === undefined || executors.join() === known?.join()) return;
-    this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
+  /** Records a changed or missing executor list, or changed slots. It may be proposed more than once before the entry is applied. */
+  #recordExecutors(row: NodeRow, { executors }: NodeState, slots = row.slots): void {
+    const { node, session } = row;
+    const resized = slots !== row.slots && hasFeature(this.#options.state, 'run-types') && { slots };
+    if (executors === undefined || (!resized && executors.join() === row.executors?.join())) return;
+    this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors, ...resized });
   }
 
   /** Lets every server explain why the node takes no work. The next heartbeat repeats a dropped proposal. */

@@ -62,7 +62,7 @@ export type ExecutorReply =
     };
 
 export interface ExecutorActorOptions
-  extends Required<Omit<NodeFacts, 'machine' | 'outlivedMs' | 'via' | 'sharing'>>,
+  extends Required<Omit<NodeFacts, 'machine' | 'outlivedMs' | 'via' | 'sharing' | 'types'>>,
     Pick<NodeFacts, 'machine' | 'outlivedMs'>,
     TaskOptions {
   readonly executors: ReadonlyMap<string, Executor>;

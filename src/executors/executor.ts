@@ -95,6 +95,8 @@ export interface Task {
   readonly checkpoint?: string;
   /** The key of the queue schedule that enqueued the run. Older builds ignore it. */
   readonly scheduleKey?: string;
+  /** The run's type. Only for workers. */
+  readonly type?: string;
   /** The headers that the run was enqueued with. Older builds ignore them. */
   readonly headers?: Readonly<Record<string, string>>;
   /** W3C Trace Context parent for the attempt's own spans. Absent unless the cluster or the caller traces. */

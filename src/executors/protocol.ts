@@ -4,6 +4,7 @@
  * process. A finish is the report of how an attempt ended, and a tail is the last part of its output.
  */
 
+import type { WorkerTypes } from '../jobs/placement/worker-types.ts';
 import { crc32Of } from '../base/hash.ts';
 import type { Finish, ResultPart } from '../jobs/execution.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
@@ -42,6 +43,7 @@ export type AlikeOrder = readonly [
   input: string,
   scheduleKey?: string,
   enqueuedMs?: number,
+  type?: string,
 ];
 
 export type ToNode =
@@ -104,7 +106,7 @@ export type LeaseStatus = readonly [
   presence: 'ready' | 'away' | 'stalled' | 'leaving',
 ];
 
-/** Node attributes that are fixed until the node restarts. */
+/** Node attributes that are fixed until the node restarts, apart from a worker's `slots`. */
 export interface NodeFacts {
   readonly node: string;
   readonly boot: number;
@@ -119,6 +121,7 @@ export interface NodeFacts {
   /** ID of the server that proxies this node's messages in both directions. Absent if it connects directly. */
   readonly via?: string;
   readonly sharing?: Sharing;
+  readonly types?: WorkerTypes;
   /** Tells the leader whether the machine has rebooted. Absent if unknown, and in older builds. */
   readonly machine?: MachineStart;
   /** How long the node's shell jobs can outlive it. Absent if they die with it. */

@@ -58,8 +58,8 @@ export function hasOwnInput(change: RunOverrides | undefined): boolean {
 /** The overrides that restrict a run's nodes and are not job fields. */
 export const PLACEMENT_OVERRIDES = ['node', 'storedPayload'] as const;
 
-/** A job with one run's overrides applied. */
-export type JobOfRun = Job & Pick<RunOverrides, (typeof PLACEMENT_OVERRIDES)[number]>;
+/** A job with one run's overrides applied, and with that run's type. */
+export type JobOfRun = Job & Pick<RunOverrides, (typeof PLACEMENT_OVERRIDES)[number]> & { readonly runType?: string };
 
 /** What triggered a run; `hand` is a manual or enqueued run. The letter is part of the run id. */
 export const CAUSE = { schedule: 's', hand: 'h', parent: 'p', backfill: 'b', event: 'e' } as const;

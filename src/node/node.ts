@@ -110,6 +110,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL),
     isJobGone: (uid) => server?.isJobGone(uid) === true,
     rowOf: (node) => server?.rowOf(node),
+    featureLevel: () => server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL,
     isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
     assignees: async () => (await server?.assignees()) ?? new Set(),

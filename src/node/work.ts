@@ -16,7 +16,6 @@ import { type NodeStoreState, openNodeStore, type StartRecord } from '../executo
 import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
 import { taskOfItem } from '../executors/task-of-item.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
-import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import type { DamageStatus } from '../store/damage-status.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import { openExpendableStore } from '../store/expendable-store.ts';
@@ -46,7 +45,8 @@ export interface WorkOptions
   /** Whether a job was deleted, as far as this server knows. */
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */
-  readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
+  readonly rowOf: WorkerRegistryOptions['rowOf'];
+  readonly featureLevel: WorkerRegistryOptions['featureLevel'];
   /** Resolves to whether the node was assigned the execution. Rejects if that is unknown, as without a leader. */
   readonly isAssignee: (execution: string, node: string) => Promise<boolean>;
   readonly assignedAttempts: WorkerRegistryOptions['begun'];
@@ -147,6 +147,7 @@ function openWorkerRegistry(
     assignedAttempts,
     assignees,
     rowOf,
+    featureLevel,
     platform,
   }: WorkOptions,
   to: Pick<WorkerRegistryOptions, 'toLeader' | 'toServer'>,
@@ -157,6 +158,7 @@ function openWorkerRegistry(
     ...(secretBox === undefined ? {} : { secretBox }),
     ...{ ...platform, log: system.log, server: self.node, boot: self.boot, begun: assignedAttempts },
     rowOf,
+    featureLevel,
     assignees,
     ...to,
   });

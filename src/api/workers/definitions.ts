@@ -49,7 +49,15 @@ const CALL_FIELDS = {
   worker: text('32 random lowercase hex digits, regenerated each time the worker starts'),
   jobs: listOf(text(), 'the names of the jobs that it handles'),
   name: optional(text('a display name; default: `worker`')),
-  slots: optional(integer('the maximum number of concurrent attempts; default: 1')),
+  slots: optional(
+    integer('the maximum number of concurrent attempts; default: 1. Any later poll or line may change it'),
+  ),
+  types: optional(
+    mapOf(
+      listOf(text()),
+      'by job, the only run types that the worker receives, with `""` for runs without a type; at most 1,000 in total. It receives all runs of the other jobs',
+    ),
+  ),
   ordered: optional(
     bool('`true`: a free slot goes to the first of `jobs` that can use it; by default they take turns'),
   ),
@@ -83,6 +91,7 @@ const WORK = object(
     execution: text('the execution ID of the attempt'),
     run: text('its run'),
     job: text('the name of its job'),
+    type: optional(text('the type of its run')),
     attempt: integer('the attempt number, from 1 on each worker'),
     fence: integer('a fencing token that increases with each attempt'),
     scheduled_at: orNull(time('the scheduled time of the run')),

@@ -16,6 +16,7 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  requireFeatureLevel,
   untilLevel,
   type WorkerPort,
   withWarnings,
@@ -28,6 +29,7 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
   const { body, closed, responseBytesMax } = request;
   const workers = workersOf(context);
   const call = { ...readWorkerCall(body), id: context.makeRequestId() };
+  if (call.types !== undefined) await requireTypes(context);
   const jobs = await ServedJobs.of(context.backend, call);
   const send = (sent: WorkerCall) => awaitWork(context, sent, jobs);
   try {
@@ -40,6 +42,7 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
     return withWarnings({ status: 200, headers: {}, body: written }, [
       ...jobs.warnings,
       ...sharingWarnings(context, call),
+      ...slotWarnings(context, answer),
     ]);
   } catch (error) {
     workers.abandon(call);
@@ -53,6 +56,16 @@ function sharingWarnings(context: ApiContext, { sharing, place }: WorkerCall): s
   const level = levelOf('slot-sharing');
   if (sharing === undefined || place !== null || context.backend.cluster.facts(level).level >= level) return [];
   return [`weights and ordered have no effect ${untilLevel(context, level)}`];
+}
+
+function slotWarnings(context: ApiContext, { fixedSlots }: WorkerAnswer): string[] {
+  if (fixedSlots === undefined) return [];
+  return [`the worker keeps its ${fixedSlots} slots ${untilLevel(context, levelOf('run-types'))}`];
+}
+
+/** An older server would give the worker runs of every type. */
+export function requireTypes(context: ApiContext): Promise<void> {
+  return requireFeatureLevel(context, "a worker's types", levelOf('run-types'));
 }
 
 /** Fails a task that no NATS response can carry, which would otherwise block all of the worker's other tasks. */
@@ -138,6 +151,7 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
         (enqueuedMs === undefined ? '' : `"enqueued_ms":${enqueuedMs},`) +
         (retriesUsed === undefined ? '' : `"retries_used":${retriesUsed},`) +
         (traceparent === undefined ? '' : `"traceparent":"${traceparent}",`) +
+        (task.type === undefined ? '' : `"type":"${task.type}",`) +
         `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}` +
         (scheduleKey === undefined ? '}' : `,"schedule_key":${JSON.stringify(scheduleKey)}}`),
     );
@@ -169,6 +183,7 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     lease_ms: leaseMs,
     grace_ms: task.graceMs,
     event,
+    type: task.type,
     headers,
     schedule_key: task.scheduleKey,
   };

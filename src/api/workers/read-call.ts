@@ -1,5 +1,7 @@
 /** Validates what a worker sends: the body of a poll, or a line of a stream. All functions throw `invalid`. */
 
+import { isRunType, RUN_TYPE_SYNTAX } from '../../jobs/runs/run-type.ts';
+import { NO_TYPE, WORKER_TYPES_MAX } from '../../jobs/placement/worker-types.ts';
 import type { ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
@@ -94,6 +96,8 @@ export function readLaterLine(bytes: Uint8Array): StreamLine {
     runs: readRuns(document, wrong, bytes),
     isLeaving: document['leaving'] === true,
     place: isId(document['place']) ? (document['place'] as string) : null,
+    // Released versions ignored the field here, so null is no error.
+    ...(document['slots'] === null ? undefined : readSlots(document, wrong)),
   }));
 }
 
@@ -119,15 +123,14 @@ function readSeq({ seq }: Document, wrong: Wrong): number {
 function readCall(document: Document, wrong: Wrong, bytes: Uint8Array): WorkerCall {
   // Results are exempt: they are kept as text, and one that exceeds a limit is omitted without failing the request.
   checkJson({ ...document, runs: null });
-  const { worker, jobs, name = 'worker', slots = 1, place = null, wait = '10s' } = document;
+  const { worker, jobs, name = 'worker', place = null, wait = '10s' } = document;
   if (typeof worker !== 'string' || !/^[0-9a-f]{32}$/.test(worker))
     wrong('worker', worker, '32 random lowercase hex digits');
   const names = textsIn(jobs);
   if (names === undefined || names.length === 0 || names.length > WORKER_QUEUES_MAX)
     wrong('jobs', jobs, `a list of 1 to ${WORKER_QUEUES_MAX} names of jobs`);
   if (typeof name !== 'string' || !/^[\w.-]{1,60}$/.test(name)) wrong('name', name, '1 to 60 letters, digits, . _ -');
-  if (typeof slots !== 'number' || !Number.isInteger(slots) || slots < 1 || slots > WORKER_SLOTS_MAX)
-    wrong('slots', slots, `a whole number from 1 to ${WORKER_SLOTS_MAX}`);
+  const { slots } = readSlots(document, wrong);
   const tags = document['tags'] ?? {};
   const tagTexts = isJsonMap(tags) ? textsIn(Object.values(tags)) : undefined;
   const tagBytes = Buffer.byteLength([...Object.keys(documentOf(tags)), ...(tagTexts ?? [])].join(''));
@@ -142,7 +145,9 @@ function readCall(document: Document, wrong: Wrong, bytes: Uint8Array): WorkerCa
     worker: worker as string,
     name: name as string,
     jobs: names ?? [],
-    slots: slots as number,
+    slots: slots ?? 1,
+    ...(slots === undefined && { keepsSlots: true }),
+    ...readTypes(document, names ?? [], wrong),
     ...readSharing(document, names ?? [], wrong),
     ...(document['kills'] === true && { kills: true }),
     ...(document['partial'] === true && { isPartial: true }),
@@ -152,6 +157,31 @@ function readCall(document: Document, wrong: Wrong, bytes: Uint8Array): WorkerCa
     waitMs,
     isLeaving: document['leaving'] === true,
   };
+}
+
+function readSlots({ slots }: Document, wrong: Wrong): { readonly slots?: number } {
+  if (slots === undefined) return {};
+  if (typeof slots !== 'number' || !Number.isInteger(slots) || slots < 1 || slots > WORKER_SLOTS_MAX)
+    wrong('slots', slots, `a whole number from 1 to ${WORKER_SLOTS_MAX}`);
+  return { slots: slots as number };
+}
+
+/** Sorts the lists, so that workers with the same types have equal ones. */
+function readTypes({ types = null }: Document, jobs: readonly string[], wrong: Wrong): Pick<WorkerCall, 'types'> {
+  if (types === null) return {};
+  if (!isJsonMap(types)) wrong('types', types, 'an object that maps names in `jobs` to lists of types');
+  const lists = Object.entries(documentOf(types)).map(([job, given]) => {
+    const list = textsIn(given) ?? [];
+    const malformed = list.find((type) => type !== NO_TYPE && !isRunType(type));
+    if (!jobs.includes(job) || !isId(job)) wrong('types', job, 'an object whose keys are names in `jobs`');
+    else if (list.length === 0) wrong(`types.${job}`, given, 'a list of at least one type; omit the job to take all');
+    else if (malformed !== undefined)
+      wrong(`types.${job}`, malformed, `a list of types (${RUN_TYPE_SYNTAX}), with "" for runs without a type`);
+    return [job, [...new Set(list)].sort()] as const;
+  });
+  const count = lists.reduce((sum, [, list]) => sum + list.length, 0);
+  if (count > WORKER_TYPES_MAX) wrong('types', count, `at most ${WORKER_TYPES_MAX} types in total`);
+  return lists.length === 0 ? {} : { types: lists.sort(([left], [right]) => (left < right ? -1 : 1)) };
 }
 
 function readSharing(

@@ -57,6 +57,8 @@ type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
 export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
   readonly scheduleKey?: string | undefined;
+  /** Never inherited from the task. */
+  readonly type?: string | undefined;
   readonly enqueuedMs?: number | undefined;
 }
 
@@ -176,7 +178,7 @@ export class RemoteRuns {
     if (this.#kills) Object.assign(context, { graceMs: task.graceMs });
     return (variant, ended) => {
       const { execution, run, fence, input = task.input ?? read.options.input, scheduleKey: ownKey } = variant;
-      const { enqueuedMs = task.enqueuedMs } = variant;
+      const { enqueuedMs = task.enqueuedMs, type } = variant;
       const work = {
         execution,
         run,
@@ -190,6 +192,7 @@ export class RemoteRuns {
         timeoutMs,
         leaseMs,
         ...(enqueuedMs !== undefined && { enqueuedMs }),
+        ...(type !== undefined && { type }),
       };
       // The attempts that are like the task have no headers, so each has a trace of its own.
       const trace =

@@ -22,6 +22,7 @@ export interface StreamOpening extends Pick<WorkerCall, 'worker' | 'place'> {
 
 export interface StreamLine extends Pick<WorkerCall, 'runs' | 'isLeaving' | 'place'> {
   readonly type: 'line';
+  readonly slots?: number;
   readonly seq: number;
 }
 

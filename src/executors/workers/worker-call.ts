@@ -3,6 +3,7 @@
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 
+import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { Sharing } from '../../jobs/placement/queue-shares.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
@@ -17,6 +18,9 @@ export interface WorkerCall {
   readonly name: string;
   readonly jobs: readonly string[];
   readonly slots: number;
+  /** The request has no `slots`, so an existing lease keeps its number. */
+  readonly keepsSlots?: true;
+  readonly types?: WorkerTypes;
   readonly sharing?: Sharing;
   /** The worker kills a handler that outlasts its grace period. */
   readonly kills?: true;
@@ -86,6 +90,8 @@ export interface WorkerAnswer {
   readonly isReleased?: true;
   /** In the reply to a heartbeat; see `StallReport`. */
   readonly stall?: string;
+  /** The worker's unchanged slots, if it has asked for another number and the cluster's feature level is too low. */
+  readonly fixedSlots?: number;
 }
 
 export interface WorkerTask
@@ -108,6 +114,7 @@ export interface WorkerTask
   /** Only for a worker that `kills`. */
   readonly graceMs?: number;
   readonly event?: string;
+  readonly type?: string;
   readonly enqueuedMs?: number;
   readonly retriesUsed?: number;
 }
@@ -132,11 +139,13 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
-/** Saves serializing a task that has nothing but an input and a schedule key. */
+/** Saves serializing a task that has nothing but an input, a type and a schedule key. */
 function bytesAtMost(task: WorkerTask): number {
   const { input, parents, workflow, batch, headers, event, scheduleKey = '' } = task;
   const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event ?? task.checkpoint) === undefined;
-  return isPlain ? 1_000 + 3 * input.length + 6 * scheduleKey.length : Number.POSITIVE_INFINITY;
+  return isPlain
+    ? 1_000 + 3 * input.length + 6 * scheduleKey.length + (task.type?.length ?? 0)
+    : Number.POSITIVE_INFINITY;
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */

@@ -7,6 +7,8 @@
  * delivered attempts are lost too. If it returns after that, it gets a new lease.
  */
 
+import { levelOf } from '../../base/features.ts';
+import { takesType } from '../../jobs/placement/worker-types.ts';
 import type { Turns } from '../../actors/system.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -42,8 +44,14 @@ export interface WorkerHostOptions
   /** No response from a server stays valid for longer than this after its last contact with the leader. */
   readonly downMs: number;
   /** Reads the replicated state. A worker's `via` is its hosting server, and `boot` its incarnation number. */
-  readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot' | 'knownLevel' | 'executors'> | undefined;
+  readonly rowOf: (node: string) => WorkerRow | undefined;
+  /** The cluster's feature level, as far as this server knows. */
+  readonly featureLevel: () => number;
 }
+
+export type WorkerRow = Pick<NodeRow, 'via' | 'boot' | 'knownLevel' | 'executors' | 'types'> & {
+  readonly slots?: number;
+};
 
 export interface LeaseHost extends OrderServices {
   readonly options: WorkerHostOptions;
@@ -57,7 +65,7 @@ export interface LeaseHost extends OrderServices {
 }
 
 export interface LeaseTerms
-  extends Pick<WorkerCall, 'name' | 'jobs' | 'slots' | 'tags' | 'sharing' | 'kills' | 'isLeaving'> {
+  extends Pick<WorkerCall, 'name' | 'jobs' | 'slots' | 'types' | 'tags' | 'sharing' | 'kills' | 'isLeaving'> {
   readonly node: string;
   readonly boot: number;
   readonly started: readonly StartedAttempt[];
@@ -81,7 +89,7 @@ const LEAVE_TRIES_MAX = 3;
 export class WorkerLease implements OrderHolder {
   readonly node: string;
   readonly boot: number;
-  readonly slots: number;
+  slots: number;
   readonly session: SessionLease;
   readonly runs: RemoteRuns;
   readonly connections = new Set<WorkerConnection>();
@@ -102,6 +110,9 @@ export class WorkerLease implements OrderHolder {
   readonly #place: string;
   #jobs: readonly string[];
   #haveJobsChanged = false;
+  #haveSlotsChanged = false;
+  /** The last number that could not be applied. */
+  #ignoredSlots: number | undefined;
   /** Attempts that are recorded as lost, but can still succeed. */
   #late: readonly string[];
   #lastSeenMs: number;
@@ -154,8 +165,9 @@ export class WorkerLease implements OrderHolder {
   /** Whether the leader needs more than `status`. */
   get needsHello(): boolean {
     if (this.session.session === null || this.isDeclined) return true;
-    if (!this.#haveJobsChanged) return false;
-    return this.#host.options.rowOf(this.node)?.executors?.join() !== this.#jobs.map(workerExecutorName).join();
+    if (!this.#haveJobsChanged && !this.#haveSlotsChanged) return false;
+    const row = this.#host.options.rowOf(this.node);
+    return row?.slots !== this.slots || row.executors?.join() !== this.#jobs.map(workerExecutorName).join();
   }
 
   get status(): LeaseStatus {
@@ -169,12 +181,13 @@ export class WorkerLease implements OrderHolder {
 
   hello(): FromNode {
     const { version, knownLevel, server, clock } = this.#host.options;
-    const { node, boot, name, tags, slots, sharing } = this.#terms;
+    const { node, boot, name, tags, sharing, types } = this.#terms;
     return {
-      ...{ type: 'hello', node, boot, name: `${name}-${node.slice(0, 6)}`, tags, slots },
+      ...{ type: 'hello', node, boot, name: `${name}-${node.slice(0, 6)}`, tags, slots: this.slots },
       ...{ isServer: false, version, knownLevel, address: '', via: server },
       ...{ executors: this.#jobs.map(workerExecutorName), isDraining: this.isLeaving },
       ...(sharing && { sharing }),
+      ...(types && { types }),
       ...(this.#isAway && { isAway: true }),
       ...{ sentAtMs: clock.monotonic(), wallMs: clock.now() },
     };
@@ -265,6 +278,30 @@ export class WorkerLease implements OrderHolder {
     this.runs.refuseUndelivered(jobs);
   }
 
+  /** Returns false if the cluster cannot change a worker's slots yet. Released workers may send any number. */
+  setSlots(slots: number): boolean {
+    if (slots === this.slots) return true;
+    if (this.#host.options.featureLevel() < levelOf('run-types')) {
+      if (slots !== this.#ignoredSlots)
+        this.#host.log.warn('a worker cannot change its slots until all servers are upgraded', {
+          worker: this.#terms.name,
+        });
+      this.#ignoredSlots = slots;
+      return false;
+    }
+    this.slots = slots;
+    this.#haveSlotsChanged = true;
+    this.#host.request(this.hello());
+    if (this.runs.size > slots) this.runs.refuseUndelivered();
+    this.onChange();
+    return true;
+  }
+
+  /** Whether the request declares other types than the lease has. One that declares none keeps them. */
+  hasOtherTypes({ types }: WorkerCall): boolean {
+    return types !== undefined && JSON.stringify(types) !== JSON.stringify(this.#terms.types);
+  }
+
   /** Renews the worker's half of the lease, but gives it no work until its next report. */
   pause(): void {
     this.#lastSeenMs = this.clock.monotonic();
@@ -327,8 +364,9 @@ export class WorkerLease implements OrderHolder {
     return tasks;
   }
 
-  refusalOf(job: string): RefusalReason | null {
+  refusalOf(job: string, type: string | undefined): RefusalReason | null {
     if (this.isLeaving) return 'draining';
+    if (!takesType(this.#terms, job, type)) return 'undelivered';
     return this.#isAway || (this.#haveJobsChanged && !this.#jobs.includes(job)) ? 'undelivered' : null;
   }
 

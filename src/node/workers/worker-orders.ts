@@ -37,8 +37,8 @@ export interface OrderHolder extends ResultOwner {
   readonly slots: number;
   readonly session: SessionLease;
   readonly runs: RemoteRuns;
-  /** Returns why the worker takes no run of this job now, or null. */
-  refusalOf(job: string): RefusalReason | null;
+  /** Returns why the worker takes no run of this job and type now, or null. */
+  refusalOf(job: string, type: string | undefined): RefusalReason | null;
   onChange(): void;
 }
 
@@ -93,7 +93,7 @@ export class WorkerOrders {
 
   execute(item: ExecuteItem, sinceMs: number): void {
     const { session, job, alike = [] } = item;
-    for (const [execution, fence, startByMs, input, scheduleKey, enqueuedMs] of [
+    for (const [execution, fence, startByMs, input, scheduleKey, enqueuedMs, type] of [
       [item.execution, item.fence, item.startByMs] as const,
       ...alike,
     ]) {
@@ -108,6 +108,7 @@ export class WorkerOrders {
         input,
         scheduleKey,
         enqueuedMs,
+        type: input === undefined ? item.type : type,
         startByMs,
         session,
         job,
@@ -141,7 +142,7 @@ export class WorkerOrders {
     // Slots are reserved for an attempt whose payload is being unpacked, and for those behind it.
     let reserved = 0;
     for (const order of this.#waiting.values()) {
-      const refusal = this.#holder.refusalOf(order.job);
+      const refusal = this.#holder.refusalOf(order.job, order.type);
       if (order.session !== session.session) this.#refuse(order, 'session');
       else if (clusterMs > order.startByMs) this.#refuse(order, 'start-by');
       // The job has changed its executor since the attempt was assigned.

@@ -169,7 +169,8 @@ export class WorkerRegistry {
     // If the worker has an active attempt that is unknown here, take it over again so that the attempt is resumed.
     const knowsAllAttempts = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
     if (this.#host.leases.get(node) !== own) return this.#localWorker(node, call, boot);
-    if (knowsAllAttempts && !own.isReplaced && !own.hasExpired && own.boot >= boot) return own;
+    if (knowsAllAttempts && !own.isReplaced && !own.hasExpired && own.boot >= boot && !own.hasOtherTypes(call))
+      return own;
     this.#host.drop(own);
     return undefined;
   }
@@ -271,7 +272,9 @@ export class WorkerRegistry {
     const boot = this.#uniqueBoot(
       Math.max((last?.boot ?? 0) + 1, (this.#boots.get(node) ?? 0) + 1, this.#options.clock.now()),
     );
-    const { name, jobs, slots, tags, sharing, kills, isLeaving } = call;
+    const known = this.#options.rowOf(node);
+    const { name, jobs, tags, sharing, kills, isLeaving, types = known?.types } = call;
+    const slots = (call.keepsSlots && known?.slots) ?? call.slots;
     this.#host.open({
       node,
       boot,
@@ -281,7 +284,7 @@ export class WorkerRegistry {
       tags,
       isLeaving,
       started: begun,
-      ...definedFields({ sharing, kills }),
+      ...definedFields({ sharing, kills, types }),
     });
     lruSet(this.#boots, node, boot, WORKERS_MAX);
   }

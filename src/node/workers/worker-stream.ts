@@ -117,6 +117,7 @@ export class WorkerStream implements WorkerConnection {
     this.#receivedMs = lease.clock.monotonic();
     for (const { execution, end } of line.runs) if (end !== null) this.#attempts.set(execution, 'ended');
     lease.report(line, this.#receivedMs);
+    if (line.slots !== undefined) lease.setSlots(line.slots);
     if (this.#isSocket && line.place !== null) lease.confirmAttempts(line.place, this.#attempts, true);
     if (line.runs.length === 0) this.flush(this.#receivedMs, false);
     else lease.onChange();

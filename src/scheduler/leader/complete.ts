@@ -199,7 +199,7 @@ function completeRun(
   { change, scheduledAtMs, isEvent, terms, headers, checkedIndex, isMissingOnly }: Extract<Intent, { type: 'run-job' }>,
 ): Completed {
   const { state, roster, random, nowMs, isSettled } = completing;
-  const job = { ...row.job, ...change };
+  const job = { ...row.job, ...change, ...(terms?.type && { runType: terms.type }) };
   const { name } = job;
   const given = {
     ...(change === undefined ? {} : { change }),

@@ -24,7 +24,8 @@ export function placeFirstRuns(
   let attempts = 0;
   for (const [place, { change, scheduledAtMs }] of runs.entries()) {
     if (startsLater(options[place] ?? {}, nowMs) || scheduledAtMs !== undefined || attempts >= attemptsMax) break;
-    const placed = roster.place(withPlacement(row.job, change), state.meta.settings.defaultTargets, random);
+    const job = withPlacement(row.job, change, options[place]?.type);
+    const placed = roster.place(job, state.meta.settings.defaultTargets, random);
     if (placed.type !== 'placed') break;
     roster.reserve(placed.targets);
     chosen.push(placed.targets);

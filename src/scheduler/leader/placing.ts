@@ -4,6 +4,7 @@
  * that `wait-queue.ts` gives. After a pass that ends early the next one continues, so every lane is reached.
  */
 
+import { declaredTypes, takesType } from '../../jobs/placement/worker-types.ts';
 import type { Random } from '../../base/random.ts';
 import {
   hasFreeUnits,
@@ -64,7 +65,7 @@ interface PlacementPass extends OfferRound {
   readonly jobs: Map<string, JobFacts>;
   /** By job uid, for jobs that forbid overlap: whether a run is running or was placed by this pass. */
   readonly running: Map<string, boolean>;
-  /** By job name: the heads that may still take the turn of a queue that shares their worker. */
+  /** By job name, and by worker if it declares types: the heads that may still take the turn of a queue that shares their worker. */
   readonly outOfTurn: Map<string, Set<OpenLane>>;
   /** The limits including this pass's placements. */
   limits: readonly SharedLimit[];
@@ -211,10 +212,13 @@ export class Placing {
 
   /** Places a wait, or another one that its worker prefers. Otherwise returns what blocks it. */
   #try(head: Head, priority: number, search: PlacementPass): Placement | Blocker {
+    const { cache } = this.#options;
     const { uid, job } = head.job;
     // The lane gets all the slots that it can use in one offer, and so lacks further ones.
     if (!search.isAnyDue && !search.jobs.has(uid) && this.offers.offer(search, uid)) return 'slot';
     const found = this.#targetsOf(head, search);
+    // The lane must stay awake for its other types, whose workers may only be busy.
+    if (found === 'node' && cache.waiting.countTypes(head.lane) > 0 && cache.roster.hasTypedWorker(job)) return 'slot';
     if (found === 'limit' || found === 'rate') this.#awaitLimits(head, job.limits, search);
     if (typeof found === 'string') return found;
     return this.#placePreferred(job.name, found, priority, search) ?? this.#start(head, found, search);
@@ -231,12 +235,14 @@ export class Placing {
     const worker = targets.length === 1 ? cache.roster.node((targets[0] as Target).node) : undefined;
     if (worker?.shares === undefined) return undefined;
     for (const name of worker.shares.before(queue, worker.queues)) {
-      if (search.outOfTurn.get(name)?.size === 0) continue;
+      const types = declaredTypes(worker.row, name);
+      const key = types === undefined ? name : `${name} ${worker.nodeId}`;
+      if (search.outOfTurn.get(key)?.size === 0) continue;
       const uid = state.get(keys.name(name))?.uid;
       if (uid === undefined) continue;
       const placement = quarantine.containUnlessSuspended(uid, 'place', () => {
-        const heads = new Set(cache.waiting.headsOutOfTurn(uid, priority, search.outOfTurn.get(name)));
-        search.outOfTurn.set(name, heads);
+        const heads = new Set(cache.waiting.headsOutOfTurn(uid, priority, types, search.outOfTurn.get(key)));
+        search.outOfTurn.set(key, heads);
         return this.#placeFirstOn(worker.nodeId, heads, search);
       });
       if (placement !== undefined) return { isOutOfTurn: true, ...placement };
@@ -337,8 +343,8 @@ export class Placing {
     const takesWork = roster.takesWork(node);
     const mayTakeSoon = row.isOpen && row.isDrained !== true && nowMs - fromMs < SILENT_MS;
     const job = jobOfRun(state, run);
-    // The job's executor may have changed since the last attempt.
-    if (job === undefined || !hasExecutor(row, job)) return null;
+    // The job's executor or the run's type may have changed since the last attempt.
+    if (job === undefined || !hasExecutor(row, job) || !takesType(row, job.name, job.runType)) return null;
     if (tries > 0 && (takesWork || mayTakeSoon)) return node;
     if (tries === 0) return takesWork && isCandidate(row, job) ? node : null;
     const mayReturn = row.isOpen || nowMs - (row.closedMs ?? 0) < RESTART_MS;
@@ -349,7 +355,7 @@ export class Placing {
     const { state, cache, random } = this.#options;
     const { roster } = cache;
     const { run, ordinal, avoid } = wait;
-    const job = withPlacement(owner.job, row.change);
+    const job = withPlacement(owner.job, row.change, row.options?.type);
     if (ordinal === null) {
       const placed = roster.place(job, state.meta.settings.defaultTargets, random, preferred);
       const isAllBusy = placed.type === 'placed' && placeAfterWait(state, row, placed.targets).targets.length === 0;

@@ -12,7 +12,7 @@ import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX, type SlotOffer, type Target } from '../state/model/command.ts';
 import { hasFeature } from '../state/model/feature-level.ts';
 import type { JobRow } from '../state/model/rows.ts';
-import { fillableLane } from '../state/runs/fill-slots.ts';
+import { fillableLane, OFFER_TYPES_MAX } from '../state/runs/fill-slots.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
 import { offerKey } from './cache/reservations.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
@@ -31,6 +31,12 @@ export interface OfferRound {
   readonly monotonicMs: number;
   readonly offers: SlotOffer[];
   slots: number;
+}
+
+interface WantedSlots {
+  readonly slots: number;
+  /** Whether a worker with these types can use a slot. Any other would be offered again without end. */
+  readonly hasWork: (types: ReadonlySet<string>) => boolean;
 }
 
 export class SlotOffers {
@@ -73,7 +79,8 @@ export class SlotOffers {
       this.#wantedSlots(row, ends, added, round.nowMs),
     );
     if (wanted === undefined) return false;
-    const targets = cache.roster.freeWorkerSlots(row.job, Math.min(wanted, COMMAND_ITEMS_MAX - round.slots));
+    const count = Math.min(wanted.slots, COMMAND_ITEMS_MAX - round.slots);
+    const targets = cache.roster.freeWorkerSlots(row.job, count, wanted.hasWork);
     if (targets === null || targets.length === 0) return targets !== null;
     this.#lastId += 1;
     cache.reservations.hold(offerKey(this.#lastId), targets, round.monotonicMs, uid);
@@ -83,17 +90,26 @@ export class SlotOffers {
   }
 
   /** Returns undefined if the job's runs need placement. */
-  #wantedSlots(row: JobRow, ends: number, added: number, nowMs: number): number | undefined {
+  #wantedSlots(row: JobRow, ends: number, added: number, nowMs: number): WantedSlots | undefined {
     const { state, schedules, cache } = this.#options;
     const { uid, job } = row;
     const isPlain =
       job.limits === null && job.concurrency === 'allow' && hasOneTarget(job, state.meta.settings.defaultTargets);
     if (!isPlain || schedules.isBlackout(row, nowMs)) return undefined;
     const { waitingRuns, behindRuns } = statusRow(state, uid);
-    const isReady = waitingRuns > 0 ? fillableLane(state, row, nowMs) !== undefined : ends + added > 0;
-    return isReady
-      ? Math.max(0, waitingRuns - cache.roster.offeredTo(uid)) + Math.min(ends, behindRuns) + added
-      : undefined;
+    const id = waitingRuns > 0 ? fillableLane(state, row, nowMs) : undefined;
+    if (waitingRuns > 0 ? id === undefined : ends + added === 0) return undefined;
+    const lane = id === undefined ? undefined : { uid, id };
+    if (lane !== undefined && cache.waiting.countTypes(lane) > OFFER_TYPES_MAX) return undefined;
+    // The types of the runs that the command itself makes ready are not known yet.
+    const coming = Math.min(ends, behindRuns) + added;
+    const known = new Map<ReadonlySet<string>, boolean>();
+    const hasWork = (types: ReadonlySet<string>): boolean => {
+      const has = coming > 0 || lane === undefined || (known.get(types) ?? cache.waiting.hasAnyType(lane, types));
+      known.set(types, has);
+      return has;
+    };
+    return { slots: Math.max(0, waitingRuns - cache.roster.offeredTo(uid)) + coming, hasWork };
   }
 }
 

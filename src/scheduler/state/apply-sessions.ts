@@ -17,7 +17,7 @@ const REVOCATION_MS = 60_000;
 export function openSession(applying: ApplyContext, command: Extract<Command, { type: 'open-session' }>): void {
   const { state, index, loggedMs, events } = applying;
   const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = command;
-  const { executors, outlivedMs, via, sharing } = command;
+  const { executors, outlivedMs, via, sharing, types } = command;
   const known = state.get(keys.node(node));
   const revokedMs = known?.revokedMs;
   const machine = command.machine ?? known?.machine;
@@ -47,6 +47,7 @@ export function openSession(applying: ApplyContext, command: Extract<Command, { 
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     ...(via === undefined ? {} : { via }),
     ...(sharing !== undefined && hasFeature(state, 'slot-sharing') && { sharing }),
+    ...(types !== undefined && hasFeature(state, 'run-types') && { types }),
     ...(revokedMs === undefined || loggedMs - revokedMs > REVOCATION_MS ? {} : { revokedMs }),
   };
   state.put(keys.node(node), row);
@@ -70,13 +71,14 @@ export function closeSession(applying: ApplyContext, command: Extract<Command, {
   events.push({ type: 'session-closed', node, session, hasLeft });
 }
 
-/** Updates the executors that a node reports during its session. */
+/** Updates the executors and slots that a node reports during its session. */
 export function updateExecutors(applying: ApplyContext, command: Extract<Command, { type: 'note-executors' }>): void {
   const { state, events } = applying;
   const { node, session, executors } = command;
   const known = state.get(keys.node(node));
   if (known === undefined || known.session !== session || !known.isOpen) return;
-  state.put(keys.node(node), { ...known, executors });
+  const slots = hasFeature(state, 'run-types') ? (command.slots ?? known.slots) : known.slots;
+  state.put(keys.node(node), { ...known, executors, slots });
   events.push({ type: 'node-changed', node });
 }
 

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
+import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { ForWorker, FromNode } from '../../../src/executors/protocol.ts';
@@ -22,6 +23,7 @@ test('a server rejects workers beyond its limit', { slow: true }, async () => {
     transport: null,
     begun: findStarted,
     rowOf: () => undefined,
+    featureLevel: () => KNOWN_LEVEL,
   } as unknown as WorkerRegistryOptions);
   const call = { name: 'w', jobs: ['a'], slots: 1, tags: {}, place: null, runs: [], waitMs: 0, isLeaving: false };
   const poll = (worker: number): Promise<unknown> =>
@@ -51,6 +53,7 @@ async function forwardingServer(rowOf: WorkerRegistryOptions['rowOf'] = () => un
     transport,
     begun: findStarted,
     rowOf,
+    featureLevel: () => KNOWN_LEVEL,
   } as unknown as WorkerRegistryOptions);
   const call = { worker: 'w', name: 'w', jobs: ['a'], slots: 1, tags: {}, runs: [], waitMs: 10_000, isLeaving: false };
   void registry.call({ ...call, place: 's1.5' });
@@ -128,6 +131,7 @@ function takeoverServer(server: string, startedAttempts: readonly StartedAttempt
       return Promise.resolve(startedAttempts.filter(({ execution }) => executions.includes(execution)));
     },
     rowOf: () => rows.here,
+    featureLevel: () => KNOWN_LEVEL,
     onStopProcess: (error: unknown) => void fatalErrors.push(error),
   } as unknown as WorkerRegistryOptions);
   /** Simulates the leader opening session 9 for the worker, and requesting the status of `execution`. */

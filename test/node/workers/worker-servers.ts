@@ -1,6 +1,7 @@
 /** Real worker registries on a virtual clock, with a scripted leader that accepts every session. */
 
 import { setImmediate as turn } from 'node:timers/promises';
+import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { Transport } from '../../../src/cluster/transport/transport.ts';
@@ -28,6 +29,7 @@ export class WorkerServers {
   ignored: readonly FromNode['type'][] = [];
   /** Decides how many copies of a frame between servers arrive. */
   copies = (): number => 1;
+  featureLevel: number = KNOWN_LEVEL;
   readonly rows = new Map<string, Pick<NodeRow, 'via' | 'boot' | 'session' | 'knownLevel' | 'executors'>>();
   /** The frames that the servers have sent to each other. */
   readonly frames: unknown[] = [];
@@ -98,6 +100,7 @@ export class WorkerServers {
       toServer() {},
       begun: async (_node, executions) => this.started.filter(({ execution }) => executions.includes(execution)),
       assignees: async () => new Set(),
+      featureLevel: () => this.featureLevel,
       rowOf: (node) => this.rows.get(node),
       onStopProcess(error) {
         throw error;

@@ -19,6 +19,7 @@ import type { Result } from '../../state/model/intent.ts';
 import { afterPrefix, keys, rangeOf } from '../../state/model/row-keys.ts';
 import type { NodeRow, OpenRow } from '../../state/model/rows.ts';
 import { firstIn, headsOf, lanePrefix } from '../../state/model/run-index.ts';
+import { findRun, waitOf } from '../../state/model/run-lookup.ts';
 import type { Wait } from '../../state/model/run-row.ts';
 import type { StateRow } from '../../state/model/state-row.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
@@ -50,7 +51,7 @@ export class LeaderCache {
   constructor(state: State, aheadMs = 10_000) {
     this.#state = state;
     this.#aheadMs = aheadMs;
-    this.waiting = new WaitQueue(state, this.reservations);
+    this.waiting = new WaitQueue(state, this.reservations, this.roster);
     this.due.horizonMs = 0;
   }
 
@@ -191,7 +192,11 @@ export class LeaderCache {
 
   /** Makes waits assignable again after Raft rejected their assignments. */
   releaseAssignments(items: readonly AssignItem[]): void {
-    for (const { run, ordinal } of items) this.reservations.release(keys.wait(run, ordinal));
+    for (const { run, ordinal } of items) {
+      this.reservations.release(keys.wait(run, ordinal));
+      const wait = waitOf(this.#state, findRun(this.#state, run), ordinal);
+      if (wait !== undefined) this.waiting.add(wait);
+    }
   }
 
   releaseOffers(offers: readonly SlotOffer[]): void {

@@ -5,6 +5,8 @@ export class NodePool {
   readonly nodes = new Set<NodeSlots>();
   /** How many of them are in other pools too. */
   shared = 0;
+  /** How many of them have declared run types. */
+  typed = 0;
   /** The live workers by their number of free slots, least recently changed first. */
   readonly #byFreeSlots: (Set<NodeSlots> | undefined)[] = [];
   /** No worker has more free slots. */
@@ -16,6 +18,10 @@ export class NodePool {
     if (to === null) return;
     this.#byFreeSlots[to] = (this.#byFreeSlots[to] ?? new Set()).add(worker);
     this.#mostFree = Math.max(this.#mostFree, to);
+  }
+
+  *withFreeSlots(): Iterable<NodeSlots> {
+    for (let free = this.#mostFree; free > 0; free -= 1) yield* this.#byFreeSlots[free] ?? [];
   }
 
   /** Returns the matching live worker with the most free slots, which may be none. */

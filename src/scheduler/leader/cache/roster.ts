@@ -3,6 +3,8 @@
  * counts as taken from the moment its use is proposed, so two in-flight commands never use the same one.
  */
 
+import type { TypeFilter } from './type-lanes.ts';
+import { declaredTypes, takesType } from '../../../jobs/placement/worker-types.ts';
 import { lruSet } from '../../../base/lru-map.ts';
 import type { Random } from '../../../base/random.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
@@ -172,12 +174,22 @@ export class Roster {
     return this.#offered.get(uid) ?? 0;
   }
 
-  /** Returns up to `count` free slots, or null if the job has no live worker, or shares one with another job. */
-  freeWorkerSlots(job: JobOfRun, count: number): readonly Target[] | null {
+  /**
+   * Returns up to `count` free slots, or null if the job has no live worker, or shares one with another job. Omits the
+   * workers whose declared types have no work.
+   */
+  freeWorkerSlots(
+    job: JobOfRun,
+    count: number,
+    hasWork: (types: ReadonlySet<string>) => boolean,
+  ): readonly Target[] | null {
     const pool = this.#poolOf(job);
     const tags = parseTags(job.tags);
     if (pool === undefined || pool.shared > 0 || tags.type === 'fault' || !this.#isLoaded) return null;
-    const isMatch = (worker: NodeSlots): boolean => job.tags === null || matchesTags(worker, tags.conditions);
+    const isMatch = (worker: NodeSlots): boolean => {
+      const types = declaredTypes(worker.row, job.name);
+      return (job.tags === null || matchesTags(worker, tags.conditions)) && (types === undefined || hasWork(types));
+    };
     const targets: Target[] = [];
     let worker = pool.emptiest(isMatch);
     for (; worker !== undefined && worker.freeSlots > 0 && targets.length < count; worker = pool.emptiest(isMatch)) {
@@ -187,6 +199,26 @@ export class Roster {
     }
     this.release(targets);
     return worker === undefined ? null : targets;
+  }
+
+  /** Returns the run types for which a matching worker has a free slot. */
+  typesWithFreeSlots(job: JobOfRun): TypeFilter {
+    const pool = this.#poolOf(job);
+    const tags = parseTags(job.tags);
+    if (job.executor !== 'worker' || !pool?.typed || tags.type === 'fault') return undefined;
+    const sets = new Set<ReadonlySet<string>>();
+    for (const worker of pool.withFreeSlots()) {
+      const types = declaredTypes(worker.row, job.name);
+      if ((types && sets.has(types)) || !matchesPin(worker.row, job) || !matchesTags(worker, tags.conditions)) continue;
+      if (types === undefined) return undefined;
+      sets.add(types);
+    }
+    return [...sets];
+  }
+
+  /** Whether a worker with declared types has an open session for the job. */
+  hasTypedWorker(job: JobOfRun): boolean {
+    return (this.#poolOf(job)?.typed ?? 0) > 0;
   }
 
   /** Chooses nodes for a whole run, by tags, `targets` and free slots. The `preferred` worker is tried first. */
@@ -226,13 +258,13 @@ export class Roster {
   /** Returns the names of matching nodes that take no work because their disks are nearly full. */
   fullFor(job: JobOfRun): readonly string[] {
     return [...this.#nodes.values()]
-      .filter(({ isFull, row }) => isFull && matchesPin(row, job) && isCandidate(row, job))
+      .filter(({ isFull, row }) => isFull && matchesRun(row, job) && isCandidate(row, job))
       .map(({ name }) => name);
   }
 
   drainedFor(job: JobOfRun): readonly string[] {
     return this.rows
-      .filter((row) => row.isDrained && row.isOpen && matchesPin(row, job) && isCandidate(row, job))
+      .filter((row) => row.isDrained && row.isOpen && matchesRun(row, job) && isCandidate(row, job))
       .map(({ name }) => name)
       .sort();
   }
@@ -370,6 +402,7 @@ export class Roster {
       this.#pools.set(executor, pool);
       pool.nodes.add(entry);
       if (entry.executors.length > 1) pool.shared += 1;
+      if (entry.row.types !== undefined) pool.typed += 1;
     }
     this.#recount(entry);
   }
@@ -383,6 +416,7 @@ export class Roster {
       const pool = this.#pools.get(executor) as NodePool;
       pool.nodes.delete(entry);
       if (entry.executors.length > 1) pool.shared -= 1;
+      if (entry.row.types !== undefined) pool.typed -= 1;
       if (pool.nodes.size === 0) this.#pools.delete(executor);
     }
   }
@@ -399,7 +433,7 @@ export class Roster {
 
   #placeOnWorker(job: JobOfRun, conditions: Tags, preferred?: string, isTaken = (_: string) => false): Placed {
     const isMatch = (one: NodeSlots): boolean =>
-      matchesPin(one.row, job) && matchesTags(one, conditions) && !isTaken(one.nodeId);
+      matchesRun(one.row, job) && matchesTags(one, conditions) && !isTaken(one.nodeId);
     const pool = this.#poolOf(job);
     const first = preferred === undefined ? undefined : this.#nodes.get(preferred);
     const worker = first?.isLive && pool?.nodes.has(first) && isMatch(first) ? first : pool?.emptiest(isMatch);
@@ -412,12 +446,16 @@ export class Roster {
   }
 
   #withExecutor(job: JobOfRun): readonly NodeSlots[] {
-    return [...(this.#poolOf(job)?.nodes ?? [])].filter(({ row }) => matchesPin(row, job) && hasExecutor(row, job));
+    return [...(this.#poolOf(job)?.nodes ?? [])].filter(({ row }) => matchesRun(row, job) && hasExecutor(row, job));
   }
 
   #target(node: string): Target {
     return { node, session: (this.#nodes.get(node) as NodeSlots).row.session };
   }
+}
+
+function matchesRun(row: NodeRow, job: JobOfRun): boolean {
+  return matchesPin(row, job) && takesType(row, job.name, job.runType);
 }
 
 function matchesPin(row: NodeRow, { node }: JobOfRun): boolean {
@@ -429,7 +467,12 @@ export function nodeShortageLookup(state: State, roster: Roster): (run: string) 
   const known = new Map<string, { readonly lack?: NodeShortage }>();
   return (run) => {
     const job = jobOfRun(state, run);
-    const wanted = JSON.stringify([job?.tags, job?.executor, job?.node]);
+    const wanted = JSON.stringify([
+      job?.tags,
+      job?.executor,
+      job?.node,
+      job?.executor === 'worker' && [job.name, job.runType],
+    ]);
     const counted = known.get(wanted);
     if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
     const lack = job === undefined ? {} : { lack: roster.lackToRecord(state, job) };

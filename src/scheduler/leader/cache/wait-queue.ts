@@ -7,19 +7,23 @@
  *                                    ▼ │ a node, job or pause has changed
  *                                  asleep
  *
- * A lane that a free slot would not help, such as one without a worker, sleeps, so passes do not look at it.
+ * A lane that a free slot would not help, such as one without a worker, sleeps, so passes do not look at it. Lanes that
+ * differ only in their run type count as one (`type-lanes.ts`).
  */
 
+import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
+import type { Roster } from './roster.ts';
+import { TypeLanes } from './type-lanes.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Cause } from '../../../jobs/run.ts';
-import { jobRow } from '../../state/core/apply-context.ts';
+import { jobRow, withPlacement } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { JobRow } from '../../state/model/rows.ts';
-import { firstIn, idsIn, lanePrefix } from '../../state/model/run-index.ts';
+import { firstIn, idsIn, lanePrefix, timeText } from '../../state/model/run-index.ts';
 import { findRun, waitOf } from '../../state/model/run-lookup.ts';
 import type { RunRow, Wait, WaitId } from '../../state/model/run-row.ts';
-import { priorityOfLane } from '../../state/queue/lanes.ts';
+import { commonLaneOf, priorityOfLane, typeOfLane } from '../../state/queue/lanes.ts';
 import { priorityOfCause, rankOf } from './priorities.ts';
 import type { Reservations } from './reservations.ts';
 
@@ -52,14 +56,18 @@ const SLEEP_MS_PER_LANE_AFTER_CHANGE = 0.05;
 export class WaitQueue {
   readonly #state: State;
   readonly #reservations: Pick<Reservations, 'has'>;
+  readonly #roster: Pick<Roster, 'typesWithFreeSlots'>;
   /** By priority and job uid, in the order of their turns: the ids of the lanes that are awake. */
   readonly #awake = new Map<number, Map<string, Set<string>>>();
   readonly #asleep = new Map<string, Lane>();
+  /** By common lane, while it has runs with a type. */
+  readonly #typed = new Map<string, TypeLanes>();
   readonly #yielded = new WeakSet<Head>();
   #wokenMs = 0;
   #hasChanged = false;
 
-  constructor(state: State, reservations: Pick<Reservations, 'has'>) {
+  constructor(state: State, reservations: Pick<Reservations, 'has'>, roster: Pick<Roster, 'typesWithFreeSlots'>) {
+    this.#roster = roster;
     this.#state = state;
     this.#reservations = reservations;
   }
@@ -70,10 +78,28 @@ export class WaitQueue {
 
   /** Takes note of a new or changed wait. */
   add(wait: Wait): void {
-    if (wait.lane !== undefined) this.open({ uid: partsOfRun(wait.run)[0], id: wait.lane });
+    if (wait.lane !== undefined) this.open({ uid: partsOfRun(wait.run)[0], id: wait.lane, fromMs: wait.fromMs });
   }
 
-  open(lane: Lane): void {
+  /** `fromMs` is when the lane's new or first run began to wait. */
+  open({ uid, id, fromMs }: Lane & Pick<Wait, 'fromMs'>): void {
+    const lane = { uid, id: commonLaneOf(id) };
+    if (lane.id !== id && !this.#typed.has(keyOf(lane)))
+      this.#typed.set(keyOf(lane), new TypeLanes(this.#state, uid, lane.id));
+    this.#typesOf(lane)?.add(typeOfLane(id), timeText(fromMs));
+    this.#wake(lane);
+  }
+
+  /** Returns the number of types among a common lane's runs. */
+  countTypes(lane: Lane): number {
+    return this.#typesOf(lane)?.size ?? 0;
+  }
+
+  hasAnyType(lane: Lane, types: ReadonlySet<string>): boolean {
+    return this.#typesOf(lane)?.hasAny(types) === true || (types.has(NO_TYPE) && !this.#isEmpty(lane));
+  }
+
+  #wake(lane: Lane): void {
     if (this.#asleep.has(keyOf(lane))) return;
     const priority = priorityOf(lane);
     const jobs = this.#awake.get(priority) ?? new Map<string, Set<string>>();
@@ -81,8 +107,13 @@ export class WaitQueue {
   }
 
   /** Forgets a lane if it is empty. */
-  close(lane: Lane): void {
-    if (firstIn(this.#state, lane.uid, lanePrefix(lane.id)) !== undefined) return;
+  close({ uid, id }: Lane): void {
+    if (!this.#isEmpty({ uid, id })) return;
+    const lane = { uid, id: commonLaneOf(id) };
+    const types = this.#typesOf(lane);
+    types?.delete(typeOfLane(id));
+    if (types?.size === 0) this.#typed.delete(keyOf(lane));
+    if (types?.size || (lane.id !== id && !this.#isEmpty(lane))) return;
     this.#asleep.delete(keyOf(lane));
     this.#leaveTurns(lane);
   }
@@ -145,8 +176,16 @@ export class WaitQueue {
     }
   }
 
-  /** Returns a job's heads, best first and beginning with `priority`. `earlier` is what remains of this pass's last result. */
-  headsOutOfTurn(uid: string, priority: number, earlier: Iterable<OpenLane> = this.#readAwake(uid)): OpenLane[] {
+  /**
+   * Returns a job's heads for a worker with these `types`, best first and beginning with `priority`. `earlier` is what
+   * remains of this pass's last result.
+   */
+  headsOutOfTurn(
+    uid: string,
+    priority: number,
+    types: ReadonlySet<string> | undefined,
+    earlier: Iterable<OpenLane> = this.#readAwake(uid, types),
+  ): OpenLane[] {
     const orderOf = ({ lane }: Head): number => (priorityOf(lane) === priority ? Number.MAX_VALUE : priorityOf(lane));
     return [...earlier]
       .flatMap((head) => (this.#isReserved(head.wait) ? this.#advance(head.lane, head.job, head.rest) : head))
@@ -188,19 +227,20 @@ export class WaitQueue {
   clear(): void {
     this.#awake.clear();
     this.#asleep.clear();
+    this.#typed.clear();
     this.#wokenMs = 0;
     this.#hasChanged = false;
   }
 
-  #readAwake(uid: string): OpenLane[] {
+  #readAwake(uid: string, types: ReadonlySet<string> | undefined): OpenLane[] {
     return [...this.#awake.values()].flatMap((jobs) => {
       const ids = jobs.get(uid);
-      return ids === undefined ? [] : this.#readLanes(uid, ids, ORDERED_LANES_MAX);
+      return ids === undefined ? [] : this.#readLanes(uid, ids, ORDERED_LANES_MAX, types);
     });
   }
 
   /** Reads the heads of the job's first `count` lanes. If it has more, these move to the end. */
-  #readLanes(uid: string, ids: Set<string>, count: number): OpenLane[] {
+  #readLanes(uid: string, ids: Set<string>, count: number, types?: ReadonlySet<string>): OpenLane[] {
     const job = jobRow(this.#state, uid);
     const chosen: string[] = [];
     for (const id of ids) if (chosen.push(id) === count) break;
@@ -209,8 +249,38 @@ export class WaitQueue {
       const lane = { uid, id };
       // A deleted job's waits are about to be removed.
       if (job === undefined) this.sleep(lane);
-      return this.#advance(lane, job, idsIn(this.#state, uid, { prefix: lanePrefix(id) }));
+      const typed = this.#typesOf(lane);
+      const rest = job && typed ? this.#merge(typed, job, types) : idsIn(this.#state, uid, { prefix: lanePrefix(id) });
+      return this.#advance(lane, job, rest);
     });
+  }
+
+  /**
+   * Yields the waits whose types are among `types`, or else have a free slot. If there are none, it yields the oldest
+   * wait, so that the pass learns what blocks the lane. Each wait must be reserved before the next is requested.
+   */
+  *#merge(lanes: TypeLanes, { job }: JobRow, types: ReadonlySet<string> | undefined): Generator<WaitId, undefined> {
+    const isReserved = (id: WaitId): boolean => this.#isReserved(id);
+    const oldest = lanes.first(undefined, isReserved);
+    if (oldest === undefined) return;
+    const placed = withPlacement(job, findRun(this.#state, oldest.run)?.change);
+    const filter = types === undefined ? this.#roster.typesWithFreeSlots(placed) : [types];
+    for (
+      let id: WaitId | undefined = lanes.first(filter, isReserved) ?? oldest;
+      id;
+      id = lanes.first(filter, isReserved)
+    ) {
+      yield id;
+      if (!isReserved(id)) return;
+    }
+  }
+
+  #typesOf(lane: Lane): TypeLanes | undefined {
+    return this.#typed.size === 0 ? undefined : this.#typed.get(keyOf(lane));
+  }
+
+  #isEmpty({ uid, id }: Lane): boolean {
+    return firstIn(this.#state, uid, lanePrefix(id)) === undefined;
   }
 
   /** Returns the lane with its next wait that is not being assigned, if there is one. */
@@ -232,7 +302,7 @@ export class WaitQueue {
   #wakeAll(nowMs: number): void {
     const lanes = [...this.#asleep.values()];
     this.#asleep.clear();
-    for (const lane of lanes) this.open(lane);
+    for (const lane of lanes) this.#wake(lane);
     this.#wokenMs = nowMs;
     this.#hasChanged = false;
   }

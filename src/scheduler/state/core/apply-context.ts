@@ -1,3 +1,4 @@
+import { lruSet } from '../../../base/lru-map.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import { causeOfRun, partsOfRun, type RunOrder, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
@@ -143,26 +144,37 @@ export function refused(code: Refusal['code'], message: string): Applied {
 export function jobOfRun(state: Pick<State, 'get'>, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
-  const change = job === undefined ? undefined : overridesOfRun(state, run);
-  return job && withPlacement(job, change);
+  // Skip the row lookup for scheduled runs, of which thousands may be waiting.
+  const row = job && isRequestedCause(causeOfRun(run)) ? state.get(keys.run(...partsOfRun(run))) : undefined;
+  return job && withPlacement(job, row?.change, row?.options?.type);
 }
 
 /** Returns the job with the overrides that decide where a run executes. */
-export function withPlacement(job: Job, change: RunOverrides | undefined): JobOfRun {
-  if (change === undefined) return job;
+export function withPlacement(job: Job, change: RunOverrides | undefined, type?: string): JobOfRun {
+  if (change === undefined) return withRunType(job, type);
   const executor = executorOfRun(job, change);
   // Most runs only add a payload. V8 builds a new hidden class, of several kilobytes, for each extended copy of a job.
   const isSame =
     executor === job.executor &&
     !PLACEMENT_OVERRIDES.some((field) => field in change) &&
     !Object.keys(change).some((field) => field in job);
-  return isSame ? job : { ...job, ...change, executor };
+  return isSame ? withRunType(job, type) : { ...job, ...change, executor, ...(type && { runType: type }) };
 }
 
-/** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
-function overridesOfRun(state: Pick<State, 'get'>, run: string): RunOverrides | undefined {
-  if (!isRequestedCause(causeOfRun(run))) return undefined;
-  return state.get(keys.run(...partsOfRun(run)))?.change;
+/** By job and type, since a copy of a job is expensive. */
+const typedJobs = new WeakMap<Job, Map<string, JobOfRun>>();
+const TYPED_JOBS_MAX = 200;
+
+function withRunType(job: Job, runType: string | undefined): JobOfRun {
+  if (runType === undefined) return job;
+  const known = typedJobs.get(job) ?? new Map<string, JobOfRun>();
+  let typed = known.get(runType);
+  if (typed === undefined) {
+    typed = { runType, ...job };
+    lruSet(known, runType, typed, TYPED_JOBS_MAX);
+    typedJobs.set(job, known);
+  }
+  return typed;
 }
 
 /** Flags for features that depend on the level at which a job or run was saved, so old rows keep their meaning. */

@@ -222,7 +222,7 @@ type RequestedChange =
 
 /** What a node reports about itself. */
 type NodeDescription = Pick<NodeRow, 'node' | 'boot' | 'name' | 'isServer' | 'tags' | 'slots' | 'version' | 'address'> &
-  Pick<NodeRow, 'knownLevel' | 'executors' | 'machine' | 'outlivedMs' | 'via' | 'sharing'>;
+  Pick<NodeRow, 'knownLevel' | 'executors' | 'machine' | 'outlivedMs' | 'via' | 'sharing' | 'types'>;
 
 /** What the leader proposes by itself. */
 type InternalChange =
@@ -252,12 +252,13 @@ type InternalChange =
   | ({ readonly type: 'stage-result' } & ResultPart)
   | ({ readonly type: 'open-session'; readonly isEphemeral?: true } & NodeDescription)
   | { readonly type: 'note-stalls'; readonly workers: readonly (Target & { readonly isStalled: boolean })[] }
-  /** Updates the executors of an open session. */
+  /** Updates the executors of an open session, and a worker's slots. */
   | {
       readonly type: 'note-executors';
       readonly node: string;
       readonly session: number;
       readonly executors: readonly string[];
+      readonly slots?: number;
     }
   | {
       readonly type: 'close-session';

@@ -6,6 +6,7 @@
  * `apply` never scans: it reaches rows by key, or in order through a sorted index (`sorted-index.ts`).
  */
 
+import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { ExecutionState, ReasonCode } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
@@ -237,6 +238,8 @@ export interface NodeRow {
   readonly via?: string;
   /** How a worker's queues share its slots. Absent if they take turns. */
   readonly sharing?: Sharing;
+  /** Absent if the node takes runs of every type. */
+  readonly types?: WorkerTypes;
   /** A worker that sends only heartbeats, because a handler blocks it. */
   readonly isStalled?: true;
   /** It takes no work because its disk is nearly full. */

@@ -149,6 +149,11 @@ export function* headsOf(
   }
 }
 
+/** Returns the lane whose id sorts last. */
+export function lastLaneOf(source: IndexSource, uid: string): string | undefined {
+  return readIndex(source, keys.runs(uid), (index) => index.last(SECTION.lanes))?.split('/')[1];
+}
+
 /** Yields the IDs of the runs in state `running`, and then of the `pending` ones. Each section has its newest first. */
 export function* openRunIds(
   source: IndexSource,
@@ -177,7 +182,7 @@ export const TIME_LENGTH = 10;
 const HALF = Number.parseInt('100000', 36);
 
 /** Converts two halves, because `toString` is slow beyond 32 bits. */
-const timeText = cacheLast((ms: number): string => {
+export const timeText = cacheLast((ms: number): string => {
   const half = (value: number): string => value.toString(36).padStart(TIME_LENGTH / 2, '0');
   const whole = Math.max(0, Math.ceil(ms));
   return `${half((whole / HALF) | 0)}${half((whole % HALF) | 0)}`;

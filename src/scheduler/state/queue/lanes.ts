@@ -2,8 +2,11 @@
  * A job's queue consists of FIFO lanes. Runs share a lane only if whatever blocks one of them blocks all, so the leader
  * needs to look only at each lane's first run, and a run that cannot start never holds up one that can.
  *
- *   lane id:  <cause><priority>[-<hash of everything else that can block a run>][-stored]
+ *   lane id:  <cause><priority>[-<hash of everything else that can block a run>][-stored][:<type>]
+ *
+ * Without the type, this is the *common lane*. Runs that share it start in FIFO order if their workers take their types.
  */
+import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
 import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
@@ -21,10 +24,25 @@ import { mayPassPause, pausesOfJob } from './pauses.ts';
 export function laneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
   const lane = baseLaneOf(state, row, run, wait);
   const needsNewAgent = run.change?.storedPayload !== undefined && executorOfRun(row.job, run.change) !== 'worker';
-  return needsNewAgent && hasFeature(state, 'payload-lanes') ? `${lane}-stored` : lane;
+  return laneOfType(needsNewAgent && hasFeature(state, 'payload-lanes') ? `${lane}-stored` : lane, run.options?.type);
 }
 
-/** Ignores how the payload is stored, which must not cost an updated run its position. */
+/** A slash would end the lane's id in an index entry. */
+export function laneOfType(commonLane: string, type = NO_TYPE): string {
+  return type === NO_TYPE ? commonLane : `${commonLane}:${type.replaceAll('/', '|')}`;
+}
+
+export function commonLaneOf(lane: string): string {
+  const colon = lane.indexOf(':');
+  return colon === -1 ? lane : lane.slice(0, colon);
+}
+
+export function typeOfLane(lane: string): string {
+  const colon = lane.indexOf(':');
+  return colon === -1 ? NO_TYPE : lane.slice(colon + 1).replaceAll('|', '/');
+}
+
+/** Ignores the type and how the payload is stored, which must not cost an updated run its position. */
 export function baseLaneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
   const { node, tags, targets } = run.change ?? {};
   const executor = executorTraits(run.change);

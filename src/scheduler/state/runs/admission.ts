@@ -5,6 +5,7 @@
  *   the job's policy ──► overlap ──► delay, key, `startBlocker` ──► room in the backlog ──► cancel what it replaces
  */
 
+import { takesType } from '../../../jobs/placement/worker-types.ts';
 import type { FireReason, NotRun } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
 import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
@@ -134,7 +135,7 @@ function positionFor(
   const nodes = openNodes(state, targets);
   // The leader may have chosen the nodes before a pause or an edit.
   if (
-    nodes !== null &&
+    nodes?.every((node) => takesType(node, row.job.name, run.options?.type)) === true &&
     startBlocker(state, row, leftOut ? { ...run, ...leftOut } : run, undefined, { nowMs, attempts: nodes.length }) ===
       null
   )

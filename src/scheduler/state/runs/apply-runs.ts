@@ -1,5 +1,6 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
 
+import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { executionIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE, type Cause, isRequestedCause } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
@@ -90,7 +91,9 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };
   const nodes = openNodes(state, targets);
-  if (nodes === null || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
+  // An update may have changed the run's type since the leader chose the nodes.
+  const isTaken = nodes?.every((node) => takesType(node, row.job.name, run.options?.type));
+  if (!nodes || !isTaken || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
     return void events.push({ type: 'waiting', wait });
   if (ordinal === null) {
     const parents = run.needsSinceMs === undefined ? null : parentRunsSince(state, row, run.needsSinceMs);

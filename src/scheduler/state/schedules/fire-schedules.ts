@@ -148,7 +148,7 @@ export function fireLink(
   const previousId = queue.job.concurrency === 'forbid' ? lastRunOf(row, earlierInStep) : undefined;
   const previous = previousId === undefined ? undefined : findRun(applying.state, previousId);
   if (previous !== undefined && !hasEnded(previous)) return fire({ outcome: 'skipped', reason: 'overlap' });
-  const outcome = enqueueTime(applying, queue, row, link, takeSlot(applying.state, queue, row.change, freeSlots));
+  const outcome = enqueueTime(applying, queue, row, link, takeSlot(applying.state, queue, row, freeSlots));
   if (outcome.type === 'run') return fire({ outcome: 'ran', reason: '', run: outcome.run.id });
   return outcome.code === 'overloaded' ? undefined : fire(REFUSED);
 }
