@@ -5,6 +5,7 @@ import { formatTime, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { figure } from '../queues/queue-text.ts';
 import { phaseText } from '../runs/run-status.tsx';
+import { RunType } from '../runs/run-type.tsx';
 
 export function RunSample({ runs, total }: Readonly<{ runs: readonly ListedRun[]; total: number }>): ReactNode {
   const zone = useZone();
@@ -17,7 +18,7 @@ export function RunSample({ runs, total }: Readonly<{ runs: readonly ListedRun[]
     <ul className="run-sample" aria-label="Sample">
       {runs.map((run) => (
         <li key={run.id}>
-          <b>{displayNameOf(run.job)}</b>{' '}
+          <b>{displayNameOf(run.job)}</b> <RunType type={run.type} />
           <span className="soft">
             {phaseText(run)}
             {dueText(run)}

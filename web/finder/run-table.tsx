@@ -13,6 +13,7 @@ import { duration, formatTime, type Precision, precisionOf, timeColumnLabel, use
 import { displayNameOf } from '../jobs/job-list.ts';
 import { errorParts } from '../runs/run-data.tsx';
 import { phaseText, RunStatus } from '../runs/run-status.tsx';
+import { RunType } from '../runs/run-type.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
@@ -119,7 +120,7 @@ function Row({ run, precision }: RowProps) {
         </Link>
       </td>
       <td className="key">
-        <Link href={`/jobs/${encodeSegment(run.job)}`}>{displayNameOf(run.job)}</Link>
+        <Link href={`/jobs/${encodeSegment(run.job)}`}>{displayNameOf(run.job)}</Link> <RunType type={run.type} />
       </td>
       <td>
         <RunStatus run={run} text={phaseText(run)} />

@@ -8,6 +8,7 @@ import { capitalize } from '../format/text.ts';
 import { formatTime, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { phaseText, RepairLink, RunStatus } from '../runs/run-status.tsx';
+import { RunType } from '../runs/run-type.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
@@ -55,6 +56,7 @@ function Hit({ run, field, attempt, excerpt }: SearchHit): ReactNode {
         <RunStatus run={run} text={phaseText(run)} />
         <time dateTime={at}>{formatTime(at, zone, 'second')}</time>
         <span className="search-excerpt">
+          <RunType type={run.type} />
           <small>{`${field.replace('_', ' ')}${attempt === undefined ? '' : ` of attempt ${attempt}`}`}</small>{' '}
           <code>
             {excerpt.before}

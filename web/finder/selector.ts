@@ -8,6 +8,7 @@ export type Selector = Readonly<Record<string, string>>;
 /** The fields that are both a filter and something to count by. */
 export const FIELDS: Readonly<Record<string, string>> = {
   job: 'Job',
+  type: 'Type',
   key: 'Run key',
   concurrency_key: 'Concurrency key',
   schedule_key: 'Schedule key',

@@ -143,7 +143,7 @@ function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string):
     lastMs: atMs,
     kind,
     word: labelOfRun(run.state),
-    why: [cause, run.state === 'pending' ? waitReasonOf(run, zone) : why(kind, attempts)]
+    why: [run.type ?? '', cause, run.state === 'pending' ? waitReasonOf(run, zone) : why(kind, attempts)]
       .filter((text) => text !== '')
       .join(', '),
     tookMs: run.took_ms,

@@ -19,6 +19,7 @@ import { ageText, drainText, figure, isBehind, NO_FIGURE, queueReasonOf, stateOf
 import { RetryingCard } from '../queues/retrying-card.tsx';
 import { RunsCard } from '../queues/runs-card.tsx';
 import { SchedulesCard } from '../queues/schedules-card.tsx';
+import { TypesCard } from '../queues/types-card.tsx';
 import { useProblems } from '../queues/use-problems.ts';
 
 export function QueuePage({ name }: { readonly name: string }): ReactNode {
@@ -46,6 +47,7 @@ export function QueuePage({ name }: { readonly name: string }): ReactNode {
       </PageHeader>
       <QueueSearch job={name} />
       <Figures queue={queue} />
+      <TypesCard key={`types of ${name}`} queue={queue} />
       {queue.retrying > 0 && <RetryingCard queue={queue} />}
       <FailuresCard queue={queue} />
       <HistoryCharts queue={queue} />

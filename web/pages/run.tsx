@@ -17,6 +17,7 @@ import { FAST_POLL_MS, useApi, useWrites } from '../api/queries.ts';
 import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
+import { finderPath } from '../finder/selector.ts';
 import { labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../format/status.ts';
 import { capitalize } from '../format/text.ts';
 import { formatTime, formatTimeWithZone, useNow, useZone } from '../format/time.ts';
@@ -87,6 +88,11 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
           <p>
             {run.repair.state === 'done' ? 'Another run has repaired it.' : 'Another run has taken over its work.'}{' '}
             <RepairLink run={run} />
+          </p>
+        )}
+        {run.type !== undefined && (
+          <p>
+            Type: <Link href={finderPath({ job, type: run.type })}>{run.type}</Link>
           </p>
         )}
         {run.event !== undefined && (

@@ -3,6 +3,7 @@ import { type ReactNode, useState } from 'react';
 import type { FailureGroup, KeptFailure } from '../../src/api/failures/schemas.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { formatTimeWithZone, useZone } from '../format/time.ts';
+import { RunType } from '../runs/run-type.tsx';
 import { figure } from './queue-text.ts';
 import { RUNS_ID } from './runs-card.tsx';
 
@@ -16,6 +17,10 @@ interface CauseListProps {
   readonly examples: readonly Pick<KeptFailure, 'group' | 'error'>[];
   readonly total: number;
   readonly actions: (group: FailureGroup) => ReactNode;
+}
+
+export function causeText({ type, error }: FailureGroup): string {
+  return type === undefined ? error : `${type}: ${error}`;
 }
 
 export function CauseList({ state, groups, examples, total, actions }: CauseListProps): ReactNode {
@@ -42,6 +47,7 @@ export function CauseList({ state, groups, examples, total, actions }: CauseList
               <meter aria-label={`Share of all ${state} runs`} value={group.count} max={total} />
             </b>
             <div>
+              <RunType type={group.type} />
               <code className="last-line" title={group.error}>
                 {group.error}
               </code>
@@ -51,7 +57,7 @@ export function CauseList({ state, groups, examples, total, actions }: CauseList
                 <button
                   type="button"
                   className="link"
-                  aria-label={`View runs: ${group.error}`}
+                  aria-label={`View runs: ${causeText(group)}`}
                   onClick={() => view(group)}
                 >
                   View runs

@@ -10,7 +10,7 @@ import { ManualLink } from '../components/manual-link.tsx';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { FAILED } from '../finder/selector.ts';
 import { count } from '../format/text.ts';
-import { CauseList, EXAMPLES_MAX } from './cause-list.tsx';
+import { CauseList, causeText, EXAMPLES_MAX } from './cause-list.tsx';
 import { figure } from './queue-text.ts';
 
 export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): ReactNode {
@@ -37,7 +37,7 @@ export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): Re
         text={group === undefined ? `${text} all` : text}
         noun="failed run"
         isSmall
-        cause={group?.error}
+        cause={group && causeText(group)}
         selectors={[selector]}
       />
     );

@@ -6,7 +6,7 @@ import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
-import { CauseList, EXAMPLES_MAX } from './cause-list.tsx';
+import { CauseList, causeText, EXAMPLES_MAX } from './cause-list.tsx';
 import { figure } from './queue-text.ts';
 
 export function RetryingCard({ queue }: { readonly queue: Queue }): ReactNode {
@@ -26,7 +26,7 @@ export function RetryingCard({ queue }: { readonly queue: Queue }): ReactNode {
               verb="now"
               noun="retrying run"
               isSmall
-              cause={group.error}
+              cause={causeText(group)}
               selectors={[{ job: queue.name, phase: 'retrying', group: group.id }]}
             />
           </div>

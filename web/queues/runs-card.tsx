@@ -17,6 +17,7 @@ import { formatTime, useDebounced, useZone } from '../format/time.ts';
 import { isFailure } from '../runs/run-again.ts';
 import { errorParts } from '../runs/run-data.tsx';
 import { phaseText, RunStatus } from '../runs/run-status.tsx';
+import { RunType } from '../runs/run-type.tsx';
 import { RunDetails } from './run-details.tsx';
 
 export const RUNS_ID = 'runs';
@@ -52,6 +53,7 @@ const BY_CAUSE: ReadonlyMap<string, string> = new Map([
 type Item = ListedRun | KeptFailure | RetryingRun;
 
 interface Row extends Pick<ListedRun, 'id' | 'state' | 'phase' | 'blocked_by'> {
+  readonly type?: string | undefined;
   readonly key: string | undefined;
   /** The start of the payload, or else the run's ID. */
   readonly preview: string;
@@ -142,6 +144,7 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
               <summary>
                 <RunStatus run={row} text={phaseText(row)} />{' '}
                 <span className="preview">
+                  <RunType type={row.type} />
                   {row.key !== undefined && <b>{row.key}</b>} <code>{row.preview}</code>
                   {isRunning && row.where && <small>on {row.where}</small>}
                   {row.error && <code className="error">{row.error}</code>}
@@ -203,6 +206,7 @@ function rowOf(item: Item): Row {
   if ('retry_at' in item)
     return {
       id: item.run,
+      type: item.type,
       state: 'running',
       phase: 'retrying',
       blocked_by: 'backoff',
@@ -212,7 +216,7 @@ function rowOf(item: Item): Row {
       at: item.retry_at,
     };
   if ('failed_at' in item)
-    return { id: item.run, state: 'failed', key, preview: '', error: item.error, at: item.failed_at };
+    return { id: item.run, type: item.type, state: 'failed', key, preview: '', error: item.error, at: item.failed_at };
   const at = item.finished_at ?? item.started_at ?? item.begins_at ?? item.created_at;
   const error = isFailure(item) ? errorParts(item.why, item.exception ?? item.last_line).join(': ') : undefined;
   const where = item.phase === 'running' ? item.nodes.join(', ') : undefined;

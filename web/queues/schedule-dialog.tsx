@@ -23,6 +23,7 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const [key, setKey] = useState(stored?.key ?? '');
   const [schedule, setSchedule] = useState(stored?.schedule ?? '');
   const [timezone, setTimezone] = useState(stored?.timezone ?? '');
+  const [type, setType] = useState(stored?.type ?? '');
   const [text, setText] = useState(JSON.stringify(stored?.payload, null, 2) ?? '');
   const [inherit, setInherit] = useState(stored?.inherit);
   const queue = useApi<Job>(`/v1/jobs/${encodeSegment(name)}`, false).data?.body;
@@ -40,7 +41,11 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
       ...stored,
       defaults: implies ? queue?.defaults : null,
     } as JsonMap);
-    const body = { schedules: [{ ...own, key, schedule, timezone: timezone.trim(), inherit, ...payload }] };
+    const body = {
+      schedules: [
+        { ...own, key, schedule, timezone: timezone.trim(), type: type.trim() || undefined, inherit, ...payload },
+      ],
+    };
     writes.mutate([{ method: 'PUT', path, body }], {
       onSuccess: () => {
         showToast(`The schedule ${key} was saved.`);
@@ -88,6 +93,10 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
           <option key={zone} value={zone} />
         ))}
       </datalist>
+      <label>
+        Run type
+        <input value={type} placeholder="none" onChange={({ target }) => setType(target.value)} />
+      </label>
       <label className="check">
         <input type="checkbox" checked={isInheriting} onChange={({ target }) => setInherit(target.checked)} />
         Inherit the queue's settings

@@ -9,6 +9,7 @@ import { useUrlState } from '../components/url-state.ts';
 import { parseExactly } from '../format/exact-json.ts';
 import { count } from '../format/text.ts';
 import { formatTimeWithZone, precisionOf, useDebounced, useZone } from '../format/time.ts';
+import { RunType } from '../runs/run-type.tsx';
 import { ScheduleDetails } from './schedule-details.tsx';
 import { ScheduleDialog, schedulesPath } from './schedule-dialog.tsx';
 
@@ -95,6 +96,7 @@ function ScheduleRow({ name, item }: { readonly name: string; readonly item: Que
         <summary>
           <b>{key}</b>{' '}
           <span className="preview soft">
+            <RunType type={item.type} />
             <code>{schedule}</code> · {timezone}
           </span>{' '}
           {next === null ? (

@@ -24,6 +24,7 @@ interface PayloadDialogProps {
 }
 
 const OPTIONS = [
+  ['type', 'Type'],
   ['delay', 'Delay, such as 10m'],
   ['key', 'Deduplication key'],
   ['concurrency_key', 'Concurrency key'],
@@ -93,7 +94,7 @@ export function PayloadDialog({ title, verb, job, original, request, onSend, onN
       ))}
       {verb === 'Enqueue' && (
         <details className="enqueue-options">
-          <summary>Delay and keys</summary>
+          <summary>Type, delay and keys</summary>
           {OPTIONS.map(([name, label]) => (
             <label key={name}>
               {label}

@@ -23,10 +23,10 @@ export function isFailure({ state }: Pick<Run, 'state'>): boolean {
 
 /** Whether a plain run of the job would differ from this run, which therefore has to be retried. */
 export function hasOwnInput(run: WholeRun): boolean {
-  const { given, concurrency_key: concurrencyKey, workflow, cause } = run;
+  const { given, type, concurrency_key: concurrencyKey, workflow, cause } = run;
   // A plain run would have neither the workflow run's logical time and inputs nor the parents' results.
   const isStep = Boolean(workflow) && (cause === 'parent' || isFailure(run));
-  return given !== undefined || concurrencyKey !== undefined || isStep;
+  return (given ?? type ?? concurrencyKey) !== undefined || isStep;
 }
 
 /** Resolves to the ID of the new run. */

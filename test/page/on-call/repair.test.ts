@@ -99,7 +99,7 @@ test("a queue's job page asks for a payload, keeps it when the request is reject
   await button('Enqueue …').click();
   await button('Enqueue without a payload').waitFor();
   await tab.getByRole('textbox', { name: 'Payload' }).fill('{"id": 12345678901234567891}');
-  await tab.getByText('Delay and keys').click();
+  await tab.getByText('Type, delay and keys').click();
   await tab.getByLabel('Delay').fill('soon');
   await button('Enqueue').click();
   await tab.getByRole('dialog').getByRole('alert').waitFor();
