@@ -6,15 +6,15 @@
 import { CodedError } from '../base/errors.ts';
 import type { OperationName } from './operation-table.ts';
 
-const FAILURES = ['group', 'since', 'until', 'key', 'run'];
+const FAILURES = ['group', 'since', 'until', 'type', 'key', 'run'];
 /** Spelled out, so that the client need not load the parsers of `SELECTOR_PARAMS`. */
 export const RUN_FIELDS =
-  'job metadata phase since until due_since due_until key concurrency_key schedule_key header batch node group text'.split(
+  'job metadata phase since until due_since due_until type key concurrency_key schedule_key header batch node group text'.split(
     ' ',
   );
 const RUNS = [...RUN_FIELDS, 'preview'];
 const RUN_FLAGS =
-  '--job --label --phase --since --until --due-since --due-until --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
+  '--job --label --phase --since --until --due-since --due-until --type --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
     ' ',
   );
 

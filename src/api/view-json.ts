@@ -62,6 +62,7 @@ export function writeRun(view: RunView) {
   return {
     id: view.id,
     job: view.job,
+    ...(view.options?.type === undefined ? {} : { type: view.options.type }),
     cause: nameOfCause(view.cause),
     state: view.state,
     phase: view.phase,
@@ -93,7 +94,7 @@ export function writeRun(view: RunView) {
   } satisfies JsonOut;
 }
 
-/** The run's own options, as in an enqueue request. Lists omit them. */
+/** The run's own options, as in an enqueue request. Lists have only its type. */
 export function writeRunOptions({ options = {} }: Pick<RunView, 'options'>): Readonly<Record<string, JsonOut>> {
   const fields = KEPT_OPTIONS.map(([name, { json, kind }]) => {
     const value = options[name];

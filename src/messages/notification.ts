@@ -71,6 +71,7 @@ export interface JobNotification {
 
 export interface NotificationRun {
   readonly id: string;
+  readonly type?: string;
   /** The state at the time of sending. After a retry, a `started` notification may show a finished run. */
   readonly state: string;
   readonly scheduledAtMs: number | null;

@@ -67,6 +67,7 @@ export function renderNotification(message: JobNotification, sender: RenderConte
     run === null ? ['Missed times', `job missed ${name} --since 7d`] : ['Retry', `run retry ${run.id}`];
   const facts = Object.entries({
     Job: job.displayName === '' ? '' : oneLine(job.displayName),
+    Type: run?.type ?? '',
     Cluster: oneLine(sender.cluster),
     Due: timeOf(message.nominalMs),
     Started: timeOf(run?.startedMs ?? null),
@@ -142,6 +143,7 @@ export function renderEvent({ message, title, variables, report }: RenderedNotif
     scheduled_at: instantOrNull(message.nominalMs),
     run: run && {
       id: run.id,
+      ...(run.type !== undefined && { type: run.type }),
       state: run.state,
       started_at: instantOrNull(run.startedMs),
       finished_at: instantOrNull(run.finishedMs),

@@ -175,7 +175,7 @@ export class RequestDraws {
         4,
         () =>
           post(
-            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true', 'due_until=1h', 'due_since=1s', 'phase=owed', 'phase=failed,cancelled&as_scheduled=true')}`,
+            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'type=x', 'phase=waiting,cancelled', 'all=true&preview=true', 'due_until=1h', 'due_since=1s', 'phase=owed', 'phase=failed,cancelled&as_scheduled=true')}`,
           ),
       ],
       [
@@ -329,7 +329,7 @@ export class RequestDraws {
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,
       `/v1/queues/${this.#name()}/history?${this.#one('', 'since=1h', 'since=30d&points=1', 'until=20d', 'until=1m')}`,
-      `/v1/runs/${this.#one('find?limit=1', 'count?by=node', 'count?by=group', 'count?by=hour')}&${this.#one(`job=${this.#name()}`, 'phase=active', 'phase=failed', 'header=a=1', 'text=a', 'cursor=YQ.s9.1.2.3.4.5.6')}`,
+      `/v1/runs/${this.#one('find?limit=1', 'count?by=node', 'count?by=group', 'count?by=hour', 'count?by=type')}&${this.#one(`job=${this.#name()}`, 'phase=active', 'phase=failed', 'type=x', 'header=a=1', 'text=a', 'cursor=YQ.s9.1.2.3.4.5.6')}`,
       `/v1/search?text=${this.#one('a', '1', '%22:[', '')}&${this.#one('limit=1', `job=${this.#name()}`, 'state=failed', 'since=1m', 'until=1m', 'cursor=YQ.s9.1.2.3')}`,
       `/v1/${this.#one('join-tokens', 'identities', 'cluster/backups', 'deleted-jobs', 'deleted-jobs?find=x&limit=1&cursor=9')}`,
       `/v1/batches/${pick(this.#random, this.#batches)}${this.#one('', '/results', '/results?limit=1&cursor=1')}`,

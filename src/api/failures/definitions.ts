@@ -9,6 +9,7 @@ import {
   type QueryParser,
   runId,
   runKey,
+  runType,
   wholeNumber,
   yesOrNo,
 } from '../query-parsers.ts';
@@ -31,6 +32,7 @@ export const FAILURE_FILTERS = {
   group: param(plain, 'the ID of an error group'),
   since: param(past, 'runs that failed since this time'),
   until: param(past, 'runs that failed by this time'),
+  type: param(runType, 'an exact run type'),
   key: param(runKey, 'an exact deduplication key or concurrency key'),
   run: param(runId, 'one run'),
 };

@@ -81,27 +81,29 @@ async function listRetrying(context: ApiContext, request: ApiRequest): Promise<A
   const filter = readFilter(context, request, await jobOf(context, name));
   const page = await context.backend.failures.retrying(name, { filter, limit, isSample: sample === 'true' });
   if (page === undefined) throw unknownJob(name);
-  const items = page.items.map(({ run, group, error, attempts, atMs, retryMs, key, concurrencyKey }) => ({
-    ...{ run, group, error, attempts, failed_at: writeInstant(atMs), retry_at: writeInstant(retryMs) },
-    key: key && unescapeKey(key),
-    concurrency_key: concurrencyKey,
-  }));
+  const items = page.items.map(
+    ({ run, group, error, attempts, atMs, retryMs, key, concurrencyKey, runType: type }) => ({
+      ...{ run, type, group, error, attempts, failed_at: writeInstant(atMs), retry_at: writeInstant(retryMs) },
+      key: key && unescapeKey(key),
+      concurrency_key: concurrencyKey,
+    }),
+  );
   const { total, count, groups, isCut } = page;
   const body = { job: name, total, count, groups: groups.map(writeGroup), items, is_cut: isCut };
   return { status: 200, headers: indexHeader(page.index), body };
 }
 
-function writeGroup({ id, error, count, firstMs, lastMs }: ErrorGroup): JsonOut {
-  return { id, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) };
+function writeGroup({ id, type, error, count, firstMs, lastMs }: ErrorGroup): JsonOut {
+  return { id, type, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) };
 }
 
 function writeFailure(
-  { run, group, error = '', atMs, key, concurrencyKey }: FoundFailure,
+  { run, group, error = '', atMs, key, concurrencyKey, runType: type }: FoundFailure,
   forMs: number,
   obstacle?: string,
 ): JsonOut {
   return {
-    ...{ run, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
+    ...{ run, type, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
     retry_obstacle: obstacle,
     key: key && unescapeKey(key),
     concurrency_key: concurrencyKey,
@@ -157,14 +159,14 @@ async function readSelection(
   const view = await jobOf(context, request.name);
   const filter = readFilter(context, request, view);
   if (all !== 'true' && Object.values(filter).every((value) => value === undefined))
-    throw new CodedError('invalid', 'select failures with group, since, until, key or run, or set all to true');
+    throw new CodedError('invalid', 'select failures with group, since, until, type, key or run, or set all to true');
   const review = await startReview(context, request);
   return { view, review, action: operation === 'queue-retry' ? 'retry' : 'discard', filter, cursor, timeoutMs };
 }
 
 function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): KeptFailureFilter {
-  const { group, since, until, key, run } = readFields(FAILURE_FILTERS, query);
-  return { group, ...readPeriod(query, wallClockIn(context, zone), [since, until]), key, run };
+  const { group, since, until, type, key, run } = readFields(FAILURE_FILTERS, query);
+  return { group, ...readPeriod(query, wallClockIn(context, zone), [since, until]), type, key, run };
 }
 
 async function jobOf({ backend }: ApiContext, name: string): Promise<JobView> {

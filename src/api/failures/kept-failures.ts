@@ -14,6 +14,7 @@ export interface KeptFailureFilter {
   readonly group?: string | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
+  readonly type?: string | undefined;
   /** A deduplication key or a concurrency key. */
   readonly key?: string | undefined;
   readonly run?: string | undefined;
@@ -27,7 +28,8 @@ export interface KeptFailuresQuery {
   readonly purpose: 'list' | 'settle';
 }
 
-export interface FoundFailure extends Pick<FailureRow, 'atMs' | 'group' | 'key' | 'concurrencyKey' | 'isInterrupted'> {
+export interface FoundFailure
+  extends Pick<FailureRow, 'atMs' | 'group' | 'key' | 'concurrencyKey' | 'runType' | 'isInterrupted'> {
   readonly number: number;
   readonly run: string;
   readonly error?: string;
@@ -80,15 +82,16 @@ function rangeOfRun(reader: DiskReader, run: string, { from, to }: FailureRange)
 export function matchesFailure(
   id: string,
   row: Omit<FoundFailure, 'number' | 'run'>,
-  { group, sinceMs, untilMs, key, run }: KeptFailureFilter,
+  { group, sinceMs, untilMs, type, key, run }: KeptFailureFilter,
 ): boolean {
   const hasKey = matchesEitherKey(key, row.key, row.concurrencyKey);
   const isInTime = isInPeriod(row.atMs, { sinceMs, untilMs });
   const isRun = run === undefined || run === id;
-  return hasKey && isInTime && isRun && (group === undefined || row.group === group);
+  const hasType = type === undefined || row.runType === type;
+  return hasKey && hasType && isInTime && isRun && (group === undefined || row.group === group);
 }
 
-/** Uses the stored counts if possible. A filter by time or key scans the failures, which `keep_failures` bounds. */
+/** Uses the stored counts if possible. A filter by time, type or key scans the failures, which `keep_failures` bounds. */
 async function countGroups(
   reader: DiskReader,
   uid: string,

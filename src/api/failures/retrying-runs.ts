@@ -1,5 +1,6 @@
 /** Groups a job's runs in backoff by their last error. Groups are computed on demand, and have the IDs of failure groups. */
 
+import { definedFields } from '../../base/defined-fields.ts';
 import { pause } from '../../base/system-clock.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
@@ -61,12 +62,22 @@ export async function readRetrying(
     if (run?.phase !== 'retrying') continue;
     const { group, pattern, error } = errorGroupOf(source, run);
     const atMs = run.attempt?.finishedMs ?? run.createdMs;
-    const found = { run: id, group, error, atMs, attempts: run.attempts, retryMs: run.wait.fromMs, ...keysOfRun(run) };
+    const type = run.options?.type;
+    const found = {
+      run: id,
+      group,
+      error,
+      atMs,
+      attempts: run.attempts,
+      retryMs: run.wait.fromMs,
+      ...keysOfRun(run),
+      ...definedFields({ runType: type }),
+    };
     if (!matchesFailure(id, found, filter)) continue;
     if (++count <= limit) items.push(found);
     const { count: before = 0, firstMs = atMs, lastMs = atMs } = groups.get(group) ?? {};
     const times = { firstMs: Math.min(firstMs, atMs), lastMs: Math.max(lastMs, atMs) };
-    groups.set(group, { id: group, error: pattern, count: before + 1, ...times });
+    groups.set(group, { id: group, error: pattern, ...definedFields({ type }), count: before + 1, ...times });
   }
   const largest = [...groups.values()].sort((left, right) => right.count - left.count).slice(0, GROUPS_MAX);
   return { total, count, groups: largest, items, isCut };

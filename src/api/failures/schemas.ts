@@ -14,6 +14,7 @@ import {
 export const FAILURE_GROUP = object(
   {
     id: text('the value for the `group` filter'),
+    type: optional(text('the type of its runs')),
     error: text('the error, with placeholders for IDs and numbers'),
     count: integer('the number of runs with this error'),
     first_at: time('when this error first occurred'),
@@ -26,6 +27,7 @@ export type FailureGroup = ValueOf<typeof FAILURE_GROUP>;
 export const KEPT_FAILURE = object(
   {
     run: text('the run ID'),
+    type: optional(text('its type')),
     group: text('the ID of its error group'),
     error: text('its own error, without placeholders'),
     failed_at: time('when the run finished'),
@@ -61,6 +63,7 @@ export type KeptFailures = ValueOf<typeof KEPT_FAILURES>;
 export const RETRYING_RUN = object(
   {
     run: text('the run ID'),
+    type: optional(text('its type')),
     group: text('the ID of its error group'),
     error: text('the error of its last attempt'),
     attempts: integer('its attempts so far'),

@@ -42,7 +42,7 @@ export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
     key: sharedCauseOf({
       kind: 'failed-run',
       cause,
-      group: hasVariedErrors ? undefined : group,
+      errorId: hasVariedErrors ? undefined : group,
       lostNode,
       job: facts.job,
     }),

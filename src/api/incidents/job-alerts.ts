@@ -1,4 +1,5 @@
 /** Turns one job's problems and recorded failures into alerts, and remembers between rounds what that needs. */
+import { definedFields } from '../../base/defined-fields.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
@@ -74,6 +75,7 @@ export class JobAlerts {
     );
     return found.map((alert) => ({
       ...alert,
+      ...definedFields({ runType: alert.run && findRun(round.reader, alert.run)?.options?.type }),
       cause: withRedirect(round.reader, alert.cause, alert.run),
       ...{ job: entry.name, zone: entry.timing.zone, key: this.#keyOf(alert, entry, round) },
       state: reported.some(({ kind }) => EXPLANATIONS[alert.kind]?.includes(kind)) ? 'pending' : alert.state,
@@ -84,13 +86,13 @@ export class JobAlerts {
     const { kind, sinceMs, count, taken, lostNode } = problem;
     const described = await this.#describe(problem, round);
     if (described === undefined) return [];
-    const { summary, cause, group, placement, isMinority, run, workflow } = described;
+    const { summary, cause, errorId, placement, isMinority, run, workflow } = described;
     const holdMs = kind === 'failing-attempts' ? ATTEMPTS_HOLD_MS : holdMsOf(problem);
     const isYoung = round.monotonicMs - (this.#foundMs.get(holdKeyOf(problem)) ?? 0) < holdMs;
     const key = sharedCauseOf({
       kind,
       cause,
-      group: isMinority ? undefined : group,
+      errorId: isMinority ? undefined : errorId,
       placement,
       lostNode,
       job: problem.job,
@@ -174,11 +176,11 @@ function unrecordedFailure(
   // Consecutive failures are counted for subscribers of any event, but not without subscribers.
   const count = Math.max(problem.count, isUnresolved ? (status.told?.failures ?? 0) : 0);
   const isUndercounted = isUnresolved && count === 1 && sinceMs < lastMs;
-  const { error: cause = '', group } = run === undefined ? {} : errorGroupOf(reader, run);
+  const { error: cause = '', errorId } = run === undefined ? {} : errorGroupOf(reader, run);
   const state = taken !== undefined ? 'acknowledged' : isEarly(reader, problem) ? 'pending' : 'active';
   return [
     {
-      key: sharedCauseOf({ kind, cause, group, lostNode, job: problem.job }),
+      key: sharedCauseOf({ kind, cause, errorId, lostNode, job: problem.job }),
       kind: isUnresolved ? 'failed-run' : kind,
       summary: isUnresolved ? 'the latest run failed' : `${pluralize(count, 'failed run')} to retry or discard`,
       ...(isUndercounted && { isUndercounted }),

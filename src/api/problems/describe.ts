@@ -38,10 +38,27 @@ export async function describeProblem(
   problem: JobProblem,
   scope: JobScope,
 ): Promise<Description> {
-  const description = await describeKind(reader, explainer, problem, scope);
+  const description = withRunType(reader, problem, await describeKind(reader, explainer, problem, scope));
   if (problem.lostNode === undefined) return description;
   const [{ cause }, loss] = [description, describeLostAgent(problem.lostNode)];
   return cause.includes(loss) ? description : { ...description, cause: cause === '' ? loss : `${loss}; ${cause}` };
+}
+
+/** Whether a problem of this kind is about a single run, or its run is an example. */
+const RUN_ROLES: Readonly<Partial<Record<JobProblem['kind'], 'single' | 'example'>>> = {
+  'failed-run': 'single',
+  'slow-run': 'single',
+  'failing-attempts': 'example',
+  'unretried-failures': 'example',
+  'snoozed-runs': 'example',
+};
+
+function withRunType(reader: DiskReader, { kind, count, run }: JobProblem, description: Description): Description {
+  const id = RUN_ROLES[kind] && (description.run ?? run);
+  const type = id === undefined ? undefined : findRun(reader, id)?.options?.type;
+  if (type === undefined) return description;
+  const isExample = RUN_ROLES[kind] === 'example' && count > 1;
+  return { ...description, summary: `${description.summary} (${isExample ? 'such as ' : ''}type ${type})` };
 }
 
 async function describeKind(
@@ -132,6 +149,7 @@ async function describeKind(
         summary: `${pluralize(count, 'failed run')} to retry or discard`,
         ...errorOf(reader, run),
         group: kept?.group,
+        errorId: kept?.group,
         ...commonestFailure(reader, job.uid, status),
       };
     }
@@ -161,10 +179,10 @@ function beforeRetry(reader: DiskReader, run: RunRow): RunRow {
   return run;
 }
 
-function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description, 'cause' | 'group'> {
+function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description, 'cause' | 'group' | 'errorId'> {
   if (run === undefined) return { cause: '' };
-  const { error, group } = errorGroupOf(reader, run);
-  return { cause: withRedirect(reader, error, run.id), group };
+  const { error, group, errorId } = errorGroupOf(reader, run);
+  return { cause: withRedirect(reader, error, run.id), group, errorId };
 }
 
 /** Omits the holders of a limit: they change constantly, and may belong to another team. */

@@ -40,6 +40,8 @@ export interface Description {
   readonly summary: string;
   readonly cause: string;
   readonly group?: string | undefined;
+  /** The ID that `group` would have without a run type. */
+  readonly errorId?: string | undefined;
   /** The key of the shared cause for which runs wait or were missed. */
   readonly placement?: string | undefined;
   /** At most half of the retrying runs have this error. */

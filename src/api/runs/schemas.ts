@@ -47,6 +47,7 @@ export const REPAIR = object(
 const RUN_FIELDS = {
   id: text('the run ID'),
   job: text('the name of its job'),
+  type: optional(text('the `type` that it was enqueued with')),
   cause: word(CAUSE_NAMES, 'what triggered the run'),
   state: word(RUN_STATES, 'the state of the run'),
   phase: PHASE,

@@ -31,6 +31,7 @@ export class CountGroups {
       label: ({ job: { metadata } }) =>
         metadata !== null && Object.hasOwn(metadata, name) ? metadata[name] : undefined,
       phase: ({ row }) => row.phase,
+      type: ({ row }) => row.options?.type,
       hour: (match) => localTime(match).replace(/:\d\d/, ':00'),
       day: (match) => localTime(match).slice(0, 10),
       key: ({ row }) => keyOf(row),
@@ -73,7 +74,9 @@ export class CountGroups {
   #describe(value: string, { reader, job, row }: Match, attempt: ExecutionRow | undefined): string | undefined {
     if (this.#field === 'node') return describeNode(attempt && reader.get(keys.node(attempt.node)));
     if (this.#field !== 'group') return undefined;
-    return groupsOf(reader, job.uid).find(({ id }) => id === value)?.error ?? errorGroupOf(reader, row).pattern;
+    const stored = groupsOf(reader, job.uid).find(({ id }) => id === value);
+    const { error, type } = stored ?? { error: errorGroupOf(reader, row).pattern, type: row.options?.type };
+    return type === undefined ? error : `${type}: ${error}`;
   }
 }
 

@@ -30,9 +30,9 @@ export const SCAN_PARAMS = {
   cursor: param(scanCursor, 'the `next` of the previous response'),
 };
 
-const { phase, concurrency_key, schedule_key, header, batch, due_since, due_until } = SELECTOR_PARAMS;
+const { phase, type, concurrency_key, schedule_key, header, batch, due_since, due_until } = SELECTOR_PARAMS;
 /** The fields that the run list takes from the selector. Its own period and `group` have other meanings. */
-export const LIST_SELECTOR = { phase, concurrency_key, schedule_key, header, batch, due_since, due_until };
+export const LIST_SELECTOR = { phase, type, concurrency_key, schedule_key, header, batch, due_since, due_until };
 
 export const SELECTION_OPERATIONS = {
   'run-list': {

@@ -24,11 +24,12 @@ export interface Visibility {
 
 /** Tests all fields but the job, its labels and the text. Those that read further rows come last. */
 export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
-  const { phases, due, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
+  const { phases, due, type, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
   return (
     (phases === undefined || phases.includes(row.phase)) &&
     isInPeriod(timeOf(row), selector) &&
     (due === undefined || isInPeriod(dueMsOf(row), due)) &&
+    (type === undefined || row.options?.type === type) &&
     (concurrencyKey === undefined || row.line === concurrencyKey) &&
     (scheduleKey === undefined || row.schedule === scheduleKey) &&
     (batch === undefined || row.batch === batch) &&

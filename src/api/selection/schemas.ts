@@ -4,7 +4,7 @@ import { LISTED_RUN, OMITTED_RUNS } from '../runs/schemas.ts';
 /** The values of `by`, apart from `label:NAME` and `header:NAME`. */
 export const COUNT_FIELDS = [
   ...(['job', 'phase', 'hour', 'day', 'key', 'concurrency_key', 'schedule_key'] as const),
-  ...(['batch', 'node', 'group'] as const),
+  ...(['batch', 'node', 'group', 'type'] as const),
 ];
 
 /** The fields in which `text` is searched. */
@@ -45,7 +45,7 @@ const COUNT_GROUP = object(
     value: orNull(text('the value of the field; null for the runs without one')),
     count: integer('the matching runs with this value. By `node`, a run counts for each node that attempted it'),
     failed_attempts: integer('their failed, timed-out and lost attempts; by `node`, only those on that node'),
-    description: optional(text('the error of an error group, the version of a node, or the tags of a worker')),
+    description: optional(text('the type and error of an error group, the version of a node, or the tags of a worker')),
   },
   'CountGroup',
 );

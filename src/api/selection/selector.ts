@@ -3,7 +3,7 @@
 import { RUN_PHASES, type RunPhase } from '../../jobs/run.ts';
 import type { Period } from '../../jobs/runs/run-matching.ts';
 import { LABELS, param } from '../operation-definition.ts';
-import { past, plain, type QueryParser, runKey, upcoming } from '../query-parsers.ts';
+import { past, plain, type QueryParser, runKey, runType, upcoming } from '../query-parsers.ts';
 
 export interface RunSelector {
   readonly job?: string | undefined;
@@ -14,6 +14,7 @@ export interface RunSelector {
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
   readonly due?: Period | undefined;
+  readonly type?: string | undefined;
   readonly key?: string | undefined;
   readonly concurrencyKey?: string | undefined;
   readonly scheduleKey?: string | undefined;
@@ -76,6 +77,7 @@ export const SELECTOR_PARAMS = {
   until: param(past, 'runs that finished, and active runs that were created, by this time'),
   due_since: param(upcoming, 'runs that are or were due at or after this time'),
   due_until: param(upcoming, 'runs that are or were due by this time'),
+  type: param(runType, 'an exact run type'),
   key: param(runKey, 'an exact deduplication key'),
   concurrency_key: param(runKey, 'an exact concurrency key'),
   schedule_key: param(plain, 'the exact key of the queue schedule that enqueued the run'),

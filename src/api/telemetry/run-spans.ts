@@ -39,6 +39,7 @@ const ERROR = 2;
 export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executions'>): Span[] {
   const caller = callerTraceOf(run.options?.headers);
   if (caller?.isSampled === false) return [];
+  const type = run.options?.type;
   const traceId = caller?.traceId ?? traceIdOf(run.id);
   // A backfill's scheduled time may be months ago, so its span starts when it was created.
   const dueMs = run.cause === 's' ? (run.scheduledAtMs ?? run.createdMs) : run.createdMs;
@@ -54,13 +55,14 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
     attributes: attributesOf({
       'carillon.job': run.job,
       'carillon.run': run.id,
+      'carillon.type': type,
       'carillon.cause': nameOfCause(run.cause),
       'carillon.outcome': run.state,
     }),
     events: [...firstOf('placed', assigned), ...firstOf('started', started)],
     status: statusOf(run.state, run.reason),
   };
-  const attempts = executions.map((execution) => attemptSpan(execution, whole));
+  const attempts = executions.map((execution) => attemptSpan(execution, whole, type));
   if (caller === undefined) return [whole, ...attempts];
   const wait: Span = {
     ...whole,
@@ -68,7 +70,7 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
     parentSpanId: whole.spanId,
     name: `${run.job}: wait`,
     ...timesOf(dueMs, earliest(started) ?? run.finishedMs),
-    attributes: attributesOf({ 'carillon.job': run.job, 'carillon.run': run.id }),
+    attributes: attributesOf({ 'carillon.job': run.job, 'carillon.run': run.id, 'carillon.type': type }),
     events: [],
     status: { code: UNSET },
   };
@@ -76,7 +78,7 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
 }
 
 /** Nodes use their own clocks, so an attempt may appear to end before it started. */
-function attemptSpan(execution: ExecutionView, { traceId, spanId }: Span): Span {
+function attemptSpan(execution: ExecutionView, { traceId, spanId }: Span, type: string | undefined): Span {
   const { id, job, attempt, nodeName, assignedMs, startedMs, finishedMs, state, reason, exitCode, signal } = execution;
   return {
     traceId,
@@ -87,6 +89,7 @@ function attemptSpan(execution: ExecutionView, { traceId, spanId }: Span): Span 
     ...timesOf(assignedMs, finishedMs),
     attributes: attributesOf({
       'carillon.execution': id,
+      'carillon.type': type,
       'carillon.node': nodeName,
       'carillon.attempt': attempt,
       'carillon.outcome': state,

@@ -4,8 +4,8 @@ import { redirectSuffix } from '../runs/redirected-output.ts';
 interface CausedProblem {
   readonly kind: string;
   readonly cause: string;
-  /** The ID of the error group of `cause`. */
-  readonly group?: string | undefined;
+  /** Identifies the error in `cause`, whatever the type of its run. */
+  readonly errorId?: string | undefined;
   /** The result of `placementCauseOf`. */
   readonly placement?: string | undefined;
   readonly lostNode?: string | undefined;
@@ -23,7 +23,14 @@ export function mayShareCause({ kind, lostNode }: Pick<CausedProblem, 'kind' | '
 }
 
 /** Returns undefined if the cause is the job's own. If the cause is a cluster problem, the key is that problem's key. */
-export function sharedCauseOf({ kind, cause, group: id, placement, lostNode, job }: CausedProblem): string | undefined {
+export function sharedCauseOf({
+  kind,
+  cause,
+  errorId: id,
+  placement,
+  lostNode,
+  job,
+}: CausedProblem): string | undefined {
   // Unrelated services return the same statuses.
   const group = id && job?.httpHost ? `${id} ${job.httpHost}` : id;
   if (lostNode !== undefined) return `agent-down ${lostNode}`;

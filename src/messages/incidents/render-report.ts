@@ -65,7 +65,7 @@ export function publicKey(cluster: string, key: string): string {
 export function incidentFields(report: ReportText, variables: Variables): object {
   const first = report.changes[0];
   if (first === undefined) return {};
-  const { change, kind, sinceMs, endedMs, summary, cause, jobs, names, count, advice, caveat } = first.change;
+  const { change, kind, sinceMs, endedMs, summary, cause, jobs, names, count, advice, caveat, runType } = first.change;
   return {
     kind,
     incident: {
@@ -73,6 +73,7 @@ export function incidentFields(report: ReportText, variables: Variables): object
       since: writeInstant(sinceMs),
       ended_at: endedMs === undefined ? null : writeInstant(endedMs),
       ...{ summary, cause, jobs, names, count },
+      ...(runType !== undefined && { run_type: runType }),
       command: first.command || null,
       advice: advice || null,
       caveat: caveat ?? null,

@@ -146,12 +146,13 @@ function problemOf(change: IncidentChange): string {
 }
 
 function detailOf(change: IncidentChange): string {
-  const { kind, jobs, count, cause, advice, isEscalated, isUndercounted } = change;
+  const { kind, jobs, count, cause, advice, isEscalated, isUndercounted, runType } = change;
   if (kind === DROPPED_FAILURES)
     return `${formatCount(count)} dropped so far (${lifetimeOf(jobs)}). Dropped runs cannot be retried. ${advice}`;
   if (kind === 'unretried-failures' && cause.startsWith('missed: ')) return remedyOfMiss(cause);
   if (!isFailing(change)) return advice || definitionOf(kind).remedy;
-  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${isEscalated ? '; most runs now fail' : ''}`;
+  const type = runType === undefined ? '' : ` (${count > 1 ? 'such as ' : ''}type ${runType})`;
+  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${type}${isEscalated ? '; most runs now fail' : ''}`;
 }
 
 function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange): string {

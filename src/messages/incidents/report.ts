@@ -33,6 +33,8 @@ export interface Incident {
   /** A run and a workflow run of the first job. */
   readonly run?: string;
   readonly workflow?: string;
+  /** The type of that run. */
+  readonly runType?: string;
   /** The remedy of a cluster problem. */
   readonly advice?: string;
   /** Jobs that failed only now and then now fail most of their runs. */

@@ -9,7 +9,7 @@ import { test } from '../../helpers/slow.ts';
 import { workflowFixture } from '../workflow-fixture.ts';
 
 test('an error is a shared cause only if it says more than how the run ended', () => {
-  const keyOf = (cause: string) => sharedCauseOf({ kind: 'failed-run', cause, group: 'ab' });
+  const keyOf = (cause: string) => sharedCauseOf({ kind: 'failed-run', cause, errorId: 'ab' });
 
   assert.equal(keyOf('exit code 1: db1: connection refused'), 'error ab');
   for (const bare of ['', 'exit code 1', 'ended by SIGKILL', 'timed out', 'other errors'])

@@ -108,7 +108,7 @@ function conditionsFor(
   const isActive = (run: ModelRun): boolean => ACTIVE.includes(run.values['phase'] ?? '');
   const word = pick(random, ['apple', 'acme', 'paid', 'busy', 'declined', 'k1']);
   return [
-    ...['job', 'phase', 'key', 'concurrency_key', 'batch', 'node'].map(
+    ...['job', 'phase', 'type', 'key', 'concurrency_key', 'batch', 'node'].map(
       (name): Condition => [name, values[name], same(name)],
     ),
     ['phase', 'active', isActive],

@@ -144,8 +144,10 @@ function drawRun(random: Random, job: string, phase: string, ownKey: string, hol
     holdsKey || isBlocked ? 'busy' : pick(random, [undefined, ...(mayShareKey ? ['c1', 'c2'] : [])]);
   const [key, tenant] = [pick(random, [undefined, ownKey]), pick(random, [undefined, 'acme', 'globex'])];
   const payload = `${pick(random, ['apple', 'plum'])} ${group ?? (phase === 'succeeded' ? '' : 'endless')}`;
+  // The model identifies an error group by its error alone, so each error has one type.
+  const type = group === undefined ? pick(random, [undefined, 'send', 'Send']) : { declined: 'send' }[group];
   const request = {
-    ...{ payload, key, concurrency_key },
+    ...{ payload, type, key, concurrency_key },
     ...(tenant && { headers: { [pick(random, ['tenant', 'Tenant'])]: tenant } }),
     ...(phase === 'delayed' && { delay: '1h' }),
     ...(phase === 'retrying' && { retries: 1 }),
@@ -154,6 +156,6 @@ function drawRun(random: Random, job: string, phase: string, ownKey: string, hol
   return {
     request,
     text: [payload, key, concurrency_key, tenant, phase === 'succeeded' ? 'paid' : ''].join(' '),
-    values: { job, phase, key, concurrency_key, group, 'header:tenant': tenant, 'label:team': team },
+    values: { job, phase, type, key, concurrency_key, group, 'header:tenant': tenant, 'label:team': team },
   };
 }

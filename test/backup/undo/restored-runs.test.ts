@@ -27,6 +27,16 @@ for (const way of WAYS_BACK) {
     assert.deepEqual(await cluster.drain(), ['work-a', 'work-b', 'work-c', 'work-d']);
   });
 
+  test(`after a purge, ${way} gives each run its type again`, SLOW, async (t) => {
+    const cluster = await UndoCluster.start(t);
+    await cluster.enqueue(delayed('work-a', { type: 'digest' }), delayed('work-b'));
+
+    await cluster.cli(printed(await cluster.cli('queue purge mail'), way));
+
+    const { json } = await cluster.call('GET', 'runs/find?phase=delayed&type=digest');
+    assert.deepEqual([at(json, 'items.length'), at(json, 'items.0.payload_preview')], [1, '"work-a"']);
+  });
+
   test(`cancelling a purged run fails while ${way} has returned its work, and gives the new ID`, SLOW, async (t) => {
     const cluster = await UndoCluster.start(t);
     const [first, second] = await cluster.enqueue(delayed('work-a'), delayed('work-b'));

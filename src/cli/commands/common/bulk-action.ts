@@ -5,7 +5,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { type BulkResult, changeRuns, SAMPLE_MAX } from '../../../client/scans.ts';
-import { relativeTime, table } from './output.ts';
+import { relativeTime, tableWithTypes } from './output.ts';
 import { withProgress } from './scan-progress.ts';
 import {
   addSelectorFlags,
@@ -148,7 +148,15 @@ export function printPreview(session: Session, action: Action, preview: Preview)
     ...(hasDueTimes ? [relativeTime(run.next_try_at ?? run.begins_at ?? run.created_at, Date.now())] : []),
   ]);
   const list =
-    rows.length === 0 ? '' : table(['RUN', 'JOB', 'PHASE', 'KEY', 'WHEN', ...(hasDueTimes ? ['DUE'] : [])], rows, '');
+    rows.length === 0
+      ? ''
+      : tableWithTypes(
+          sample,
+          'JOB',
+          ['RUN', 'JOB', 'PHASE', 'KEY', 'WHEN', ...(hasDueTimes ? ['DUE'] : [])],
+          rows,
+          '',
+        );
   const more = rows.length > 0 && matched > rows.length ? `and ${matched - rows.length} more\n` : '';
   const text = `${list}${more}dry run: ${pluralize(matched, 'run')} would be ${PARTICIPLES[action]}`;
   session.print(`${session.isJson ? JSON.stringify({ matched, changed: 0, sample }) : text}\n`);

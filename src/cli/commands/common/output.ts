@@ -9,6 +9,18 @@ import { readStaleness } from '../../../jobs/staleness.ts';
 import { answerOf, cellText, type Session } from './session.ts';
 
 /** Formats aligned columns under a header, or returns the text `empty` if there are no rows. */
+/** Like `table`, with one row for each item. If any item has a type, a column for it follows the column `after`. */
+export function tableWithTypes(
+  items: readonly { readonly type?: string | undefined }[],
+  after: string,
+  ...[header, rows, empty]: Parameters<typeof table>
+): string {
+  if (items.every(({ type }) => type === undefined)) return table(header, rows, empty);
+  const column = header.indexOf(after) + 1;
+  const typedRows = rows.map((row, index) => row.toSpliced(column, 0, items[index]?.type ?? '-'));
+  return table(header.toSpliced(column, 0, 'TYPE'), typedRows, empty);
+}
+
 export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
   if (rows.length === 0) return `${empty}\n`;
   const lines = [header, ...rows].map((row) => row.map(oneLine));

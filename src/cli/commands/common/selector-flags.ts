@@ -13,6 +13,7 @@ const FLAGS = {
     'filter by phase; a comma-separated list of delayed, waiting, running, retrying, succeeded, failed, partially-failed, missed, cancelled, active, finished or owed (open failures)',
   ],
   since: ['--since <time>', 'start of the period: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339'],
+  type: ['--type <name>', 'filter by run type'],
   concurrencyKey: ['--concurrency-key <key>', 'filter by concurrency key'],
   header: ['--header <name=value>', 'filter by header'],
   key: ['--key <key>', 'filter by deduplication key'],
@@ -79,13 +80,14 @@ export function hasFilterBeyond(flags: SelectorFlags, ...names: readonly Filter[
 }
 
 /** Explains an empty selection, for the filters that are easily given the wrong kind of value. */
-export function noteNoMatch(session: Session, { key, node }: SelectorFlags): void {
+export function noteNoMatch(session: Session, { type, key, node }: SelectorFlags): void {
+  if (type !== undefined) session.note('types are case-sensitive: carillon run count --by type lists them');
   if (key !== undefined) session.note('here, --key matches only deduplication keys: try --concurrency-key');
   if (node !== undefined) session.note('carillon run count --by node shows the names that --node matches');
 }
 
 export function selectorQuery(flags: SelectorFlags): Query {
-  const { job, phase = [], since, until, key, batch, node, group, text, header: [header, second] = [] } = flags;
+  const { job, phase = [], since, until, type, key, batch, node, group, text, header: [header, second] = [] } = flags;
   // Keeping only the last one would select more runs than intended.
   if (second !== undefined) throw new CodedError('invalid', '--header can be given only once');
   const phases = [
@@ -94,7 +96,7 @@ export function selectorQuery(flags: SelectorFlags): Query {
   ].flat();
   return {
     ...definedFields({
-      ...{ job, key, header, batch, node, group, text },
+      ...{ job, type, key, header, batch, node, group, text },
       phase: phases.length === 0 ? undefined : phases.join(),
       since: since && pastTime('--since', since),
       until: until && pastTime('--until', until),

@@ -17,7 +17,7 @@ import { retrying } from '../../../client/retry.ts';
 import { SAMPLE_MAX } from '../../../client/scans.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
 import { AS_SCHEDULED, DRY_RUN, previewOfList, printPreview, retryQuery } from '../common/bulk-action.ts';
-import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
+import { oneLine, pastTime, relativeTime, tableWithTypes } from '../common/output.ts';
 import { everyItem } from '../common/pages.ts';
 import { answerOf, type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
@@ -26,6 +26,7 @@ interface FailureFlags extends ClientFlags {
   readonly group?: string;
   readonly since?: string;
   readonly until?: string;
+  readonly type?: string;
   readonly key?: string;
   readonly run?: string;
   readonly all?: boolean;
@@ -49,6 +50,7 @@ export function addQueueFailures(queue: Command): void {
     const reply = await session.ask({ operation: 'queue-failures', name, query });
     const found = answerOf(reply);
     const retries = await askIfSupported(session, { operation: 'queue-retrying', name, query });
+    for (const item of [...found.items, ...(retries?.items ?? [])]) requireType(item, flags);
     if (session.isJson) session.print(`${JSON.stringify({ ...found, retrying: retries })}\n`);
     else if (found.count === 0 && retries?.count) session.print(retryingText(retries).trimStart());
     else session.print(`${failuresText(found)}${retries === undefined ? '' : retryingText(retries)}`);
@@ -113,6 +115,7 @@ function withFilters(queue: Command, name: string, description: string): Command
     .option('--group <id>', 'only this error group, as shown by carillon queue failures')
     .option('--since <time>', 'only runs that failed after this time: 1h, 18:00 (time zone of the job) or RFC 3339')
     .option('--until <time>', 'only runs that failed by this time')
+    .option('--type <name>', 'only runs of this type')
     .option('--key <key>', 'only runs with this deduplication key or concurrency key')
     .option('--run <id>', 'only this run');
 }
@@ -121,18 +124,27 @@ function example(command: string): string {
   return `\nExamples:\n  carillon queue ${command} mail --since 1h\n  carillon queue ${command} mail --all`;
 }
 
-function filterQuery({ group, since, until, key, run }: FailureFlags): Readonly<Record<string, string>> {
+function filterQuery({ group, since, until, type, key, run }: FailureFlags): Readonly<Record<string, string>> {
   const times = { since: since && pastTime('--since', since), until: until && pastTime('--until', until) };
-  const query = definedFields({ group, ...times, key, run });
+  const query = definedFields({ group, ...times, type, key, run });
   const [empty] = Object.entries(query).find(([, value]) => value === '') ?? [];
   if (empty !== undefined) throw new CodedError('invalid', `--${empty} is empty`);
   return query;
 }
 
+/** An older server refuses a write with `type`, but its lists ignore the field. */
+function requireType<Item extends Pick<KeptFailure, 'type'>>(item: Item, { type }: FailureFlags): Item {
+  if (type === undefined || item.type === type) return item;
+  throw new CodedError('conflict', 'the server ignores --type: upgrade the cluster to 0.17');
+}
+
 function selection(operation: 'queue-retry' | 'queue-discard', name: string, flags: FailureFlags): ClientCall {
   const query = { ...filterQuery(flags), ...(flags.all === true ? { all: 'true' } : {}) };
   if (Object.keys(query).length > 0) return { operation, name, query: { ...query, ...retryQuery(flags) } };
-  throw new CodedError('invalid', 'select failed runs with --group, --since, --until, --key or --run, or pass --all');
+  throw new CodedError(
+    'invalid',
+    'select failed runs with --group, --since, --until, --type, --key or --run, or pass --all',
+  );
 }
 
 /** The list of kept failures takes the same filters as the action. */
@@ -153,11 +165,15 @@ async function preview(
     ...failure,
   });
   async function* checked(): AsyncIterable<Partial<ListedRun>> {
-    for await (const failure of everyItem(session, call({ check_retry: 'true' }))) yield asRun(failure);
+    for await (const failure of everyItem(session, call({ check_retry: 'true' })))
+      yield asRun(requireType(failure, flags));
   }
   if (action === 'retry') return printPreview(session, action, await previewOfList(checked()));
   const { count, items } = answerOf(await session.ask(call({ limit: String(SAMPLE_MAX) })));
-  return printPreview(session, action, { matched: count, sample: items.map(asRun) });
+  return printPreview(session, action, {
+    matched: count,
+    sample: items.map((item) => asRun(requireType(item, flags))),
+  });
 }
 
 async function settle<Answer extends RetriedFailures | DiscardedFailures>(
@@ -176,7 +192,9 @@ async function settle<Answer extends RetriedFailures | DiscardedFailures>(
 
 function failuresText({ job, count, groups, items }: KeptFailures): string {
   const nowMs = Date.now();
-  const byError = table(
+  const byError = tableWithTypes(
+    groups,
+    'GROUP',
     ['GROUP', 'RUNS', 'LAST', 'ERROR'],
     groups.map((group) => [group.id, String(group.count), relativeTime(group.last_at, nowMs), group.error]),
     `job ${job} keeps no matching failed runs`,
@@ -185,7 +203,7 @@ function failuresText({ job, count, groups, items }: KeptFailures): string {
   const rows = items.map(({ run, group, failed_at: at, key, concurrency_key: concurrencyKey, error }) => {
     return [run, group, relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
   });
-  const newest = table(['RUN', 'GROUP', 'FAILED', 'KEY', 'ERROR'], rows, '');
+  const newest = tableWithTypes(items, 'GROUP', ['RUN', 'GROUP', 'FAILED', 'KEY', 'ERROR'], rows, '');
   return `${byError}\n${newest}${count > items.length ? `and ${count - items.length} more\n` : ''}`;
 }
 
@@ -202,9 +220,9 @@ function retryingText({ total, count, groups, items, is_cut: isCut }: RetryingRu
   const rows = items.map(({ run, group, attempts, retry_at: at, key, concurrency_key: concurrencyKey, error }) => {
     return [run, group, String(attempts), relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
   });
-  const newest = table(['RUN', 'GROUP', 'ATTEMPTS', 'NEXT ATTEMPT', 'KEY', 'ERROR'], rows, '');
+  const newest = tableWithTypes(items, 'GROUP', ['RUN', 'GROUP', 'ATTEMPTS', 'NEXT ATTEMPT', 'KEY', 'ERROR'], rows, '');
   const more = count > items.length ? `and ${count - items.length} more\n` : '';
-  return `\n${table(['GROUP', 'RETRYING', 'LAST', 'ERROR'], byError, '')}\n${newest}${more}${cut}`;
+  return `\n${tableWithTypes(groups, 'GROUP', ['GROUP', 'RETRYING', 'LAST', 'ERROR'], byError, '')}\n${newest}${more}${cut}`;
 }
 
 function dropNotes({

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { shorten } from '../../../api/json.ts';
 import type { QueueSchedule } from '../../../api/queue-schedules/schemas.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
-import { oneLine, relativeTime, table } from '../common/output.ts';
+import { oneLine, relativeTime, tableWithTypes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import {
   answerOf,
@@ -34,10 +34,12 @@ export function addQueueSchedules(queue: Command): void {
     .option('--limit <n>', `maximum number of schedules (default: ${LIMIT})`);
   sessionAction<ListFlags>(list, async (session, { prefix, limit }, name) => {
     const call = { operation: 'queue-schedules', name, query: definedFields({ prefix }) } as const;
-    const { next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? LIMIT));
+    const { items, next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? LIMIT));
     const none = prefix ? 'no matching schedules' : 'there are no schedules: carillon queue schedule creates one';
     session.print(
-      session.isJson ? `${text}\n` : table(['KEY', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'PAYLOAD'], rowsOf(text), none),
+      session.isJson
+        ? `${text}\n`
+        : tableWithTypes(items, 'KEY', ['KEY', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'PAYLOAD'], rowsOf(text), none),
     );
     if (next !== null) noteMore(session, 'there are more; --prefix and --limit show them', limit);
     return 0;

@@ -19,7 +19,7 @@ export function addRunCount(run: Command): void {
     .description('count runs, optionally by customer, worker, error or another field')
     .option(
       '--by <field>',
-      'group by job, phase, hour, day, key, concurrency-key, schedule-key, batch, node, group, header:NAME or label:NAME',
+      'group by job, type, phase, hour, day, key, concurrency-key, schedule-key, batch, node, group, header:NAME or label:NAME',
     );
   addSelectorFlags(count)
     .option('--failed', 'only runs that were missed or failed on at least one node')

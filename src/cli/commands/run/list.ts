@@ -6,7 +6,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { describeRepair } from '../../../jobs/runs/work-state.ts';
-import { duration, oneLine, relativeTime, table } from '../common/output.ts';
+import { duration, oneLine, relativeTime, table, tableWithTypes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import {
@@ -96,7 +96,9 @@ function runTable(runs: readonly ListedRun[], nowMs: number): string {
     typeof run.took_ms === 'number' ? duration(run.took_ms) : '-',
     ...(hasRepairs ? [run.repair ? describeRepair(run.repair) : '-'] : []),
   ]);
-  return table(
+  return tableWithTypes(
+    runs,
+    'JOB',
     ['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK', ...(hasRepairs ? ['REPAIR'] : [])],
     rows,
     'no runs',
@@ -160,8 +162,13 @@ function stateOf({ outcome, reason, progress }: Execution): string {
   return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
 }
 
-function optionLines({ headers, attempt_timeout: timeout, retries }: WholeRun): string {
-  const options = { headers: headers && oneLine(writeJson(headers as JsonOut)), 'attempt timeout': timeout, retries };
+function optionLines({ type, headers, attempt_timeout: timeout, retries }: WholeRun): string {
+  const options = {
+    type,
+    headers: headers && oneLine(writeJson(headers as JsonOut)),
+    'attempt timeout': timeout,
+    retries,
+  };
   return Object.entries(options)
     .map(([name, value]) => (value === undefined ? '' : `${name} ${cellText(value)}\n`))
     .join('');

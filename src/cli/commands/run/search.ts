@@ -66,5 +66,5 @@ async function searchPages(session: Session, flags: SearchFlags, text: string): 
 function hitText({ run, field, attempt, excerpt: { before, match, after } }: SearchHit): string {
   const when = relativeTime(run.finished_at ?? run.created_at, Date.now());
   const where = `${field.replace('_', ' ')}${attempt === undefined ? '' : ` of attempt ${attempt}`}`;
-  return `${run.id}  ${run.job}  ${run.phase ?? run.state}  ${when}\n  ${where}: ${oneLine(before + match + after)}\n`;
+  return `${run.id}  ${run.job}${run.type === undefined ? '' : `  ${run.type}`}  ${run.phase ?? run.state}  ${when}\n  ${where}: ${oneLine(before + match + after)}\n`;
 }

@@ -1,4 +1,4 @@
-/** Counts a job's kept failures by error, so that listing the groups reads one row however many failures there are. */
+/** Counts a job's kept failures by error and type, so that listing the groups reads one row however many failures there are. */
 
 import type { Feature } from '../../../base/features.ts';
 import { hashKey } from '../../../jobs/ids.ts';
@@ -15,7 +15,7 @@ import type { RunRow } from '../model/run-row.ts';
 
 /** With this many groups, a new error is grouped without its line of output, which may differ for every run. */
 const DETAILED_GROUPS_MAX = 80;
-/** With this many groups, new errors share one more. */
+/** With this many groups, new errors share one more, whatever their type. */
 export const GROUPS_MAX = 100;
 export const OTHER_ERRORS = 'other errors';
 const ID_LENGTH = 8;
@@ -27,17 +27,32 @@ export function causeOfFailure(source: Source, run: RunRow, readsTraces = true):
   return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs });
 }
 
-/** The error of a run's last attempt, and the ID of the group to which that error belongs. */
-export function errorGroupOf(source: Source, run: RunRow): Readonly<Record<'group' | 'pattern' | 'error', string>> {
-  const cause = causeOfFailure(source, run);
-  const pattern = causePattern(cause, isEnabled(source, 'new-errors'));
-  return { group: hashKey(pattern).slice(0, ID_LENGTH), pattern, error: cause.error };
+export interface GroupedError {
+  /** The ID of the run's group, which depends on its error and its type. */
+  readonly group: string;
+  /** Depends only on the error, so that an outage that hits all types is one cause. Equals `group` without a type. */
+  readonly errorId: string;
+  readonly pattern: string;
+  readonly error: string;
 }
 
+/** The error of a run's last attempt, and the group to which that error belongs. */
+export function errorGroupOf(source: Source, run: RunRow): GroupedError {
+  const cause = causeOfFailure(source, run);
+  const pattern = causePattern(cause, isEnabled(source, 'new-errors'));
+  const [errorId, type] = [groupIdOf(pattern), run.options?.type];
+  return { group: type === undefined ? errorId : groupIdOf(pattern, type), errorId, pattern, error: cause.error };
+}
+
+export function groupIdOf(pattern: string, type?: string): string {
+  return hashKey(type === undefined ? pattern : `${type}\n${pattern}`).slice(0, ID_LENGTH);
+}
+
+/** Ignores the run's type, like `errorId`. */
 export function groupOfAttempt(state: State, run: RunRow, attempt: ExecutionRow): string {
   const readsLogs = hasFeature(state, 'structured-errors');
   const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt), { readsLogs });
-  return hashKey(causePattern(cause, true)).slice(0, ID_LENGTH);
+  return groupIdOf(causePattern(cause, true));
 }
 
 function isEnabled(source: Source, feature: Feature): boolean {
@@ -50,16 +65,17 @@ export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: R
   const groups = groupsOf(state, uid);
   const cause = causeOfFailure(state, run, hasFeature(state, 'exception-groups'));
   const isRefined = hasFeature(state, 'new-errors');
-  const ifAllowed = (pattern: string, max: number): string | undefined =>
-    groups.length < max || groups.some(({ error }) => error === pattern) ? pattern : undefined;
-  const error =
-    ifAllowed(causePattern(cause, isRefined), DETAILED_GROUPS_MAX) ??
-    ifAllowed(errorPattern(cause.ending, isRefined), GROUPS_MAX) ??
-    OTHER_ERRORS;
-  const known = groups.find((group) => group.error === error);
-  const { id = hashKey(error).slice(0, ID_LENGTH), count = 0, firstMs = loggedMs } = known ?? {};
+  const ifAllowed = (error: string, max: number): Pick<ErrorGroup, 'error' | 'type'> | undefined => {
+    const type = run.options?.type;
+    const isAllowed = groups.length < max || groups.some((group) => group.error === error && group.type === type);
+    return isAllowed ? { error, ...(type !== undefined && { type }) } : undefined;
+  };
+  const own = ifAllowed(causePattern(cause, isRefined), DETAILED_GROUPS_MAX) ??
+    ifAllowed(errorPattern(cause.ending, isRefined), GROUPS_MAX) ?? { error: OTHER_ERRORS };
+  const known = groups.find(({ error, type }) => error === own.error && type === own.type);
+  const { id = groupIdOf(own.error, own.type), count = 0, firstMs = loggedMs } = known ?? {};
   const others = groups.filter((group) => group !== known);
-  storeGroups(state, uid, [...others, { id, error, count: count + 1, firstMs, lastMs: loggedMs }]);
+  storeGroups(state, uid, [...others, { id, ...own, count: count + 1, firstMs, lastMs: loggedMs }]);
   return id;
 }
 

@@ -5,6 +5,7 @@
  *   failure/<uid>/<n>   oldestFailure ◄──► … ◄──► newestFailure ◄── a run fails
  */
 
+import { definedFields } from '../../../base/defined-fields.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
 import { CAUSE, hasOwnInput, isOwed, isProblem, isRequestedCause } from '../../../jobs/run.ts';
@@ -43,7 +44,8 @@ export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
   if (run.parents !== undefined && !ephemeral) return true;
   if (run.cause === CAUSE.event || run.retriesFailure === true) return true;
   const hasHeaders = run.options?.headers !== undefined && !isOnlyTrace(run.options.headers);
-  const hasInput = hasOwnInput(run.change) || (run.afterBatch ?? run.schedule) !== undefined || hasHeaders;
+  const hasInput =
+    hasOwnInput(run.change) || (run.afterBatch ?? run.schedule ?? run.options?.type) !== undefined || hasHeaders;
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }
 
@@ -64,7 +66,16 @@ export function addFailure(applying: ApplyContext, run: EndedRun, number: number
   const { failedRuns, interruptedRuns, oldestFailure, newestFailure: older } = statusRow(state, uid);
   const group = joinGroup(applying, uid, run);
   noteKeptError(state, uid, group);
-  const row = { type: 'failure', run: key, atMs: loggedMs, group, ...keysOfRun(run), older, newer: null } as const;
+  const row = {
+    type: 'failure',
+    run: key,
+    atMs: loggedMs,
+    group,
+    ...keysOfRun(run),
+    ...definedFields({ runType: run.options?.type }),
+    older,
+    newer: null,
+  } as const;
   const isInterrupted = isEndedByRestore(state, run);
   state.create(keys.failure(uid, number), isInterrupted ? { ...row, isInterrupted } : row);
   if (older !== null) patchFailure(state, uid, older, { newer: number });

@@ -55,11 +55,11 @@ function formerGroup(state: State, uid: string, group: string): string | undefin
   return undefined;
 }
 
-/** The group of the job's last failed run, if that problem is acknowledged. */
+/** The error ID of the job's last failed run, if that problem is acknowledged. */
 export function acknowledgedRunError(state: State, status: StatusRow): string | undefined {
   if (status.lastFailure === null || !isAcknowledged(state, status, 'failed-run')) return undefined;
   const run = findRun(state, status.lastFailure.run);
-  return run && errorGroupOf(state, run).group;
+  return run && errorGroupOf(state, run).errorId;
 }
 
 /** `before` is the `acknowledgedRunError` from before a run ended, whose end may have removed the earlier run. */

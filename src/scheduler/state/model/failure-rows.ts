@@ -11,6 +11,7 @@ export interface FailureRow {
   /** Copies from the run, so that a filter need not read payloads. */
   readonly key?: string;
   readonly concurrencyKey?: string;
+  readonly runType?: string;
   /** A restore or recovery ended the run, so the job's limits do not apply to it. */
   readonly isInterrupted?: true;
   /** The run has left the job's history, so it is deleted with this row. */
@@ -22,7 +23,7 @@ export interface FailureRow {
   readonly newer: number | null;
 }
 
-/** `errors/<uid>`: the job's kept failures, counted by error. Absent if there are none. */
+/** `errors/<uid>`: the job's kept failures, counted by error and type. Absent if there are none. */
 export interface ErrorsRow {
   readonly type: 'errors';
   readonly groups: readonly ErrorGroup[];
@@ -31,6 +32,8 @@ export interface ErrorsRow {
 export interface ErrorGroup {
   readonly id: string;
   readonly error: string;
+  /** The type of its runs. */
+  readonly type?: string;
   readonly count: number;
   readonly firstMs: number;
   readonly lastMs: number;

@@ -30,6 +30,7 @@ export interface IncidentWrite {
 }
 
 export interface RunError {
+  /** The `errorId` of `errorGroupOf`, which ignores the run's type. */
   readonly group: string;
   readonly error: string;
   readonly run: string;

@@ -33,14 +33,14 @@ const NONE: readonly string[] = [];
 /** Each retry of a workflow run adds a trigger. */
 const ALIASES_MAX = 4;
 
-/** `<ms>`, or `<ms>.<hash>` with overrides, headers or inputs. Defaults are included, since they may change. */
+/** `<ms>`, or `<ms>.<hash>` with overrides, headers, a type or inputs. Defaults are included, since they may change. */
 export function unitOfTime(source: IndexSource, uid: string, atMs: number, { change = {}, options }: Variant): string {
   const { inputValues, node, acceptedFor: _acceptedFor, scope: _scope, ...overrides } = change;
   const job = source.get(keys.job(uid))?.job;
   const inputs = asVariables({ ...defaultInputs(job?.inputs ?? null), ...inputValues });
   const headers = options?.headers === undefined || isOnlyTrace(options.headers) ? undefined : options.headers;
   const isWhole = node === undefined || job?.targets === 1 || onlyNodeOf(source, uid, atMs) === node;
-  return withHash(atMs, { overrides, inputs, headers, node: isWhole ? undefined : node });
+  return withHash(atMs, { overrides, inputs, headers, type: options?.type, node: isWhole ? undefined : node });
 }
 
 function onlyNodeOf(source: IndexSource, uid: string, atMs: number): string | undefined {

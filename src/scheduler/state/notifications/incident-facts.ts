@@ -4,7 +4,6 @@ import { isInMaintenance } from '../core/acknowledgements.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { RunError } from '../model/incident-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
 import { streakAfterFailure, streakAfterSuccess } from './failure-streak.ts';
@@ -12,12 +11,12 @@ import { QUIET_MS } from './incidents.ts';
 import { hasSubscribers, notificationStateOf, patchNotificationState } from './subscribers.ts';
 
 /** Reads a run's error, which only a job with subscribers pays for. */
-export type ErrorReader = (state: State, run: RunRow) => Omit<RunError, 'run'>;
+export type ErrorReader = (state: State, run: RunRow) => Readonly<Record<'errorId' | 'error', string>>;
 
 export function recordFailure({ state, loggedMs }: ApplyContext, row: JobRow, run: RunRow, errorOf: ErrorReader): void {
   if (!isRecorded(state, row)) return;
   const status = statusRow(state, row.uid);
-  const { group, error } = errorOf(state, run);
+  const { errorId: group, error } = errorOf(state, run);
   const streak = streakAfterFailure(status.told?.streak, {
     ...{ group, error, run: run.id, inRow: status.told?.failures ?? 1 },
     atMs: loggedMs,

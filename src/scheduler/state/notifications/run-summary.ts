@@ -23,6 +23,7 @@ export function summarizeRun(state: State, run: RunRow): RunSummary {
   const starts = all.flatMap(({ startedMs }) => startedMs ?? []);
   return {
     id,
+    ...(run.options?.type !== undefined && { type: run.options.type }),
     state: stateOf(run),
     scheduledAtMs,
     startedMs: starts.length === 0 ? null : Math.min(...starts),

@@ -39,10 +39,18 @@ export function deduplicate(
   // A started run has already read its payload. Events are gathered only during the delay.
   const isUpdatable = stateOf(run) === 'delayed' || (stateOf(run) === 'pending' && !isEvent);
   if (!isUpdatable || !canGather(applying.state, run, request.change)) return undefined;
-  const updated = updateRun(applying, job, run, request);
+  const updated = typeConflict(run, request) ?? updateRun(applying, job, run, request);
   if (typeof updated !== 'string') return updated;
   const message = `run ${run.id} cannot be updated: ${updated}; use on_same_key replace instead`;
   return { type: 'refused', code: 'conflict', message };
+}
+
+/** An update merges two requests, so a payload or input would reach the handler of another type. */
+function typeConflict({ options }: RunRow, { terms, change }: Duplicate): string | undefined {
+  const [own, wanted] = [options?.type, terms?.type];
+  if (own === wanted || (wanted ?? change) === undefined) return undefined;
+  const describe = (type: string | undefined): string => (type === undefined ? 'no type' : `the type ${type}`);
+  return `it has ${describe(own)}, but the request has ${describe(wanted)}`;
 }
 
 /** For a run without a running attempt. If the overrides cannot be merged, returns the reason. */
