@@ -68,6 +68,7 @@ function sizeRule(bytes) {
 function optionRule({ json, kind, excludes }) {
   const rules = {
     time: {},
+    retry: {},
     duration: { pattern: DURATION, ms: [kind.isPositive ? 1 : -Number.MAX_SAFE_INTEGER, ENQUEUE_DELAY_MS_MAX] },
     key: { bytes: RUN_KEY_BYTES_MAX },
     name: { exact: RUN_TYPE_PATTERN },

@@ -125,6 +125,6 @@ function paramRows(params) {
   return Object.entries(params).map(([name, param]) => [
     code('isMap' in param && name === 'metadata' ? 'metadata[name]=value' : name),
     fieldDescription(param),
-    'isMap' in param ? 'a map of strings' : param.allowed.replace(past.allowed, 'a [time expression](#api-operations)'),
+    param.allowed?.replace(past.allowed, 'a [time expression](#api-operations)') ?? 'a map of strings',
   ]);
 }

@@ -157,10 +157,15 @@ export function fieldDescription({ meaning, role }: Params[string]): string {
 
 const TEXTS = { type: 'object', additionalProperties: { type: 'string' } };
 
+function schemaOfField(param: Params[string]): object {
+  if ('schema' in param && param.schema !== undefined) return json(param.schema);
+  return 'isMap' in param ? TEXTS : { type: 'string' };
+}
+
 function fieldsSchema(fields: Params): Json {
   const properties = Object.entries(fields).map(([name, param]) => [
     name,
-    { ...('isMap' in param ? TEXTS : json(param.schema ?? { type: 'string' })), description: fieldDescription(param) },
+    { ...schemaOfField(param), description: fieldDescription(param) },
   ]);
   return { type: 'object', properties: Object.fromEntries(properties) };
 }

@@ -1,8 +1,9 @@
 /** The definition of one API operation (routes, role, parameters, response), and parameters that several share. */
 
-import type { Shape } from '../base/json/shape.ts';
+import type { Schema, Shape } from '../base/json/shape.ts';
 import type { Role } from '../jobs/role.ts';
 import { ENQUEUE_OPTIONS, type EnqueueField, type OptionKind } from '../jobs/runs/enqueue-options.ts';
+import { retryParts } from '../jobs/runs/retry.ts';
 import {
   anyWord,
   durationUpToDay,
@@ -33,6 +34,12 @@ interface Privilege {
 export interface MapParam extends Privilege {
   readonly meaning: string;
   readonly isMap: true;
+}
+
+/** An object field of a request body, whose members have types of their own. */
+export interface ObjectParam extends MapParam {
+  readonly allowed: string;
+  readonly schema: Schema;
 }
 
 export type Params = Readonly<Record<string, Param | MapParam>>;
@@ -128,11 +135,23 @@ export const START_PARAMS = {
 export const ENQUEUE_PARAMS = Object.fromEntries(
   Object.values(ENQUEUE_OPTIONS).map(({ json, kind, meaning }) => [
     json,
-    kind.type === 'map' ? { isMap: true, meaning } : param(parserOf(kind), meaning),
+    kind.type === 'map' || kind.type === 'retry'
+      ? {
+          isMap: true,
+          meaning,
+          ...(kind.type === 'retry' && { allowed: 'an object', schema: retryParts.shape.schema }),
+        }
+      : param(parserOf(kind), meaning),
   ]),
-) as { readonly [Field in EnqueueField]: Field extends EnqueueField<'map'> ? MapParam : Param<string | number> };
+) as {
+  readonly [Field in EnqueueField]: Field extends EnqueueField<'map'>
+    ? MapParam
+    : Field extends EnqueueField<'retry'>
+      ? ObjectParam
+      : Param<string | number>;
+};
 
-function parserOf(kind: Exclude<OptionKind, { readonly type: 'map' }>): QueryParser<string | number> {
+function parserOf(kind: Exclude<OptionKind, { readonly type: 'map' | 'retry' }>): QueryParser<string | number> {
   switch (kind.type) {
     // A time is resolved later, in the job's time zone.
     case 'time':

@@ -11,6 +11,7 @@ import type { ApiRequest } from './request.ts';
 
 /** By operation, the body's list whose items have enqueue options. */
 const LISTS: Readonly<Record<string, string>> = { 'run-many': 'runs', enqueue: 'runs', 'queue-schedule': 'schedules' };
+const RETRY_DURATIONS = new Map(['delay', 'max_delay'].map((part) => [`retry.${part}`, part]));
 const ENQUEUE_DURATIONS = durationsIn(ENQUEUE_PARAMS);
 const DURATIONS = new Map<string, { readonly query: readonly string[]; readonly fields: readonly string[] }>(
   OPERATION_ENTRIES.map(([name, { query, fields }]) => [
@@ -39,7 +40,7 @@ function warningsIn(items: readonly unknown[], names: readonly string[]): readon
   const warnings: string[] = [];
   for (const name of names)
     for (const item of items) {
-      const value = isJsonMap(item) ? item[name] : undefined;
+      const value = valueAt(item, name);
       // Of a repeated query field, the first value counts.
       const [warning] = value === undefined ? [] : monthWarnings(name, Array.isArray(value) ? value[0] : value);
       if (warning === undefined) continue;
@@ -49,6 +50,14 @@ function warningsIn(items: readonly unknown[], names: readonly string[]): readon
   return warnings;
 }
 
+function valueAt(item: unknown, name: string): unknown {
+  if (!isJsonMap(item)) return undefined;
+  const part = RETRY_DURATIONS.get(name);
+  return part === undefined ? item[name] : valueAt(item['retry'], part);
+}
+
 function durationsIn(params: Params = {}): readonly string[] {
-  return Object.entries(params).flatMap(([name, param]) => ('hasDuration' in param ? [name] : []));
+  return Object.entries(params).flatMap(([name, param]) =>
+    param === ENQUEUE_PARAMS.retry ? [...RETRY_DURATIONS.keys()] : 'hasDuration' in param ? [name] : [],
+  );
 }

@@ -8,6 +8,7 @@ import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
 import { isFinished, nameOfCause, type RunOverrides } from '../jobs/run.ts';
 import { KEPT_OPTIONS } from '../jobs/runs/enqueue-options.ts';
+import { retryParts } from '../jobs/runs/retry.ts';
 import { optionsOfRun, withExecutor } from '../jobs/runs/payload-options.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import { unescapeKey } from '../jobs/runs/repeat-key.ts';
@@ -98,6 +99,7 @@ export function writeRun(view: RunView) {
 export function writeRunOptions({ options = {} }: Pick<RunView, 'options'>): Readonly<Record<string, JsonOut>> {
   const fields = KEPT_OPTIONS.map(([name, { json, kind }]) => {
     const value = options[name];
+    if (kind.type === 'retry') return [json, options.retry && retryParts.write(options.retry)];
     return [json, kind.type === 'duration' && typeof value === 'number' ? formatDuration(value) : value];
   });
   return Object.fromEntries(fields);

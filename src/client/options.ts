@@ -32,6 +32,8 @@ export interface RunOptions {
   readonly attempt_timeout?: Duration | undefined;
   /** Replaces the job's `retries`. */
   readonly retries?: number | undefined;
+  /** Each part replaces that part of the job's `retry`. */
+  readonly retry?: RetryOptions | undefined;
   /** Metadata for the handler, such as a tenant or trace ID. */
   readonly headers?: Labels;
   /** The type of work, such as `thumbnail`. A worker that declares types gets only runs of those types. */

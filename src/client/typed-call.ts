@@ -1,6 +1,6 @@
 /** Derives each operation's request and response types from the operations table, and serializes requests. */
 
-import type { MapParam, OperationDefinition } from '../api/operation-definition.ts';
+import type { MapParam, ObjectParam, OperationDefinition } from '../api/operation-definition.ts';
 import { COMMON_QUERY, OPERATIONS, type OperationName } from '../api/operation-table.ts';
 import { rejectEmptySelectors, SELECTORS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
@@ -37,7 +37,13 @@ type QueryOf<Name extends OperationName> = (Rows[Name] extends { readonly query:
 export type BodyOf<Name extends OperationName> = Rows[Name] extends { readonly body: infer Body }
   ? ValueOf<Body>
   : Rows[Name] extends { readonly fields: infer Fields }
-    ? { readonly [Key in keyof Fields]?: Fields[Key] extends MapParam ? Labels : unknown }
+    ? {
+        readonly [Key in keyof Fields]?: Fields[Key] extends ObjectParam
+          ? unknown
+          : Fields[Key] extends MapParam
+            ? Labels
+            : unknown;
+      }
     : never;
 
 type WrittenQuery<Name extends OperationName> = {

@@ -1,6 +1,6 @@
 import type { ReasonCode } from '../jobs/execution.ts';
 import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED } from '../jobs/execution.ts';
-import { capRetryDelayMs, RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
+import { capRetryDelayMs, delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {
@@ -15,6 +15,10 @@ export class AttemptFailure extends Error {
   readonly how: 'failed' | 'lost' | 'held' | 'snoozed';
   readonly retryInMs: RetryHint | undefined;
   readonly reasonCode: ReasonCode;
+  /** `retryInMs` replaces the backoff, instead of being its minimum. */
+  declare readonly isExact?: true;
+  /** How the delay differs from what the job's code may have meant. The caller writes them to the output. */
+  declare readonly warnings?: readonly string[];
 
   constructor(
     reason: string,
@@ -42,19 +46,29 @@ export function failureReason(text: string): string {
   return String(text).trim().slice(0, REASON_CHARACTERS_MAX) || 'failed';
 }
 
+/** Keeps the whole of a reason that is too long, for job code that may not have written it to its output. */
+export function reasonWarnings(reason: unknown): readonly string[] {
+  if (typeof reason !== 'string' || reason.length <= REASON_CHARACTERS_MAX) return [];
+  return [`the error is shortened to ${REASON_CHARACTERS_MAX} characters; in full: ${reason}`];
+}
+
 export interface FailOptions {
-  /** `false` prevents retries; a duration such as `5m`, or milliseconds, sets the retry delay. Default: the job's retry policy. */
+  /** `false` prevents retries; a duration such as `5m`, or milliseconds, is the minimum retry delay. Default: the retry policy. */
   readonly retry?: false | string | number;
+  /** The retry follows after exactly the duration `retry`, whatever the backoff and jitter. Only for workers. */
+  readonly exact?: boolean;
 }
 
 /** Implements `fail()`, with which job code fails its attempt deliberately. */
-export function failWork(reason: string, { retry }: FailOptions = {}): never {
+export function failWork(reason: string, { retry, exact }: FailOptions = {}): never {
   const retryInMs = readDelay(retry);
   if (retry !== undefined && retryInMs === undefined) {
     throw new TypeError(`fail(): retry must be ${RETRY_HINT_SYNTAX}, not ${JSON.stringify(retry)}`);
   }
+  if (exact && typeof retryInMs !== 'number') throw new TypeError('fail(): exact requires a duration in retry');
   const text = String(reason).trim();
-  throw new AttemptFailure(failureReason(text), text, null, 'failed', retryInMs);
+  const failure = new AttemptFailure(failureReason(text), text, null, 'failed', retryInMs);
+  throw Object.assign(withWarnings(failure, delayWarnings('retry', retry)), exact ? { isExact: true } : null);
 }
 
 /** Implements `snooze()`, with which job code ends its attempt and runs again later without using up a retry. */
@@ -63,7 +77,16 @@ export function snoozeWork(delay: string | number): never {
   if (typeof retryInMs !== 'number') {
     throw new TypeError(`snooze(): the delay must be a duration such as 5m, not ${JSON.stringify(delay)}`);
   }
-  throw new AttemptFailure(SNOOZED, '', null, 'snoozed', retryInMs);
+  throw withWarnings(new AttemptFailure(SNOOZED, '', null, 'snoozed', retryInMs), delayWarnings('snooze', delay));
+}
+
+function withWarnings(failure: AttemptFailure, warnings: readonly string[]): AttemptFailure {
+  return warnings.length === 0 ? failure : Object.assign(failure, { warnings });
+}
+
+/** Formats warnings for an attempt's output. */
+export function warningLines(warnings: readonly string[] = []): string {
+  return warnings.map((warning) => `carillon: ${warning}\n`).join('');
 }
 
 function readDelay(delay: unknown): RetryHint | undefined {

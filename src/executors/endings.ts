@@ -47,7 +47,7 @@ export function endingOf(
   end: Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>,
   mask: Mask = NO_MASK,
 ): Ending {
-  const { outcome, reason, result = null, exitCode = null, signal = null, retryInMs, excuse } = end;
+  const { outcome, reason, result = null, exitCode = null, signal = null, retryInMs, isExact, excuse } = end;
   // Job code may have chosen the text of a failure, so no code must be inferred from it.
   const { reasonCode = outcome === 'failed' && reason !== '' ? 'other' : undefined } = end;
   const ending = {
@@ -59,7 +59,7 @@ export function endingOf(
     output: tail.read(),
     outputBytes: tail.totalBytes,
   };
-  return Object.assign(ending, definedFields({ reasonCode, retryInMs, excuse }));
+  return Object.assign(ending, definedFields({ reasonCode, retryInMs, isExact, excuse }));
 }
 
 const NO_MASK = new Mask([]);

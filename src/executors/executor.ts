@@ -116,6 +116,7 @@ export interface Ending {
   /** JSON text of at most 1 MiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
   readonly retryInMs?: RetryHint;
+  readonly isExact?: true;
   readonly excuse?: Excuse;
   /** The last bytes of stdout and stderr, interleaved. */
   readonly output: Uint8Array;

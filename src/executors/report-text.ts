@@ -12,8 +12,8 @@ import { isJson } from '../base/text/decode.ts';
 import { nearestName } from '../base/text/nearest-name.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
-import { readRetryHint } from '../jobs/runs/retry.ts';
-import { AttemptFailure } from './attempt-failure.ts';
+import { delayWarnings, readRetryHint } from '../jobs/runs/retry.ts';
+import { AttemptFailure, reasonWarnings, warningLines } from './attempt-failure.ts';
 import type { Ending } from './executor.ts';
 import { keepRawResult, keepResult, RawJsonResult } from './result-limits.ts';
 
@@ -74,12 +74,13 @@ function reportedResult({ result }: Report) {
 function reportedFailure({ error = '', retry }: Report) {
   const retryInMs = readRetryHint(retry);
   const isUnclear = retry !== undefined && retryInMs === undefined;
+  const warnings = isUnclear ? [`retry=${retry} is ignored: it must be no, or a duration such as 5m`] : [];
   return {
     reported: {
       ...(error === '' ? {} : { reason: error.slice(0, REASON_CHARACTERS_MAX) }),
       ...(retryInMs === undefined ? {} : { retryInMs }),
     },
-    note: isUnclear ? `carillon: retry=${retry} is ignored: it must be no, or a duration such as 5m\n` : '',
+    note: warningLines([...warnings, ...delayWarnings('retry', retry), ...reasonWarnings(error)]),
   };
 }
 

@@ -4,6 +4,7 @@ import type { OutputPart } from './executor.ts';
 
 /** Chunks are merged beyond this count, so that many small writes do not cost one object each. */
 const CHUNKS_MAX = 256;
+const NEWLINE = 0x0a;
 const NO_BYTES = Buffer.alloc(0);
 
 /** The tail of an output: keeps its last `bytesMax` bytes and counts the total. Old data is dropped in chunks. */
@@ -24,6 +25,10 @@ export class Tail {
   /** Includes discarded bytes. */
   get totalBytes(): number {
     return this.#totalBytes;
+  }
+
+  get isMidLine(): boolean {
+    return (this.#chunks.at(-1)?.at(-1) ?? NEWLINE) !== NEWLINE;
   }
 
   /** Keeps a reference: the caller must not change the bytes afterwards. */

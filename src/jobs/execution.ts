@@ -77,6 +77,8 @@ export interface Finish {
   readonly resultParts?: number;
   /** What the job's code asked for about a retry. */
   readonly retryInMs?: RetryHint;
+  /** `retryInMs` replaces the backoff, instead of being its minimum. Only from workers, from feature level 17. */
+  readonly isExact?: true;
   readonly excuse?: Excuse;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;

@@ -26,7 +26,7 @@ export function jobFields({ random, name, id, duration, time }: Pools): FieldGen
     tags: () => ({ role: one(...NODES) }),
     metadata: () => ({ team: name() }),
     retries: () => one(1, 3),
-    retry: () => ({ delay: one('0s', '1s', '11m'), node: one('same', 'other', 'any') }),
+    retry: () => ({ delay: one('0s', '1s', '11m'), node: one('same', 'other', 'any'), jitter: one(0, 0.5) }),
     on_lost: () => 'retry',
     ephemeral: () => true,
     starts_at: () => time(pick(random, [-1, 1]) * MINUTE_MS),
@@ -77,6 +77,7 @@ export function runOptions({ random, id, duration, time }: Pools): FieldGenerato
     payload: () => one('a', 'b'),
     attempt_timeout: () => duration(),
     retries: () => one(0, 2),
+    retry: () => one({ on: ['lost'] }, { delay: duration(), jitter: 1 }, {}),
     headers: () => ({ [pick(random, ['tenant', 'constructor', 'traceparent'])]: id() }),
   };
 }

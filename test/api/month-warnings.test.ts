@@ -104,6 +104,10 @@ test('every duration of an enqueue request warns about 3M, once for a whole list
     for (const body of [{ runs }, runs])
       assert.equal(warningOf(await call('POST', '/v1/jobs/a/runs', body)).match(/minutes, not/g)?.length, 1, json);
   }
+  assert.match(
+    warningOf(await call('POST', '/v1/jobs/a/run?wait=false', { retry: { delay: '3M' } })),
+    /3M in retry.delay/,
+  );
   const harmless = { key: '3M', payload: { delay: '3M' } };
   assert.doesNotMatch(warningOf(await call('POST', '/v1/jobs/a/run?wait=false', harmless)), WARNING);
 });

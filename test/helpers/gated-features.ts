@@ -19,6 +19,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['job-descriptions', { description: 'Sends the invoices.' }],
   ['nats-streams', { nats_stream: 'ORDERS' }],
   ['overlapping-subjects', { nats_subjects: ['orders.*', 'orders.new'] }],
+  ['run-policies', { retry: { delay: '1s', factor: 2, max_delay: '30s', on: ['failed'], node: 'any', jitter: 0.5 } }],
   ['stream-ranges', { nats_subjects: ['files.new'], nats_encoding: 'base64' }],
 ];
 
@@ -47,6 +48,8 @@ export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: 
   ['problem-acknowledgements', 'job acknowledge mail --kind unretried-failures', /no problem of the kind/],
   ['queue-history', 'queue history mail', /mail from/],
   ['queue-schedules', 'queue schedule mail plain --schedule @yearly', /is created/],
+  ['run-policies', 'queue enqueue mail --retry on=lost --delay 1h', /^\S+\n$/],
+  ['run-policies', 'queue schedule mail spread --schedule @yearly --retry jitter=0.5', /is created/],
   ['run-repairs', 'run now --job mail --delayed', /no matching delayed/],
   ['run-search', 'run count --job mail', /^0\n/],
   ['run-types', 'queue schedule mail typed --schedule @yearly --type digest', /is created/],

@@ -16,6 +16,13 @@ const put = (name: string, fields: Partial<JobOptions>) =>
 before(async () => {
   const functions = await temporaryDirectory();
   await writeFile(join(functions, 'headers.mjs'), 'export default (input, { headers }) => headers;');
+  await writeFile(
+    join(functions, 'late.mjs'),
+    `export default (input, { progress, fail }) => {
+      for (const stage of [1, 2]) progress({ stage });
+      fail('busy', { retry: '2d', exact: true });
+    };`,
+  );
   node = await startDevNode({ args: ['--functions-dir', functions] });
   carillon = await connect(node.url);
 });
@@ -34,6 +41,7 @@ test("a command and a function receive a run's headers unchanged", async () => {
 test('per-run timeout and retries options take effect, and a manual retry of the run keeps its options', async () => {
   await put('slow', { command: 'sleep 60', retry: { delay: '10ms' } });
   const flags = ['--attempt-timeout', '100ms', '--retries', '1', '--header', 'a=b', '--no-wait'];
+  flags.push('--retry', 'jitter=0.5', '--retry', 'on=timed-out,lost');
 
   const first = await carillon.wait((await node.cli('job', 'run', 'slow', ...flags)).out.trim());
   const { items } = await carillon.call('run-again', { query: { job: 'slow' } });
@@ -41,15 +49,32 @@ test('per-run timeout and retries options take effect, and a manual retry of the
 
   assert.match(
     (await node.cli('run', 'show', first.id)).out,
-    /\nheaders \{"a":"b"\}\nattempt timeout 100ms\nretries 1\n/,
+    /\nheaders \{"a":"b"\}\nattempt timeout 100ms\nretries 1\nretry on=timed-out,lost jitter=0.5\n/,
   );
   for (const run of [first, replay]) {
+    assert.deepEqual(run.retry, { on: ['timed-out', 'lost'], jitter: 0.5 });
     assert.deepEqual([run.phase, run.attempt_timeout, run.retries, run.headers], ['failed', '100ms', 1, { a: 'b' }]);
     assert.deepEqual(
       run.executions.map(({ reason_code: code }) => code),
       ['time-limit', 'time-limit'],
     );
   }
+});
+
+test("a function's or a command's output says what was shortened or ignored", async () => {
+  await put('late', { executor: 'function', executor_config: { module: 'late.mjs' } });
+  await put('report', { command: 'echo retry=2d > "$CARILLON_REPORT"; exit 1' });
+
+  const [late, report] = await Promise.all(['late', 'report'].map((name) => node.cli('job', 'run', name)));
+
+  const capped = 'carillon: the retry delay of 2d is shortened to its limit of one day';
+  assert.deepEqual(late?.out.trim().split('\n'), [
+    'carillon: the percentage of the progress is ignored: it must be a number from 0 to 100',
+    'busy',
+    capped,
+    'carillon: exact is ignored: only workers support it, so retry is the minimum delay',
+  ]);
+  assert.equal(report?.out.trim(), capped);
 });
 
 test('a backfill can have headers', async () => {

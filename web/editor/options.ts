@@ -68,6 +68,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'notify.slower_than': 'a run that takes longer is reported as slow',
   'retry.delay': 'the wait before the first retry',
   'retry.factor': 'exponential backoff: each wait is this many times as long as the last',
+  'retry.jitter': 'spreads retries: each wait is shortened by a random fraction up to this one',
   'retry.max_delay': 'the longest wait between attempts',
   'retry.node': 'the node that runs a retry',
   'retry.on': 'the outcomes that are retried',
@@ -76,7 +77,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
 };
 
 const PART_DEFAULTS: Document = {
-  retry: retryPolicy.write(DEFAULT_RETRY),
+  retry: retryPolicy.write({ ...DEFAULT_RETRY, jitter: 0 }),
   clock_change: { missing: 'skip', repeated: 'twice' },
   notify: { after: 1 },
 };

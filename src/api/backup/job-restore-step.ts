@@ -103,6 +103,12 @@ const BATCH = shapeOf<Required<RestoredRun>['afterBatch']>({
   ...{ succeeded: INTEGER, failed: INTEGER, cancelled: INTEGER, missed: INTEGER, refused: INTEGER },
 });
 
+const RETRY = shapeOf<Required<RunOptions>['retry']>({
+  ...{ delayMs: optional(NUMBER), factor: optional(NUMBER), maxDelayMs: optional(NUMBER), jitter: optional(NUMBER) },
+  on: optional(listOf(word(['failed', 'timed-out', 'lost']))),
+  node: optional(word(['same', 'other', 'any'])),
+});
+
 const RUN = shapeOf<RestoredRun>({
   phase: word(['waiting', 'delayed', 'failed', 'partially-failed', 'missed']),
   cause: word([CAUSE.hand, CAUSE.event, CAUSE.backfill]),
@@ -117,6 +123,7 @@ const RUN = shapeOf<RestoredRun>({
       retries: optional(INTEGER),
       headers: optional(mapOf(TEXT)),
       type: optional(TEXT),
+      retry: optional(RETRY),
     }),
   ),
   priority: optional(INTEGER),

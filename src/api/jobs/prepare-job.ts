@@ -93,6 +93,7 @@ export async function prepareJob(
   if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(context, job);
   // Older servers would run the job without an approval, or never run the cleanup.
   if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));
+  if (job.retry?.jitter !== undefined) await requireFeatureLevel(context, 'retry.jitter', levelOf('run-policies'));
   if (triggersOf(job).ends.includes('always'))
     await requireFeatureLevel(context, "'always' in after", levelOf('always-steps'));
   if (job.notify?.on?.includes('attention'))

@@ -1,6 +1,7 @@
 /** The shapes of a queue's schedules. Their fields are those of jobs and of enqueue requests. */
 import {
   anything,
+  as,
   bool,
   integer,
   listOf,
@@ -15,6 +16,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { ENQUEUE_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
+import { retryParts } from '../../jobs/runs/retry.ts';
 import { JOB_DOCUMENT, type JobDocument } from '../job-schemas.ts';
 
 /** In one request or page. */
@@ -44,6 +46,7 @@ export const RUN_TERMS = {
   attempt_timeout: optional(text(ENQUEUE_OPTIONS.timeoutMs.meaning)),
   retries: optional(integer(ENQUEUE_OPTIONS.retries.meaning)),
   type: optional(text(ENQUEUE_OPTIONS.type.meaning)),
+  retry: optional(as(retryParts.shape, ENQUEUE_OPTIONS.retry.meaning)),
 };
 
 export const INHERIT_MEANING =

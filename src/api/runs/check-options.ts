@@ -1,8 +1,8 @@
 /** Checks of enqueue options that a parser of single values cannot make. */
-import { CodedError } from '../../base/errors.ts';
+import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
-import { fullJob, type Job, type Json } from '../../jobs/job.ts';
+import { forbidsOverlap, fullJob, type Job, type Json, queuesAllRuns } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import {
   ENQUEUE_OPTIONS,
@@ -10,24 +10,51 @@ import {
   type EnqueueOptions,
   type OptionKind,
 } from '../../jobs/runs/enqueue-options.ts';
+import { checkDelays, DEFAULT_RETRY, type RetryPolicy, retryParts } from '../../jobs/runs/retry.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { insufficientRole } from '../access/authorize.ts';
 import { coversLimit } from '../access/scope.ts';
+import { shorten, shortenValue } from '../json.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../request.ts';
 
-/** A longer attempt holds a slot and the job's concurrency limits, so it needs the rights to edit the job. */
-export function authorizeOptions(rights: ApiRequest['rights'], job: Job, { timeoutMs }: EnqueueOptions): void {
-  if (rights === undefined || timeoutMs === undefined) return;
-  const limitMs = timeLimitMs(fullJob(job)) || Number.POSITIVE_INFINITY;
-  if (timeoutMs <= limitMs) return;
-  const what = `an attempt_timeout above the job's ${formatDuration(limitMs)}`;
+/** A run that would hold a slot or a limit, or block its job, for longer needs the rights to edit the job. */
+export function authorizeOptions(rights: ApiRequest['rights'], job: Job, { timeoutMs, retry }: EnqueueOptions): void {
+  if (rights === undefined || (timeoutMs ?? retry) === undefined) return;
+  const what = longerAttempt(fullJob(job), timeoutMs) ?? longerBackoff(fullJob(job), retry);
+  if (what === undefined) return;
   if (!isAtLeast(rights.role, 'operator')) throw insufficientRole(rights, what, 'operator');
   const scope = rights.token?.value.limits;
   const foreign = scope && Object.keys(job.limits ?? {}).find((name) => !coversLimit(scope, name));
   if (foreign !== undefined)
     throw new CodedError('forbidden', `${what} needs a token that may use the limit ${foreign}`);
+}
+
+function longerAttempt(job: Job, timeoutMs = 0): string | undefined {
+  const limitMs = timeLimitMs(job) || Number.POSITIVE_INFINITY;
+  return timeoutMs > limitMs ? `an attempt_timeout above the job's ${formatDuration(limitMs)}` : undefined;
+}
+
+function longerBackoff(job: Job, { delayMs = 0, maxDelayMs = delayMs }: Partial<RetryPolicy> = {}): string | undefined {
+  const keepsUnits = job.limits !== null && job.releaseLimits !== 'after-attempt';
+  const limitMs = (job.retry ?? DEFAULT_RETRY).maxDelayMs;
+  if (maxDelayMs <= limitMs || !(keepsUnits || forbidsOverlap(job) || queuesAllRuns(job))) return undefined;
+  return `a retry delay above the job's ${formatDuration(limitMs)}, during which other runs wait,`;
+}
+
+/** Returns undefined for an object without parts. */
+export function readRetryParts(given: Json): EnqueueOptions['retry'] {
+  const faults: ValidationError[] = [];
+  const parts = retryParts.read(given, 'retry', faults);
+  faults.push(...checkDelays('retry', parts ?? {}));
+  if (faults.length === 0) return parts;
+  const shown = faults.slice(0, VALIDATION_ERRORS_MAX);
+  throw invalid(
+    '',
+    shown.map((fault) => ({ ...fault, field: shorten(fault.field, 60), value: shortenValue(fault.value as Json) })),
+  );
 }
 
 const GATED_OPTIONS = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).flatMap(([name, { json, feature }]) =>

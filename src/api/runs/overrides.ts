@@ -30,7 +30,7 @@ import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField, readFields, readFutureTime } from '../query.ts';
 import type { ApiRequest } from '../request.ts';
-import { authorizeOptions, checkMap } from './check-options.ts';
+import { authorizeOptions, checkMap, readRetryParts } from './check-options.ts';
 import { bytesOfValue } from './store-payload.ts';
 
 export type RequestFields = Readonly<Record<string, Json>>;
@@ -203,8 +203,9 @@ export function readEnqueueOptions(
   job: Job,
   rights?: ApiRequest['rights'],
 ): EnqueueOptions {
-  const given: Record<string, Json | undefined> = readFields(ENQUEUE_PARAMS, wanted);
-  for (const { json, kind } of Object.values(ENQUEUE_OPTIONS)) if (kind.type === 'map') given[json] = wanted[json];
+  const given: Record<string, unknown> = readFields(ENQUEUE_PARAMS, wanted);
+  given['headers'] = wanted['headers'];
+  given['retry'] = wanted['retry'] === undefined ? undefined : readRetryParts(wanted['retry']);
   const options = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filter(([, { json }]) => given[json] !== undefined);
   for (const [, { json, excludes }] of options)
     if (excludes !== undefined && given[excludes] !== undefined)

@@ -18,6 +18,7 @@ import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
+import { retryParts } from '../../jobs/runs/retry.ts';
 import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 
@@ -134,6 +135,7 @@ const OPTION_SHAPES = {
   duration: optional(text()),
   number: optional(integer()),
   map: optional(mapOf(text())),
+  retry: optional(retryParts.shape),
 };
 const OPTION_FIELDS = Object.fromEntries(
   KEPT_OPTIONS.map(([, { json, kind }]) => [

@@ -39,6 +39,7 @@ const RUN_OF_WORKER = object(
     result_omitted: optional(bool('`true`: the handler returned a result that the worker cannot send')),
     error: optional(text('a short failure reason')),
     retry: optional(anything('`false`: do not retry; a duration such as `5m`: the minimum delay before the retry')),
+    exact: optional(bool('`true`: the duration in `retry` is the delay, whatever the backoff and jitter')),
     snooze: optional(text('with `ended`: run again after this duration, without using up a retry')),
     hand_back: optional(HAND_BACK),
   },

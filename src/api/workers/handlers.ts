@@ -22,6 +22,7 @@ import {
   withWarnings,
 } from '../request.ts';
 import { readResult } from '../view-json.ts';
+import { requireExactDelays } from './exact-delays.ts';
 import { readHeartbeat, readWorkerCall } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
 
@@ -30,6 +31,7 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
   const workers = workersOf(context);
   const call = { ...readWorkerCall(body), id: context.makeRequestId() };
   if (call.types !== undefined) await requireTypes(context);
+  requireExactDelays(context, call);
   const jobs = await ServedJobs.of(context.backend, call);
   const send = (sent: WorkerCall) => awaitWork(context, sent, jobs);
   try {

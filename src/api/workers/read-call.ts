@@ -6,6 +6,7 @@ import type { ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
+import { reasonWarnings } from '../../executors/attempt-failure.ts';
 import { keepRawResult } from '../../executors/result-limits.ts';
 import type { StreamLine } from '../../executors/workers/stream-messages.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
@@ -13,8 +14,8 @@ import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX, WORKER_SLOTS_MAX } from '../../jobs/placement/queue-shares.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
-import { progressOf } from '../../jobs/runs/progress.ts';
-import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
+import { progressOf, progressWarnings } from '../../jobs/runs/progress.ts';
+import { delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
 import { parseDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { SaveCheckpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
@@ -220,20 +221,41 @@ function readRun(run: Document, written: () => string, field: string, wrong: Wro
   if (!isId(execution)) wrong(`${field}.execution`, execution, 'the attempt');
   if (typeof output !== 'string') wrong(`${field}.output`, output, 'a string');
   const { percent, text } = documentOf(progress);
+  const warnings = warningsOf(run);
   return {
     execution: typeof execution === 'string' ? execution : '',
     output: typeof output === 'string' ? output : '',
     progress: progress === undefined || progress === null ? null : progressOf(percent, text),
     end: ended === true ? readEnd(run, written, field, wrong) : null,
+    ...(warnings !== undefined && warnings.length > 0 && { warnings }),
   };
 }
 
-function readEnd(
-  { result, error = null, retry, snooze = null, hand_back: handBack = null, result_omitted: isOmitted }: Document,
-  written: () => string,
-  field: string,
-  wrong: Wrong,
-): WorkerEnd {
+/** Returns what is shortened or ignored in the report of an attempt. */
+function warningsOf({
+  progress = null,
+  ended,
+  error = null,
+  retry = null,
+  snooze = null,
+}: Document): string[] | undefined {
+  if ((progress ?? error ?? retry ?? snooze) === null) return undefined;
+  const { percent, text } = documentOf(progress);
+  const warnings = [...progressWarnings(percent, text)];
+  if (progress !== null && (!isJsonMap(progress) || Object.keys(progress).some(isUnknownInProgress)))
+    warnings.push('progress must be an object with percent and text: anything else is ignored');
+  if (ended !== true) return warnings;
+  if (snooze !== null) return [...warnings, ...delayWarnings('snooze', snooze)];
+  if (error !== null) return [...warnings, ...delayWarnings('retry', retry), ...reasonWarnings(error)];
+  return retry ? [...warnings, 'retry is ignored: the attempt has no error'] : warnings;
+}
+
+function isUnknownInProgress(field: string): boolean {
+  return field !== 'percent' && field !== 'text';
+}
+
+function readEnd(run: Document, written: () => string, field: string, wrong: Wrong): WorkerEnd {
+  const { result, error = null, retry, snooze = null, hand_back: handBack = null, result_omitted: isOmitted } = run;
   if ((result ?? error ?? retry ?? snooze ?? handBack) === null) return isOmitted === true ? OMITTED_RESULT : NO_RESULT;
   if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
   if (snooze !== null) {
@@ -248,10 +270,14 @@ function readEnd(
   const retryInMs = readRetryHint(retry);
   if (retry !== undefined && retry !== null && retryInMs === undefined)
     wrong(`${field}.retry`, retry, RETRY_HINT_SYNTAX);
+  const exact = run['exact'] ?? false;
+  if (exact !== false && (exact !== true || typeof retryInMs !== 'number'))
+    wrong(`${field}.exact`, exact, 'false, or true together with a duration in `retry`');
   return {
     ...readResult(result, written),
     error: typeof error === 'string' ? error.slice(0, REASON_CHARACTERS_MAX) || 'failed' : null,
     ...(retryInMs === undefined ? {} : { retryInMs }),
+    ...(exact === true && { isExact: true }),
   };
 }
 

@@ -30,11 +30,12 @@ const QUEUE_ONLY: Equivalents = {
   lease: ['lockDuration', 'visibility_timeout'],
 };
 const ON_THE_QUEUE: Equivalents = Object.fromEntries(
-  Object.entries({ ...QUEUE_ONLY, retry: BACKOFF }).map(([field, names]) => [`${field} on the queue`, names]),
+  Object.entries(QUEUE_ONLY).map(([field, names]) => [`${field} on the queue`, names]),
 );
 const PER_RUN: Equivalents = {
   ...RETRIES,
   ...ON_THE_QUEUE,
+  'retry, with delay, factor and max_delay': BACKOFF,
   payload: ['data', 'args', 'kwargs'],
   attempt_timeout: TIME_LIMIT,
 };
@@ -63,6 +64,7 @@ export const EQUIVALENTS: Readonly<Record<OptionOwner, ReadonlyMap<string, strin
   schedule: byForeignName({ ...PER_RUN, ...TIMING }),
   worker: byForeignName({
     ...ON_THE_QUEUE,
+    'retry on the queue': BACKOFF,
     slots: ['concurrency'],
     'retries on the queue or the run': ['retries', 'attempts'],
   }),

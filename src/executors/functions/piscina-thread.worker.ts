@@ -7,8 +7,8 @@ import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
 import { forwardLookups } from '../../base/dns/system-thread-lookups.ts';
 import { stackOf } from '../../base/errors.ts';
-import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { failWork, isAttemptFailure, snoozeWork } from '../attempt-failure.ts';
+import { progressOf, progressWarnings, type WorkProgress } from '../../jobs/runs/progress.ts';
+import { failWork, isAttemptFailure, snoozeWork, warningLines } from '../attempt-failure.ts';
 import {
   GAUGE,
   MEMORY_EXIT_CODE,
@@ -32,6 +32,7 @@ class ThreadSink {
   #text = '';
   progress: WorkProgress | null = null;
   messages = 0;
+  #warned: Set<string> | undefined;
 
   constructor(execution: string) {
     this.#execution = execution;
@@ -40,6 +41,15 @@ class ThreadSink {
   write(text: string): void {
     this.#text += text;
     if (this.#text.length >= FLUSH_CHARACTERS || this.messages < PROMPT_MESSAGES) this.flush();
+  }
+
+  /** Writes each warning once. */
+  warn(warnings: readonly string[]): void {
+    for (const warning of warnings) {
+      this.#warned ??= new Set();
+      if (!this.#warned.has(warning)) this.write(warningLines([warning]));
+      this.#warned.add(warning);
+    }
   }
 
   flush(): void {
@@ -139,6 +149,9 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
   }
 }
 
+/** Older agents would ignore it without a word, and a job must behave alike on all nodes. */
+const NOT_EXACT = 'exact is ignored: only workers support it, so retry is the minimum delay';
+
 type Outcome = Pick<ThreadResult, 'isSuccess' | 'result' | 'reason' | 'reasonCode' | 'exitCode' | 'how' | 'retryInMs'>;
 
 async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: ThreadSink): Promise<Outcome> {
@@ -163,6 +176,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       /** The latest value is sent with the next heartbeat. */
       progress(percent: number, text?: string) {
         callSink.progress = progressOf(percent, text);
+        callSink.warn(progressWarnings(percent, text));
       },
       run,
       job,
@@ -185,7 +199,8 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
   } catch (error) {
     if (isAttemptFailure(error)) {
       if (error.message !== '') callSink.write(`${error.message}\n`);
-      const { reason, reasonCode, exitCode, how, retryInMs } = error;
+      const { reason, reasonCode, exitCode, how, retryInMs, isExact, warnings = [] } = error;
+      callSink.warn(isExact ? [...warnings, NOT_EXACT] : warnings);
       return {
         isSuccess: false,
         result: null,

@@ -10,7 +10,8 @@
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { REASON_CHARACTERS_MAX, type RetryHint } from '../../jobs/execution.ts';
 import { progressOf, progressText, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
+import { delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
+import { warningLines } from '../attempt-failure.ts';
 import type { Ending } from '../executor.ts';
 import { type KeptResult, keepResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 
@@ -112,6 +113,7 @@ export class ProgramMessages {
         this.#retryInMs = readRetryHint(retry);
         if (retry !== undefined && this.#retryInMs === undefined)
           this.#writeLine(`carillon: retry must be ${RETRY_HINT_SYNTAX}`);
+        this.#writeLine(warningLines(delayWarnings('retry', retry)));
         return true;
       default:
         return false;

@@ -15,6 +15,7 @@ import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS 
 import { traceparentOf } from '../../jobs/ids.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/function-options.ts';
+import { warningLines } from '../attempt-failure.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
 import { keepRawResult, NO_RESULT } from '../result-limits.ts';
@@ -40,6 +41,8 @@ interface RemoteRun {
   hasReported: boolean;
   /** The worker had other attempts when it fell silent. */
   hadNeighbours: boolean;
+  /** The warnings in its output. Those before the end of an attempt have one of a few texts. */
+  warned?: Set<string>;
 }
 
 export interface Resuming
@@ -263,18 +266,19 @@ export class RemoteRuns {
   }
 
   /** Applies the worker's report about one attempt. */
-  applyReport({ execution, output, progress, end }: WorkerRun): void {
+  applyReport({ execution, output, progress, warnings, end }: WorkerRun): void {
     const run = this.#runs.get(execution);
     if (run === undefined) return;
     if (end?.isUnstarted === true) return this.#finish(execution, run, UNDELIVERED);
     run.deliveries = 'received';
     run.hasReported ||= output !== '' || progress !== null;
     if (output !== '') run.tail.write(Buffer.from(output));
+    if (warnings !== undefined) writeWarnings(run, warnings);
     if (progress !== null) run.tail.progress = { ...progress, text: run.mask.text(progress.text) };
     if (end === null) return;
-    const { result, omitted = NO_RESULT, error, retryInMs, excuse } = end;
+    const { result, omitted = NO_RESULT, error, retryInMs, isExact, excuse } = end;
     if (error !== null) {
-      const retry = { ...(retryInMs === undefined ? {} : { retryInMs }), ...(excuse === undefined ? {} : { excuse }) };
+      const retry = definedFields({ retryInMs, isExact, excuse });
       const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
       return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), reasonCode, ...retry });
@@ -351,6 +355,15 @@ export class RemoteRuns {
     if (end.outcome === 'lost') this.stops += 1;
     for (const timer of run.timers) timer.cancel();
     run.ended(endingOf(run.tail.end(), end, run.mask));
+  }
+}
+
+function writeWarnings(run: RemoteRun, warnings: readonly string[]): void {
+  run.warned ??= new Set();
+  for (const warning of warnings) {
+    if (run.warned.has(warning)) continue;
+    run.warned.add(warning);
+    run.tail.write(Buffer.from(`${run.tail.isMidLine ? '\n' : ''}${warningLines([warning])}`));
   }
 }
 

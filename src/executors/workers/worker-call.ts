@@ -56,6 +56,8 @@ export interface WorkerRun {
   /** Output since the last request. */
   readonly output: string;
   readonly progress: WorkProgress | null;
+  /** What the server has shortened or ignored in this report. Each goes into the output once. */
+  readonly warnings?: readonly string[];
   /** Null while running. */
   readonly end: WorkerEnd | null;
 }
@@ -70,6 +72,7 @@ export interface WorkerEnd {
   /** Null on success. */
   readonly error: string | null;
   readonly retryInMs?: RetryHint;
+  readonly isExact?: true;
   readonly excuse?: Excuse;
   /** The worker has not started the attempt, and never will. */
   readonly isUnstarted?: true;

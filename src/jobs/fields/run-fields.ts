@@ -127,7 +127,7 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'see retries',
     meaning:
-      'retry policy: the exponential backoff, the node, and the outcomes that `retries` applies to. The default `max_delay` is raised to `delay` if that is longer. If the `same` node is draining or gone, another node takes over, except in runs on all nodes',
+      'retry policy: the exponential backoff, the node, and the outcomes that `retries` applies to. The default `max_delay` is raised to `delay` if that is longer. `jitter`, from 0 to 1, shortens each delay by a random fraction up to that value. If the `same` node is draining or gone, another node takes over, except in runs on all nodes',
   }),
   pauseAfter: field({
     json: 'pause_after',

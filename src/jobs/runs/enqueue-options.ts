@@ -3,7 +3,7 @@
  * the API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
  */
 import type { Feature } from '../../base/features.ts';
-import { RETRIES_MADE_MAX } from './retry.ts';
+import { RETRIES_MADE_MAX, type RetryPolicy } from './retry.ts';
 
 export const RUN_KEY_BYTES_MAX = 255;
 export const PRIORITY_MAX = 9;
@@ -16,6 +16,8 @@ export type OptionKind =
   | { readonly type: 'duration'; readonly isPositive?: true }
   /** Strings by name. `flag` sets one entry, and `bytesMax` limits the JSON text. */
   | { readonly type: 'map'; readonly flag: string; readonly entriesMax: number; readonly bytesMax: number }
+  /** Some parts of a retry policy. Its flag sets one part. */
+  | { readonly type: 'retry' }
   | { readonly type: 'number'; readonly max: number }
   | { readonly type: 'word'; readonly words: readonly string[] };
 
@@ -105,6 +107,14 @@ export const ENQUEUE_OPTIONS = {
     feature: 'run-types',
     meaning: 'the type of work, such as `thumbnail`. A worker that declares types gets only runs of those types',
   },
+  retry: {
+    json: 'retry',
+    kind: { type: 'retry' },
+    isKept: true,
+    feature: 'run-policies',
+    meaning:
+      'retry policy: each of `delay`, `factor`, `max_delay`, `jitter`, `on` and `node` replaces that part of the `retry` of the job',
+  },
 } as const satisfies Readonly<Record<string, EnqueueOption>>;
 
 type Table = typeof ENQUEUE_OPTIONS;
@@ -114,7 +124,9 @@ type ValueOf<Kind> = Kind extends { readonly words: readonly (infer Word)[] }
     ? string
     : Kind extends { readonly type: 'map' }
       ? Readonly<Record<string, string>>
-      : number;
+      : Kind extends { readonly type: 'retry' }
+        ? Partial<RetryPolicy>
+        : number;
 
 export type EnqueueOptions = { readonly [Name in keyof Table]?: ValueOf<Table[Name]['kind']> };
 

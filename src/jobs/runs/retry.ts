@@ -1,7 +1,10 @@
 /** Retry policies: whether, when and on which node a finished attempt is retried. */
+import { definedFields } from '../../base/defined-fields.ts';
 import { unreachable, type ValidationError } from '../../base/errors.ts';
-import type { Excuse, ExecutionOutcome, RetryHint } from '../execution.ts';
+import { crc32OfText, mix32 } from '../../base/portable-hash.ts';
+import type { Excuse, ExecutionOutcome, Finish, RetryHint } from '../execution.ts';
 import { parseDuration } from '../schedule/time/duration.ts';
+import { monthWarnings } from '../schedule/time/month-warnings.ts';
 import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from '../values/field-types.ts';
 
 export type RetryDecision =
@@ -18,6 +21,12 @@ export function retryDelayMs({ delayMs, factor, maxDelayMs }: RetryPolicy, attem
   let waitMs = delayMs;
   for (let made = 1; made < attempt && waitMs < maxDelayMs && factor > 1; made += 1) waitMs *= factor;
   return Math.min(maxDelayMs, Math.round(waitMs));
+}
+
+/** Shortens a backoff by up to the fraction `jitter`. It hashes the attempt's ID, so every server gets the same result. */
+function withJitter(backoffMs: number, { jitter }: RetryPolicy, execution: string): number {
+  if (jitter === undefined) return backoffMs;
+  return Math.round(backoffMs * (1 - (jitter * mix32(crc32OfText(execution))) / 2 ** 32));
 }
 
 interface RetryFields {
@@ -55,11 +64,14 @@ export function describeExpiredRetry({ hasExpiredRetry }: { readonly hasExpiredR
   return hasExpiredRetry === true ? '; a retry did not start in time (start_within)' : '';
 }
 
-/** `attempt` is the number of attempts on this target that may have started, so refused attempts do not count. */
-export function decideRetry(
-  ended: { readonly outcome: ExecutionOutcome; readonly attempt: number; readonly retryInMs?: RetryHint } & RetryFields,
-): RetryDecision {
-  const { outcome, attempt, retries, onLost, retry, retryInMs } = ended;
+interface EndedAttempt extends RetryFields, Partial<Pick<Finish, 'execution' | 'retryInMs' | 'isExact'>> {
+  readonly outcome: ExecutionOutcome;
+  /** The number of attempts on this target that may have started, so refused attempts do not count. */
+  readonly attempt: number;
+}
+
+export function decideRetry(ended: EndedAttempt): RetryDecision {
+  const { outcome, attempt, retries, onLost, retry, retryInMs, isExact, execution = '' } = ended;
   const policy = retry ?? DEFAULT_RETRY;
   switch (outcome) {
     case 'succeeded':
@@ -71,12 +83,13 @@ export function decideRetry(
     case 'timed-out':
     case 'lost': {
       const isLost = outcome === 'lost';
-      // A lost attempt may have completed. Only the job can say whether running twice is better than not at all.
+      // A lost attempt may have completed. Only the policy can say whether running twice is better than not at all.
       const isWanted = policy.on.includes(outcome) || (isLost && onLost === 'retry');
       if (!isWanted || attempt > retries || retryInMs === null) return { type: 'none' };
       // A lost attempt's node is gone, so `same` falls back to any node.
       const node = isLost && policy.node === 'same' ? 'any' : policy.node;
-      return { type: 'retry', delayMs: Math.max(retryInMs ?? 0, retryDelayMs(policy, attempt)), node };
+      const backoffMs = isExact ? 0 : withJitter(retryDelayMs(policy, attempt), policy, execution);
+      return { type: 'retry', delayMs: Math.max(retryInMs ?? 0, backoffMs), node };
     }
     default:
       return unreachable(outcome);
@@ -135,6 +148,15 @@ export function capRetryDelayMs(delayMs: number): number {
   return Math.min(DELAY_MS_MAX, Math.round(delayMs));
 }
 
+/** Returns the ways in which a delay from user code, as text or in milliseconds, does not mean what it may seem to. */
+export function delayWarnings(field: 'retry' | 'snooze', delay: unknown): readonly string[] {
+  const delayMs = typeof delay === 'string' ? parseDuration(delay) : delay;
+  if (typeof delayMs !== 'number') return [];
+  if (delayMs <= DELAY_MS_MAX)
+    return monthWarnings(field, delay).map((text) => text.replace(/, or \S+ for months$/, '; the limit is one day'));
+  return [`the ${field} delay of ${delay === delayMs ? `${delay} ms` : delay} is shortened to its limit of one day`];
+}
+
 export const RETRY_HINT_SYNTAX = 'false, or a duration such as 5m';
 
 /** The job field `retry`: which outcomes are retried, with what backoff, and on which node. */
@@ -144,6 +166,8 @@ export interface RetryPolicy {
   readonly maxDelayMs: number;
   readonly on: readonly ('failed' | 'timed-out' | 'lost')[];
   readonly node: 'same' | 'other' | 'any';
+  /** The largest fraction by which a backoff is shortened. A job omits 0. From feature level 17. */
+  readonly jitter?: number;
 }
 
 export const DEFAULT_RETRY: RetryPolicy = {
@@ -163,25 +187,47 @@ const PARTS = {
   max_delay: duration(DELAY_MS_MAX),
   on: words('failed', 'timed-out', 'lost'),
   node: choice('same', 'other', 'any'),
+  jitter: orNumericString(decimal(0, 1)),
 };
 
 const parts = objectOf(PARTS);
 
-export const retryPolicy: FieldType<RetryPolicy> = {
+/** The `retry` of a run or a queue schedule, which has only the parts that were given. */
+export const retryParts: FieldType<Partial<RetryPolicy>> = {
   ...parts,
   read(value, field, errors) {
     const read = parts.read(value, field, errors);
     if (read === undefined) return undefined;
-    const { delay: delayMs = DEFAULT_RETRY.delayMs, max_delay: longestMs } = read;
-    const maxDelayMs = longestMs ?? Math.max(delayMs, DEFAULT_RETRY.maxDelayMs);
-    if (maxDelayMs < delayMs) errors.push(tooShort(`${field}.max_delay`, PARTS.max_delay.write(maxDelayMs)));
-    const { factor = DEFAULT_RETRY.factor, on = DEFAULT_RETRY.on, node = DEFAULT_RETRY.node } = read;
-    return { delayMs, factor, maxDelayMs, on, node };
+    const { delay: delayMs, factor, max_delay: maxDelayMs, on, node, jitter } = read;
+    return definedFields({ delayMs, factor, maxDelayMs, on, node, jitter });
   },
-  write: ({ delayMs, factor, maxDelayMs, on, node }) =>
-    parts.write({ delay: delayMs, factor, max_delay: maxDelayMs, on, node }),
+  write: ({ delayMs, factor, maxDelayMs, on, node, jitter }) =>
+    parts.write(definedFields({ delay: delayMs, factor, max_delay: maxDelayMs, on, node, jitter })),
 };
 
-function tooShort(field: string, value: unknown): ValidationError {
-  return { field, value, allowed: 'at least retry.delay', message: 'is below retry.delay' };
+export const retryPolicy: FieldType<RetryPolicy> = {
+  ...retryParts,
+  read(value, field, errors) {
+    const read = retryParts.read(value, field, errors);
+    if (read === undefined) return undefined;
+    const policy = mergeRetry(DEFAULT_RETRY, read);
+    errors.push(...checkDelays(field, policy));
+    return policy;
+  },
+};
+
+/** Replaces the given parts of a policy. A `max_delay` that is not given is raised to the delay. */
+export function mergeRetry(base: RetryPolicy, given: Partial<RetryPolicy>): RetryPolicy {
+  const { jitter = 0, ...policy } = { ...base, ...given };
+  policy.maxDelayMs = given.maxDelayMs ?? Math.max(policy.delayMs, base.maxDelayMs);
+  return jitter === 0 ? policy : { ...policy, jitter };
+}
+
+export function checkDelays(
+  field: string,
+  { delayMs = 0, maxDelayMs = delayMs }: Partial<RetryPolicy>,
+): ValidationError[] {
+  if (maxDelayMs >= delayMs) return [];
+  const value = PARTS.max_delay.write(maxDelayMs);
+  return [{ field: `${field}.max_delay`, value, allowed: 'at least retry.delay', message: 'is below retry.delay' }];
 }

@@ -82,6 +82,25 @@ test("only a caller who may edit the job can give a run a longer timeout than th
   }
 });
 
+test('a longer backoff needs the right to edit the job only if other runs wait for it', { slow: true }, async () => {
+  for (const [token, job, retry, status] of [
+    ['runner', {}, { delay: '1h' }, 202],
+    ['runner', { concurrency: 'forbid' }, { on: ['lost'], delay: '30s' }, 202],
+    ['runner', { concurrency: 'forbid' }, { delay: '31s' }, 403],
+    ['runner', { limits: { database: 1 } }, { max_delay: '1h' }, 403],
+    ['runner', { limits: { database: 1 }, release_limits: 'after-attempt' }, { max_delay: '1h' }, 202],
+    ['scoped-operator', { concurrency: 'forbid' }, { delay: '1h' }, 202],
+  ] as const) {
+    const api = overrides();
+    api.machine.submit({ type: 'set-limit', name: 'database', units: 1 });
+    await api.put({ executor: 'worker', ...job });
+
+    const reply = await api.run(token, { retry });
+
+    assert.equal(reply.status, status, reply.text);
+  }
+});
+
 test('out-of-range run options are rejected', async () => {
   const api = overrides();
   await api.put({ command: 'true' });
@@ -93,12 +112,15 @@ test('out-of-range run options are rejected', async () => {
     { headers: { a: longestValue } },
     { headers: null },
     { retries: 1_000 },
+    { retry: {} },
+    { retry: { jitter: '0.5', on: 'Failed, timed_out', node: null } },
   ])
     assert.equal((await api.run('runner', fields)).status, 202);
   for (const [field, values] of Object.entries({
     headers: [entries(33), { ab: longestValue }, { a: 1 }, { 'a b': '' }, { '': '' }, ['a'], 'a'],
     attempt_timeout: ['0s', '-1s', '1us', 5, '4000d'],
     retries: [-1, 1.5, 1_001],
+    retry: [3, false, [], { jitter: 2 }, { on: [] }, { backoff: 1 }, { delay: '2d' }, { delay: '2m', max_delay: '1m' }],
   })) {
     for (const value of values) {
       const { status, text } = await api.run('runner', { [field]: value });

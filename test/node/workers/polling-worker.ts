@@ -1,10 +1,12 @@
 /** A worker that speaks the raw protocol to a real server on a virtual clock, one poll at a time. */
+import assert from 'node:assert/strict';
 import type { WrittenWorkerAnswer } from '../../../src/api/workers/definitions.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 
 type Task = WrittenWorkerAnswer['start'][number];
 
 const QUIET_POLLS = 4;
+const TAKE_POLLS_MAX = 200;
 const PAUSE_MS = 300;
 
 let workers = 0;
@@ -54,6 +56,23 @@ export class PollingWorker {
     this.running.push(...start);
     await this.#cluster.runFor(PAUSE_MS);
     return start.length;
+  }
+
+  /** Polls until it is running this many attempts, and returns the newest. */
+  async take(count = 1): Promise<Task> {
+    for (let polls = 0; this.running.length < count; polls += 1) {
+      assert.ok(polls < TAKE_POLLS_MAX, `the worker has ${this.running.length} of ${count} tasks`);
+      await this.poll();
+    }
+    return this.running.at(-1) as Task;
+  }
+
+  /** Ends the next attempt, and reports that. */
+  async end(end: object): Promise<Task> {
+    const task = await this.take();
+    this.finish(1, end);
+    await this.poll();
+    return task;
   }
 
   /** Polls until no more tasks arrive. */

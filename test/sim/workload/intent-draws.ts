@@ -8,6 +8,7 @@ import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { ATTENTION_KINDS } from '../../../src/jobs/attention.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../../src/jobs/runs/enqueue-options.ts';
+import type { RetryPolicy } from '../../../src/jobs/runs/retry.ts';
 import { PURGED_KINDS } from '../../../src/jobs/runs/queue-purge.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
@@ -392,6 +393,15 @@ const ENQUEUE_OPTIONS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw
     timeoutMs: { draw: ({ random }) => randomInteger(random, 100, 60_000) },
     retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
     type: { level: 17, draw: ({ random }) => pick(random, ['resize', 'mail:send']) },
+    retry: {
+      level: 17,
+      draw: ({ random }) =>
+        pick<Partial<RetryPolicy>>(random, [
+          { on: ['lost'] },
+          { on: ['failed'], node: 'any' },
+          { delayMs: 500, jitter: 1 },
+        ]),
+    },
     headers: {
       draw: ({ random }) =>
         pick<Record<string, string>>(random, [

@@ -14,7 +14,7 @@ import { collect } from '../common/session.ts';
 type CamelCase<Name> = Name extends `${infer Head}_${infer Rest}` ? `${Head}${Capitalize<CamelCase<Rest>>}` : Name;
 
 export type EnqueueFlags = {
-  readonly [Field in Exclude<EnqueueField, EnqueueField<'map'>> as CamelCase<Field>]?: string;
+  readonly [Field in Exclude<EnqueueField, EnqueueField<'map' | 'retry'>> as CamelCase<Field>]?: string;
 };
 
 const OPTIONS: readonly EnqueueOption[] = Object.values(ENQUEUE_OPTIONS);
@@ -22,7 +22,8 @@ const OPTIONS: readonly EnqueueOption[] = Object.values(ENQUEUE_OPTIONS);
 /** `only` lists the fields to add flags for; default: all. */
 export function addEnqueueFlags(command: Command, only?: readonly string[]): void {
   for (const { json, kind, meaning } of OPTIONS.filter((option) => only?.includes(option.json) !== false))
-    if (kind.type === 'map') command.option(`--${kind.flag} <name=value>`, `${meaning} (repeatable)`, collect);
+    if (kind.type === 'map' || kind.type === 'retry')
+      command.option(`--${pairFlagOf(kind)} <name=value>`, `${meaning.replaceAll('`', '')} (repeatable)`, collect);
     else
       command.option(`${flagOf(json)} <${placeholderOf(kind)}>`, meaning.replaceAll('`', ''), (text) =>
         kind.type === 'word' ? text.toLowerCase() : text,
@@ -37,8 +38,17 @@ export function enqueueFields(flags: EnqueueFlags): Readonly<Record<string, Json
     if (excludes !== undefined && given(json) !== undefined && given(excludes) !== undefined)
       throw new CodedError('invalid', `${flagOf(excludes)} and ${flagOf(json)} cannot be used together`);
   return Object.fromEntries(
-    OPTIONS.map(({ json, kind }) => [json, kind.type === 'map' ? entriesOf(flags, kind.flag) : given(json)]),
+    OPTIONS.map(({ json, kind }) => [
+      json,
+      kind.type === 'map' || kind.type === 'retry' ? entriesOf(flags, pairFlagOf(kind)) : given(json),
+    ]),
   );
+}
+
+type PairKind = Extract<OptionKind, { readonly type: 'map' | 'retry' }>;
+
+function pairFlagOf(kind: PairKind): string {
+  return kind.type === 'map' ? kind.flag : kind.type;
 }
 
 function entriesOf(flags: Readonly<Record<string, unknown>>, flag: string): Json | undefined {
@@ -50,7 +60,7 @@ function flagOf(json: string): string {
   return `--${json.replaceAll('_', '-')}`;
 }
 
-function placeholderOf(kind: Exclude<OptionKind, { readonly type: 'map' }>): string {
+function placeholderOf(kind: Exclude<OptionKind, PairKind>): string {
   if (kind.type === 'number') return `0-${kind.max}`;
   return { time: 'time', duration: 'duration', key: 'text', name: 'name', word: 'what' }[kind.type];
 }

@@ -162,12 +162,18 @@ function stateOf({ outcome, reason, progress }: Execution): string {
   return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
 }
 
-function optionLines({ type, headers, attempt_timeout: timeout, retries }: WholeRun): string {
+function optionLines({ type, headers, attempt_timeout: timeout, retries, retry }: WholeRun): string {
+  const policy =
+    retry &&
+    Object.entries(retry)
+      .map(([part, value]) => `${part}=${value}`)
+      .join(' ');
   const options = {
     type,
     headers: headers && oneLine(writeJson(headers as JsonOut)),
     'attempt timeout': timeout,
     retries,
+    retry: policy,
   };
   return Object.entries(options)
     .map(([name, value]) => (value === undefined ? '' : `${name} ${cellText(value)}\n`))
