@@ -62,6 +62,9 @@ type Client struct {
 	sequences sequences
 	// When a request last started or ended, in Unix milliseconds.
 	usedAt atomic.Int64
+	level  clusterLevel
+	// The kinds of warning that have been logged.
+	warned sync.Map
 
 	mu sync.Mutex
 	// The queues for which an enqueue request is in flight.
@@ -181,6 +184,25 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 		return nil
 	}
 	return reply.decode(result)
+}
+
+// warnOnce logs only the first warning of each kind.
+func (c *Client) warnOnce(ctx context.Context, kind, message string, attributes ...any) {
+	if _, isRepeated := c.warned.LoadOrStore(kind, true); !isRepeated {
+		c.logger.WarnContext(ctx, "carillon: "+message, attributes...)
+	}
+}
+
+// encodePayload warns if JSON drops some of the payload.
+func (c *Client) encodePayload(ctx context.Context, queue string, payload any) (json.RawMessage, error) {
+	encoded, err := attempt.Marshal(payload)
+	if err != nil {
+		return nil, err
+	}
+	if loss := attempt.Loss(payload, encoded); loss != "" {
+		c.warnOnce(ctx, "payload "+loss, "a payload "+loss, "queue", queue)
+	}
+	return encoded, nil
 }
 
 func (r *response) decode(result any) error {

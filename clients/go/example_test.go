@@ -158,3 +158,30 @@ func ExampleMiddleware() {
 	carillontest.Drain(ctx, cluster, "mail", func(context.Context, *carillon.Task[Mail]) (Receipt, error) { panic("no address") })
 	// Output: giving up for acme after panic: no address
 }
+
+type Image struct {
+	ID int `json:"id"`
+}
+
+// Producers and workers share this declaration.
+var Thumbnail = carillon.NewType[Image, string]("media", "thumbnail", carillon.Retries(2))
+
+func ExampleType() {
+	ctx := context.Background()
+	cluster := carillontest.NewCluster().Strict()
+	id, err := Thumbnail.Enqueue(ctx, cluster.Client(), Image{ID: 7})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	// A real worker passes its routes to Client.Work.
+	route := Thumbnail.Route(func(_ context.Context, task *carillon.Task[Image]) (string, error) {
+		return fmt.Sprintf("%s-%d.png", task.Type, task.Payload.ID), nil
+	})
+	if _, err := carillontest.DrainRoutes(ctx, cluster, route); err != nil {
+		log.Fatal(err)
+	}
+
+	fmt.Println(Thumbnail.Wait(ctx, cluster.Client(), id))
+	// Output: thumbnail-7.png <nil>
+}

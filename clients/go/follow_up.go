@@ -15,6 +15,29 @@ type FollowUp struct {
 	Job     string            `json:"job"`
 	Payload any               `json:"payload,omitempty"`
 	Inputs  map[string]string `json:"inputs,omitempty"`
+	// Type is the type of the follow-up's run. [Type.FollowUp] sets it.
+	Type string `json:"type,omitempty"`
+	// OnlyIf is [StateSucceeded] to start the follow-up only if every run of the batch was accepted and succeeded.
+	OnlyIf State `json:"only_if,omitempty"`
+
+	// The type has default options that a follow-up cannot have.
+	dropsDefaults bool
+}
+
+// IfSucceeded returns a copy of the follow-up that starts only if every run of the batch was accepted and succeeded.
+func (f FollowUp) IfSucceeded() FollowUp {
+	f.OnlyIf = StateSucceeded
+	return f
+}
+
+func (f FollowUp) newerOption() string {
+	switch {
+	case f.Type != "":
+		return "then.type"
+	case f.OnlyIf != "":
+		return "then.only_if"
+	}
+	return ""
 }
 
 // BatchResult is the outcome of one run of a batch.
@@ -43,9 +66,21 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 	if err != nil {
 		return nil, err
 	}
-	runs, err := encodeMany[json.RawMessage](requests)
+	runs, err := encodeMany[json.RawMessage](ctx, q.client, requests)
 	if err != nil {
 		return nil, err
+	}
+	if then.Payload != nil {
+		if then.Payload, err = q.client.encodePayload(ctx, then.Job, then.Payload); err != nil {
+			return nil, fmt.Errorf("carillon: encoding the payload of the follow-up: %w", err)
+		}
+	}
+	if err := q.client.requireLevel(ctx, then.newerOption()); err != nil {
+		return nil, err
+	}
+	if then.dropsDefaults {
+		message := "a follow-up has the settings of its queue, not the default options of its type"
+		q.client.warnOnce(ctx, "follow-up "+then.Type, message, "queue", then.Job, "type", then.Type)
 	}
 	var answer struct{ Runs []runOutcome }
 	if err := q.client.Do(ctx, http.MethodPost, path+"/runs", map[string]any{"runs": runs, "then": then}, &answer); err != nil {

@@ -2,9 +2,13 @@ package carillon
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"time"
+
+	"carillon.invalid/carillon/internal/attempt"
 )
 
 // NoRetries is the value of Retries that disables retries. Zero leaves the field unset.
@@ -39,6 +43,9 @@ type Backoff struct {
 	Delay    time.Duration
 	Factor   float64
 	MaxDelay time.Duration
+	// Jitter is the fraction, up to 1, by which each delay is shortened at most, or [NoJitter]. It spreads the retries of
+	// runs that failed together.
+	Jitter float64
 }
 
 // Job is a job definition for [Client.PutJob]. A field with its zero value gets the server's default.
@@ -79,7 +86,22 @@ func (c *Client) PutJob(ctx context.Context, job Job) error {
 	setMap(fields, "executor_config", job.ExecutorConfig)
 	set(fields, "targets", job.Targets)
 	maps.Copy(fields, job.Fields)
-	return c.Do(ctx, http.MethodPost, "/v1/jobs", withDurationsAsText(fields), nil)
+	return c.saveJob(ctx, http.MethodPost, "/v1/jobs", fields)
+}
+
+func (c *Client) saveJob(ctx context.Context, method, path string, fields map[string]any) error {
+	body, err := attempt.Marshal(withDurationsAsText(fields))
+	if err != nil {
+		return fmt.Errorf("carillon: encoding the request: %w", err)
+	}
+	// Fields can set the jitter too, in a value of any type. The server reports a policy that does not decode.
+	var job struct{ Retry struct{ Jitter any } }
+	if json.Unmarshal(body, &job) == nil && job.Retry.Jitter != nil {
+		if err := c.requireLevel(ctx, "retry.jitter"); err != nil {
+			return err
+		}
+	}
+	return c.Do(ctx, method, path, json.RawMessage(body), nil)
 }
 
 func (o QueueOptions) fields() map[string]any {
@@ -90,6 +112,7 @@ func (o QueueOptions) fields() map[string]any {
 	set(retry, "delay", o.Backoff.Delay)
 	set(retry, "factor", o.Backoff.Factor)
 	set(retry, "max_delay", o.Backoff.MaxDelay)
+	set(retry, "jitter", wireJitter(o.Backoff.Jitter))
 	setMap(fields, "retry", retry)
 	set(fields, "timeout", o.Timeout)
 	set(fields, "lease", o.Lease)

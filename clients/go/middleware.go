@@ -3,7 +3,6 @@ package carillon
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"runtime/debug"
 	"slices"
 )
@@ -48,16 +47,4 @@ func (c *Client) wrapEnqueue(enqueue EnqueueFunc) EnqueueFunc {
 		}
 	}
 	return enqueue
-}
-
-func (c *Client) newEnqueueRequest(queue string, payload any, options []Option) *EnqueueRequest {
-	request := &EnqueueRequest{Queue: queue, Payload: payload}
-	request.Apply(options...)
-	if len(c.middleware) > 0 {
-		// Callers may share their maps between goroutines.
-		headers := map[string]string{}
-		maps.Copy(headers, request.Headers)
-		request.Headers, request.Inputs = headers, maps.Clone(request.Inputs)
-	}
-	return request
 }

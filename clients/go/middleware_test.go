@@ -95,7 +95,7 @@ func (e opaqueError) Unwrap() error { return e.cause }
 func TestTheOutputHasEachCauseOfAnErrorOnce(t *testing.T) {
 	err := errors.Join(opaqueError{fmt.Errorf("reading: %w", io.EOF)}, opaqueError{})
 
-	end, output := failure(err, false)
+	end, output := failure(err, false, nil)
 
 	equal(t, end.Error, "payment failed payment failed")
 	equal(t, output, "payment failed\npayment failed\ncaused by: reading: EOF\n")

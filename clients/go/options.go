@@ -1,6 +1,7 @@
 package carillon
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -30,6 +31,10 @@ type EnqueueRequest struct {
 	ConcurrencyKey string
 	Inputs         map[string]string
 	RequestID      string
+	// Type is set by [OfType], or by the methods of a [Type].
+	Type        string
+	Retry       *RetryPolicy
+	StartWithin *time.Duration
 }
 
 // Apply sets options, in place of their earlier values.
@@ -103,6 +108,23 @@ func Retries(retries int) Option {
 	return func(run *EnqueueRequest) { run.Retries = pointer(retries) }
 }
 
+// Retry sets parts of the retry policy, in place of the job's or those of an earlier Retry. For one attempt that is
+// repeated only after a crash or a deployment, combine Retries(1) with RetryPolicy{On: []string{"lost"}}.
+func Retry(policy RetryPolicy) Option {
+	return func(run *EnqueueRequest) { run.Retry = policy.over(run.Retry) }
+}
+
+// StartWithin makes the run expire if its first attempt has not started this long after it became due. It then ends
+// as [StateMissed].
+func StartWithin(limit time.Duration) Option {
+	return func(run *EnqueueRequest) { run.StartWithin = pointer(limit) }
+}
+
+// OfType sets the run's type by name. If the name is a constant, prefer a [Type], which also checks the payload.
+func OfType(name string) Option {
+	return func(run *EnqueueRequest) { run.Type = name }
+}
+
 // Headers sets metadata for the handler, such as a tenant or trace ID.
 func Headers(values map[string]string) Option {
 	return func(run *EnqueueRequest) { run.Headers = values }
@@ -117,8 +139,12 @@ func RequestID(id string) Option {
 // pointer copies its value, so that requests made with the same option share nothing.
 func pointer[T any](value T) *T { return &value }
 
-func (r *EnqueueRequest) encode() ([]byte, error) {
-	payload, err := attempt.Marshal(r.Payload)
+func (r *EnqueueRequest) newerOption() string {
+	return newerRunOption(r.Type, r.Retry, r.StartWithin != nil)
+}
+
+func (c *Client) encodeRun(ctx context.Context, r *EnqueueRequest) ([]byte, error) {
+	payload, err := c.encodePayload(ctx, r.Queue, r.Payload)
 	if err != nil {
 		return nil, fmt.Errorf("carillon: encoding the payload: %w", err)
 	}
@@ -139,8 +165,12 @@ func (r *EnqueueRequest) encode() ([]byte, error) {
 		AttemptTimeout *duration         `json:"attempt_timeout,omitempty"`
 		Retries        *int              `json:"retries,omitempty"`
 		Headers        map[string]string `json:"headers,omitempty"`
+		Type           string            `json:"type,omitempty"`
+		Retry          *RetryPolicy      `json:"retry,omitempty"`
+		StartWithin    *duration         `json:"start_within,omitempty"`
 	}{
 		payload, (*duration)(r.Delay), at, r.Key, (*duration)(r.KeyFor), r.OnSameKey, r.ConcurrencyKey,
 		r.Priority, r.Inputs, (*duration)(r.AttemptTimeout), r.Retries, r.Headers,
+		r.Type, r.Retry, (*duration)(r.StartWithin),
 	})
 }

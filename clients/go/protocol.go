@@ -13,6 +13,8 @@ import (
 const (
 	reasonCharactersMax = 200
 	causesMax           = 20
+	// The limit of a snooze, and of a retry delay that a handler sets.
+	delayMax = 24 * time.Hour
 )
 
 // workerIdentity is sent in every poll, and in the first line of a stream.
@@ -20,7 +22,6 @@ type workerIdentity struct {
 	*pool
 	Worker string            `json:"worker"`
 	Name   string            `json:"name"`
-	Slots  int               `json:"slots"`
 	Tags   map[string]string `json:"tags,omitempty"`
 	// The worker starts even if only some of its queues exist.
 	Partial bool `json:"partial,omitempty"`
@@ -28,6 +29,8 @@ type workerIdentity struct {
 
 type workerCall struct {
 	*workerIdentity
+	// In a later line of a stream, only if it has changed.
+	Slots int    `json:"slots,omitempty"`
 	Seq   int64  `json:"seq,omitempty"`
 	Place string `json:"place,omitempty"`
 	Wait  string `json:"wait,omitempty"`
@@ -49,8 +52,9 @@ type ending struct {
 	Result        json.RawMessage `json:"result,omitempty"`
 	ResultOmitted bool            `json:"result_omitted,omitempty"`
 	Error         string          `json:"error,omitempty"`
-	// False, or a minimum delay.
+	// False, or a delay, which is a minimum unless Exact is set.
 	Retry    any    `json:"retry,omitempty"`
+	Exact    bool   `json:"exact,omitempty"`
 	Snooze   string `json:"snooze,omitempty"`
 	HandBack string `json:"hand_back,omitempty"`
 }
@@ -85,6 +89,11 @@ type assignment struct {
 	Retries     int               `json:"retries"`
 	LastAttempt bool              `json:"last_attempt"`
 	Traceparent string            `json:"traceparent"`
+	Type        string            `json:"type"`
+	RetriesUsed int               `json:"retries_used"`
+	Checkpoint  json.RawMessage   `json:"checkpoint"`
+	// EnqueuedMs is 0 exactly if the cluster is below typesLevel.
+	EnqueuedMs int64 `json:"enqueued_ms"`
 	// The attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires.
 	Again bool `json:"again"`
 	// A number or null. It is absent if the server is too old to take attempts back.
@@ -107,7 +116,7 @@ func handBack(why string) *ending {
 }
 
 // failure converts a handler's error, and returns the text to append to the attempt's output.
-func failure(err error, leaseExpired bool) (end *ending, output string) {
+func failure(err error, leaseExpired bool, warn func(kind, message string)) (end *ending, output string) {
 	var snooze *SnoozeError
 	var permanent *PermanentError
 	var later *RetryAfterError
@@ -117,13 +126,19 @@ func failure(err error, leaseExpired bool) (end *ending, output string) {
 	if end.Error == "" {
 		end.Error = "error"
 	}
+	limited := func(what string, delay time.Duration) string {
+		if delay > delayMax {
+			warn(what, fmt.Sprintf("the %s of %v is shortened to its limit of one day", what, delay))
+		}
+		return formatDuration(min(max(delay, 0), delayMax))
+	}
 	switch {
 	case errors.As(err, &snooze):
-		end.Snooze, output = formatDuration(min(max(snooze.Delay, 0), 24*time.Hour)), ""
+		end.Snooze, output = limited("snooze", snooze.Delay), ""
 	case errors.As(err, &permanent):
 		end.Retry = false
 	case errors.As(err, &later):
-		end.Retry = formatDuration(min(max(later.Delay, 0), 24*time.Hour))
+		end.Retry, end.Exact = limited("retry delay", later.Delay), later.Exact
 	case leaseExpired:
 		end = handBack("lease-expired")
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 )
@@ -15,6 +16,8 @@ import (
 type Queue[P, R any] struct {
 	client *Client
 	name   string
+	// Set in the handles that a Type uses internally.
+	runType *Type[P, R]
 }
 
 // OpenQueue returns a handle to a queue, which it creates with the queue defaults if it does not exist. Of an existing
@@ -28,7 +31,7 @@ func OpenQueue[P, R any](ctx context.Context, client *Client, name string, optio
 	if options == nil {
 		options = &QueueOptions{}
 	}
-	if err := client.Do(ctx, http.MethodPut, path, withDurationsAsText(options.fields()), nil); err != nil {
+	if err := client.saveJob(ctx, http.MethodPut, path, options.fields()); err != nil {
 		return nil, err
 	}
 	return NewQueue[P, R](client, name), nil
@@ -36,7 +39,7 @@ func OpenQueue[P, R any](ctx context.Context, client *Client, name string, optio
 
 // NewQueue returns a handle to any job, without sending a request or creating anything.
 func NewQueue[P, R any](client *Client, name string) *Queue[P, R] {
-	return &Queue[P, R]{client, name}
+	return &Queue[P, R]{client: client, name: name}
 }
 
 // Name returns the name of the job.
@@ -53,22 +56,41 @@ func (q *Queue[P, R]) Enqueue(ctx context.Context, payload P, options ...Option)
 		}
 		id, err := q.sendOne(ctx, requests[0])
 		return []string{id}, err
-	})(ctx, []*EnqueueRequest{q.client.newEnqueueRequest(q.name, payload, options)})
+	})(ctx, []*EnqueueRequest{q.newRequest(payload, options)})
 	if len(ids) == 0 {
 		return "", cmp.Or(err, errors.New("carillon: the middleware returned neither a run ID nor an error"))
 	}
 	return ids[0], err
 }
 
+func (q *Queue[P, R]) newRequest(payload P, options []Option) (request *EnqueueRequest) {
+	if q.runType != nil {
+		request = q.runType.request(payload, options)
+	} else {
+		request = &EnqueueRequest{Queue: q.name, Payload: payload}
+		request.Apply(options...)
+	}
+	if len(q.client.middleware) > 0 {
+		// Callers may share their maps between goroutines.
+		headers := map[string]string{}
+		maps.Copy(headers, request.Headers)
+		request.Headers, request.Inputs = headers, maps.Clone(request.Inputs)
+	}
+	return request
+}
+
 func (q *Queue[P, R]) sendOne(ctx context.Context, request *EnqueueRequest) (string, error) {
-	run, err := request.encode()
+	run, err := q.client.encodeRun(ctx, request)
 	if err != nil {
 		return "", err
 	}
-	if request.RequestID != "" {
-		return q.client.enqueueAlone(ctx, q.name, run, request.RequestID)
+	if request.RequestID == "" {
+		return q.client.enqueueBatched(ctx, q.name, run, request.newerOption())
 	}
-	return q.client.enqueueBatched(ctx, q.name, run)
+	if err := q.client.requireLevel(ctx, request.newerOption()); err != nil {
+		return "", err
+	}
+	return q.client.enqueueAlone(ctx, q.name, run, request.RequestID)
 }
 
 // Item is one run for [Queue.EnqueueMany].
@@ -81,7 +103,7 @@ type Item[P any] struct {
 //
 // Each run is accepted or refused independently. If any is not enqueued, its ID is empty and the error is an
 // [*EnqueueManyError]. If a whole request fails or the queue is full, the remaining runs are not sent and get that error
-// too. If a payload cannot be encoded, nothing is sent.
+// too. If a payload cannot be encoded, or the cluster is too old for an option, nothing is sent.
 func (q *Queue[P, R]) EnqueueMany(ctx context.Context, items []Item[P]) ([]string, error) {
 	if len(items) == 0 {
 		return []string{}, nil
@@ -92,28 +114,29 @@ func (q *Queue[P, R]) EnqueueMany(ctx context.Context, items []Item[P]) ([]strin
 func (q *Queue[P, R]) requestsOf(items []Item[P]) []*EnqueueRequest {
 	requests := make([]*EnqueueRequest, len(items))
 	for index, item := range items {
-		requests[index] = q.client.newEnqueueRequest(q.name, item.Payload, item.Options)
+		requests[index] = q.newRequest(item.Payload, item.Options)
 	}
 	return requests
 }
 
-func encodeMany[Encoded ~[]byte](requests []*EnqueueRequest) ([]Encoded, error) {
-	runs := make([]Encoded, len(requests))
+// encodeMany also fails if the cluster does not support an option of any run.
+func encodeMany[Encoded ~[]byte](ctx context.Context, client *Client, requests []*EnqueueRequest) ([]Encoded, error) {
+	runs, newerOption := make([]Encoded, len(requests)), ""
 	for index, request := range requests {
-		run, err := request.encode()
+		run, err := client.encodeRun(ctx, request)
 		if request.RequestID != "" {
 			err = fmt.Errorf("%w: EnqueueMany does not accept RequestID; use Key", ErrInvalid)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w (item %d)", err, index)
 		}
-		runs[index] = run
+		runs[index], newerOption = run, cmp.Or(newerOption, request.newerOption())
 	}
-	return runs, nil
+	return runs, client.requireLevel(ctx, newerOption)
 }
 
 func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) ([]string, error) {
-	runs, err := encodeMany[[]byte](requests)
+	runs, err := encodeMany[[]byte](ctx, q.client, requests)
 	if err != nil {
 		return nil, err
 	}

@@ -50,6 +50,8 @@ type FailureGroup struct {
 	ID    string `json:"id"`
 	Error string `json:"error"`
 	Count int    `json:"count"`
+	// Type is the type of the group's runs, or empty.
+	Type string `json:"type"`
 }
 
 // Failure is a failed run that can be retried.
@@ -58,6 +60,8 @@ type Failure struct {
 	Group    string    `json:"group"`
 	Error    string    `json:"error"`
 	FailedAt time.Time `json:"failed_at"`
+	// Type is the type of the run, or empty.
+	Type string `json:"type"`
 }
 
 // PurgeOptions are the options of [Queue.Purge].
@@ -120,6 +124,9 @@ func (q *Queue[P, R]) Resume(ctx context.Context) error {
 func (q *Queue[P, R]) do(ctx context.Context, method, collection, action string, query url.Values, result any) error {
 	path, err := resourcePath(collection, q.name)
 	if err != nil {
+		return err
+	}
+	if err := q.client.requireLevel(ctx, newerParameter(query)); err != nil {
 		return err
 	}
 	return q.client.Do(ctx, method, path+action+"?"+query.Encode(), nil, result)

@@ -35,11 +35,12 @@ func (e *exchange) accept() (payloads []string) {
 
 func TestOptionsAndPayloadsAreEncoded(t *testing.T) {
 	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.FixedZone("", 3600))
+	client := new(Client)
 
-	run, err := new(Client).newEnqueueRequest("q", []any{"<", int64(1<<63 - 1), []byte("hi"), at}, []Option{
+	run, err := client.encodeRun(t.Context(), NewQueue[any, any](client, "q").newRequest([]any{"<", int64(1<<63 - 1), []byte("hi"), at}, []Option{
 		Delay(-time.Second), At(at), Key("k"), KeyFor(time.Second), OnSameKey(Postpone), ConcurrencyKey("c"), Priority(0),
 		Inputs(map[string]string{"city": "Rome"}),
-	}).encode()
+	}))
 
 	must(t, err)
 	equal(t, string(run), `{"payload":["<",9223372036854775807,"aGk=","2030-01-02T03:04:05+01:00"],"delay":"0ms",`+

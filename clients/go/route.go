@@ -4,19 +4,24 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 const (
-	routesMax = 100
+	queuesMax = 100
+	typesMax  = 1000
 	weightMax = 1000
 )
 
-// Route is a queue with its handler, for [Client.Work]. Create it with [Queue.Route].
+// Route is a queue or some of its types with a handler, for [Client.Work]. Create it with [Queue.Route] or [Type.Route].
 type Route struct {
 	Queue   string
 	Handler RawHandler
 	// Weight is the queue's share of the worker's attempts, up to 1,000. Zero means 1 if another route has a weight.
+	// It is enough to set it on one route of a queue.
 	Weight int
+	// Types are the types that the handler processes. If it is nil, the handler gets all runs of the queue.
+	Types []string
 }
 
 // RawHandler is a handler for any queue: its payload is still JSON.
@@ -39,6 +44,13 @@ func (q *Queue[P, R]) Route(handler Handler[P, R]) Route {
 // Weighted returns a copy of the route with a weight.
 func (r Route) Weighted(weight int) Route {
 	r.Weight = weight
+	return r
+}
+
+// ForTypes returns a copy of the route whose handler gets only the runs of these types. [Untyped] stands for the runs
+// without a type. The worker does not receive types for which it has no route.
+func (r Route) ForTypes(names ...string) Route {
+	r.Types = append([]string{}, names...)
 	return r
 }
 
@@ -68,6 +80,12 @@ func decodeTask[P any](raw *Task[json.RawMessage]) (*Task[P], error) {
 		Traceparent:   raw.Traceparent,
 		Output:        raw.Output,
 		Progress:      raw.Progress,
+		Type:          raw.Type,
+		RetriesUsed:   raw.RetriesUsed,
+		EnqueuedAt:    raw.EnqueuedAt,
+		Checkpoint:    raw.Checkpoint,
+		Save:          raw.Save,
+		SaveAndWait:   raw.SaveAndWait,
 	}
 	if len(raw.Payload) == 0 {
 		return task, nil
@@ -77,38 +95,80 @@ func decodeTask[P any](raw *Task[json.RawMessage]) (*Task[P], error) {
 
 // pool is the queues that share a worker's slots. The leader applies their order or weights.
 type pool struct {
-	Jobs     []string       `json:"jobs"`
-	Ordered  bool           `json:"ordered,omitempty"`
-	Weights  map[string]int `json:"weights,omitempty"`
-	handlers map[string]RawHandler
+	Jobs    []string       `json:"jobs"`
+	Ordered bool           `json:"ordered,omitempty"`
+	Weights map[string]int `json:"weights,omitempty"`
+	// By queue. The worker gets all runs of the other queues.
+	Types map[string][]string `json:"types,omitempty"`
+	// By queue, and by queue and type.
+	handlers     map[string]RawHandler
+	typeHandlers map[[2]string]RawHandler
 }
 
 func newPool(routes []Route) (*pool, error) {
-	if len(routes) == 0 || len(routes) > routesMax {
-		return nil, fmt.Errorf("%w: a worker needs 1 to %d queues, not %d", ErrInvalid, routesMax, len(routes))
+	p := &pool{
+		Weights:      map[string]int{},
+		Types:        map[string][]string{},
+		handlers:     map[string]RawHandler{},
+		typeHandlers: map[[2]string]RawHandler{},
 	}
-	p := &pool{Weights: map[string]int{}, handlers: map[string]RawHandler{}}
 	for _, route := range routes {
-		switch {
-		case route.Handler == nil:
-			return nil, fmt.Errorf("%w: the handler is nil for queue %q", ErrInvalid, route.Queue)
-		case p.handlers[route.Queue] != nil:
-			return nil, fmt.Errorf("%w: queue %q is listed twice", ErrInvalid, route.Queue)
-		case route.Weight < 0 || route.Weight > weightMax:
-			return nil, fmt.Errorf("%w: queue %q has the weight %d; allowed: 1 to %d", ErrInvalid, route.Queue, route.Weight, weightMax)
-		case route.Weight > 0 && len(routes) > 1:
-			p.Weights[route.Queue] = route.Weight
+		if err := p.add(route); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
-		p.Jobs, p.handlers[route.Queue] = append(p.Jobs, route.Queue), route.Handler
 	}
-	p.Ordered = len(routes) > 1 && len(p.Weights) == 0
+	if len(p.Jobs) == 0 || len(p.Jobs) > queuesMax {
+		return nil, fmt.Errorf("%w: a worker needs 1 to %d queues, not %d", ErrInvalid, queuesMax, len(p.Jobs))
+	}
+	if len(p.typeHandlers) > typesMax {
+		return nil, fmt.Errorf("%w: a worker can have %d types, not %d", ErrInvalid, typesMax, len(p.typeHandlers))
+	}
+	if len(p.Jobs) == 1 {
+		clear(p.Weights)
+	}
+	p.Ordered = len(p.Jobs) > 1 && len(p.Weights) == 0
 	return p, nil
 }
 
-func (p *pool) handle(ctx context.Context, task *Task[json.RawMessage]) (any, error) {
-	handler := p.handlers[task.Queue]
-	if handler == nil {
-		return nil, fmt.Errorf("the worker has no handler for queue %q", task.Queue)
+func (p *pool) add(route Route) error {
+	queue, isTyped := route.Queue, route.Types != nil
+	switch {
+	case route.Handler == nil:
+		return fmt.Errorf("the handler is nil for queue %q", queue)
+	case isTyped && len(route.Types) == 0:
+		return fmt.Errorf("a route of queue %q has an empty list of types", queue)
+	case !isTyped && p.handlers[queue] != nil:
+		return fmt.Errorf("queue %q is listed twice", queue)
+	case p.handlers[queue] != nil || (!isTyped && p.Types[queue] != nil):
+		return fmt.Errorf("queue %q has routes for some types and a route for all; for runs without a type, use ForTypes(carillon.Untyped)", queue)
+	case route.Weight < 0 || route.Weight > weightMax:
+		return fmt.Errorf("queue %q has the weight %d; allowed: 1 to %d", queue, route.Weight, weightMax)
+	case route.Weight > 0 && p.Weights[queue] > 0 && route.Weight != p.Weights[queue]:
+		return fmt.Errorf("queue %q has the weights %d and %d, but all of its types share one", queue, p.Weights[queue], route.Weight)
+	case route.Weight > 0:
+		p.Weights[queue] = route.Weight
 	}
-	return handler(ctx, task)
+	if !slices.Contains(p.Jobs, queue) {
+		p.Jobs = append(p.Jobs, queue)
+	}
+	if !isTyped {
+		p.handlers[queue] = route.Handler
+	}
+	for _, name := range route.Types {
+		if p.typeHandlers[[2]string{queue, name}] != nil {
+			return fmt.Errorf("type %q of queue %q is listed twice", name, queue)
+		}
+		p.Types[queue], p.typeHandlers[[2]string{queue, name}] = append(p.Types[queue], name), route.Handler
+	}
+	return nil
+}
+
+func (p *pool) handle(ctx context.Context, task *Task[json.RawMessage]) (any, error) {
+	if handler := p.handlers[task.Queue]; handler != nil {
+		return handler(ctx, task)
+	}
+	if handler := p.typeHandlers[[2]string{task.Queue, task.Type}]; handler != nil {
+		return handler(ctx, task)
+	}
+	return nil, fmt.Errorf("the worker has no handler for queue %q and type %q", task.Queue, task.Type)
 }

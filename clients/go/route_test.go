@@ -39,9 +39,13 @@ func TestInvalidRoutesAreRejectedWithoutARequest(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		queue := NewQueue[any, any](n.client, "q")
 		route := queue.Route(echo)
+		var tooMany []Route
+		for index := range 101 {
+			tooMany = append(tooMany, NewQueue[any, any](n.client, fmt.Sprint(index)).Route(echo))
+		}
 		for want, routes := range map[string][]Route{
 			"not 0":          nil,
-			"not 101":        make([]Route, 101),
+			"not 101":        tooMany,
 			"handler is nil": {queue.Route(nil)},
 			"listed twice":   {route, route},
 			"weight -1":      {route.Weighted(-1)},
@@ -78,7 +82,8 @@ func TestEveryFieldOfAnAssignmentReachesATypedHandler(t *testing.T) {
 		p.answer(object{"start": json.RawMessage(`[{
 			"job": "q", "run": "r", "execution": "e0", "input": 1, "attempt": 2, "fence": 3, "retries": 4, "timeout_ms": 5000,
 			"last_attempt": true, "scheduled_at": "2027-01-01T00:00:00Z", "schedule_key": "c7", "event": "push", "workflow": {}, "batch": {},
-			"parents": [{"result_omitted": true}], "traceparent": "server", "headers": {"traceparent": "caller"}
+			"parents": [{"result_omitted": true}], "traceparent": "server", "headers": {"traceparent": "caller"},
+			"type": "t", "retries_used": 1, "enqueued_ms": 6, "checkpoint": 7
 		}]`)})
 		p.ends(1)
 

@@ -43,6 +43,8 @@ type Run struct {
 	// FinishedAt is zero while the run is active.
 	FinishedAt time.Time `json:"finished_at"`
 	Attempts   []Attempt `json:"executions"`
+	// Type is the type of the run, or empty.
+	Type string `json:"type"`
 }
 
 // Attempt is one execution of a run.

@@ -2,6 +2,7 @@ package carillon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,6 +44,9 @@ type Schedule[P any] struct {
 	Headers        map[string]string `json:"headers,omitempty"`
 	AttemptTimeout time.Duration     `json:"attempt_timeout,omitempty"`
 	Retries        *int              `json:"retries,omitempty"`
+	Type           string            `json:"type,omitempty"`
+	Retry          *RetryPolicy      `json:"retry,omitempty"`
+	StartWithin    time.Duration     `json:"start_within,omitempty"`
 
 	// Next is the next scheduled time, or zero if there is none. [Queue.Schedules] sets it, and saving ignores it.
 	Next time.Time `json:"next,omitzero"`
@@ -71,6 +75,7 @@ type wireSchedule[P any] struct {
 	Jitter         duration        `json:"jitter,omitempty"`
 	CatchUpWithin  duration        `json:"catch_up_within,omitempty"`
 	AttemptTimeout duration        `json:"attempt_timeout,omitempty"`
+	StartWithin    duration        `json:"start_within,omitempty"`
 }
 
 // Schedule creates a schedule, or replaces the one with the same key. Saving an identical schedule changes nothing.
@@ -85,12 +90,19 @@ func (q *Queue[P, R]) Schedule(ctx context.Context, schedule Schedule[P]) (Sched
 // ScheduleMany saves any number of schedules in order, in as many requests as necessary. After an error it returns the
 // outcomes of those that were saved before it, and the call can safely be repeated.
 func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P]) ([]ScheduleOutcome, error) {
-	encoded := make([][]byte, len(schedules))
+	encoded, newerOption := make([][]byte, len(schedules)), ""
 	for index, schedule := range schedules {
+		if q.runType != nil {
+			schedule = schedule.withDefaults(q.runType.request(schedule.Payload, nil))
+		}
 		var err error
-		if encoded[index], err = schedule.encode(); err != nil {
+		if encoded[index], err = q.encodeSchedule(ctx, schedule); err != nil {
 			return nil, fmt.Errorf("carillon: encoding schedule %q: %w", schedule.Key, err)
 		}
+		newerOption = cmp.Or(newerOption, newerRunOption(schedule.Type, schedule.Retry, schedule.StartWithin != 0))
+	}
+	if err := q.client.requireLevel(ctx, newerOption); err != nil {
+		return nil, err
 	}
 	var outcomes []ScheduleOutcome
 	for len(outcomes) < len(encoded) {
@@ -164,19 +176,34 @@ func (q *Queue[P, R]) callSchedules(ctx context.Context, method string, query ur
 	return q.client.Do(ctx, method, path, body, result)
 }
 
-func (s Schedule[P]) encode() ([]byte, error) {
-	payload, err := attempt.Marshal(s.Payload)
+func (s Schedule[P]) withDefaults(defaults *EnqueueRequest) Schedule[P] {
+	s.Type, s.ConcurrencyKey = cmp.Or(s.Type, defaults.Type), cmp.Or(s.ConcurrencyKey, defaults.ConcurrencyKey)
+	s.Priority, s.Retries = cmp.Or(s.Priority, defaults.Priority), cmp.Or(s.Retries, defaults.Retries)
+	s.Headers, s.Retry = merged(defaults.Headers, s.Headers), s.Retry.over(defaults.Retry)
+	if defaults.AttemptTimeout != nil {
+		s.AttemptTimeout = cmp.Or(s.AttemptTimeout, *defaults.AttemptTimeout)
+	}
+	if defaults.StartWithin != nil {
+		s.StartWithin = cmp.Or(s.StartWithin, *defaults.StartWithin)
+	}
+	return s
+}
+
+func (q *Queue[P, R]) encodeSchedule(ctx context.Context, s Schedule[P]) ([]byte, error) {
+	payload, err := q.client.encodePayload(ctx, q.name, s.Payload)
 	if err != nil {
 		return nil, err
 	}
 	s.Next = time.Time{}
-	return attempt.Marshal(wireSchedule[P]{s, payload, duration(s.Jitter), duration(s.CatchUpWithin), duration(s.AttemptTimeout)})
+	return attempt.Marshal(wireSchedule[P]{
+		s, payload, duration(s.Jitter), duration(s.CatchUpWithin), duration(s.AttemptTimeout), duration(s.StartWithin),
+	})
 }
 
 func (w wireSchedule[P]) decode() (Schedule[P], error) {
 	s := w.Schedule
 	s.Jitter, s.AttemptTimeout = time.Duration(w.Jitter), time.Duration(w.AttemptTimeout)
-	s.CatchUpWithin = time.Duration(w.CatchUpWithin)
+	s.CatchUpWithin, s.StartWithin = time.Duration(w.CatchUpWithin), time.Duration(w.StartWithin)
 	if len(w.Payload) > 0 {
 		if err := json.Unmarshal(w.Payload, &s.Payload); err != nil {
 			return s, fmt.Errorf("carillon: decoding the payload of schedule %q: %w", s.Key, err)

@@ -12,8 +12,8 @@ import (
 
 const sampleMax = 10
 
-// Selector selects the runs that match all of its fields: job, metadata[LABEL], phase, since, until, due_since,
-// due_until, key, concurrency_key, schedule_key, header, batch, node, group and text.
+// Selector selects the runs that match all of its fields: job, type, metadata[LABEL], phase, since, until,
+// due_since, due_until, key, concurrency_key, schedule_key, header, batch, node, group and text.
 // Unknown fields and empty values are refused.
 // It is a map because a struct could not tell an empty customer ID from "every customer".
 type Selector map[string]string
@@ -26,7 +26,7 @@ type Selection struct {
 
 // CountOptions are the options of [Selection.Count].
 type CountOptions struct {
-	// By is the field to group by, such as "concurrency_key", "node" or "header:tenant".
+	// By is the field to group by, such as "type", "concurrency_key", "node" or "header:tenant".
 	By string
 	// OnProgress is called after each request with the totals so far, without the groups.
 	OnProgress func(RunCount)
@@ -193,10 +193,21 @@ type scanStep struct {
 	Next   string
 }
 
+// newerParameter is like newerRunOption, for a query.
+func newerParameter(query url.Values) string {
+	if query.Has("type") || query.Get("by") == "type" {
+		return "type"
+	}
+	return ""
+}
+
 // scan follows the cursor to the end, or until visit returns false.
 func (s *Selection) scan(ctx context.Context, method, verb string, query url.Values, visit func(scanStep) bool) error {
 	for field, value := range s.selector {
 		query.Add(field, value)
+	}
+	if err := s.client.requireLevel(ctx, newerParameter(query)); err != nil {
+		return err
 	}
 	for {
 		var step scanStep

@@ -38,6 +38,9 @@ type session struct {
 	startedOrder []string
 	// The place in the last answer, and the last one that was sent.
 	place, sentPlace string
+	// The number of slots, the last one that was sent, and the first call that had the latter after a change.
+	slots, sentSlots int
+	slotsSeq         int64
 	seq              int64
 	acknowledged     int64
 	// When the calls from the acknowledged one on were sent. The last entry belongs to seq.
@@ -57,6 +60,13 @@ type session struct {
 type execution struct {
 	id     string
 	cancel context.CancelCauseFunc
+	// Closed when the handler has returned.
+	returned    chan struct{}
+	checkpoints *checkpoints
+	// The attempt is being handed back, whatever its handler returns.
+	interrupted bool
+	// The kinds of warning in its output.
+	warned []string
 	// The attempt must stop when its lease expires.
 	leased       bool
 	lease        time.Duration
@@ -71,9 +81,11 @@ type execution struct {
 	updated bool
 }
 
-func newSession(identity workerIdentity, start func(assignment, *execution)) *session {
+func newSession(identity workerIdentity, slots int, start func(assignment, *execution)) *session {
 	return &session{
 		identity:   identity,
+		slots:      slots,
+		sentSlots:  slots,
 		start:      start,
 		wake:       make(chan struct{}, 1),
 		executions: map[string]*execution{},
@@ -121,7 +133,7 @@ func (s *session) firstCall() workerCall {
 		s.markUpdated(e)
 	}
 	call, reported := s.takeUpdates()
-	call.workerIdentity, call.Place, s.sentPlace = &s.identity, s.place, s.place
+	call.workerIdentity, call.Slots, call.Place, s.sentPlace = &s.identity, s.slots, s.place, s.place
 	for id, e := range s.executions {
 		if !reported[e] {
 			call.Runs = append(call.Runs, mustMarshal(report{Execution: id}))
@@ -153,6 +165,9 @@ func (s *session) takeUpdates() (workerCall, map[*execution]bool) {
 		s.leavingSeq = s.seq
 	}
 	call := workerCall{Seq: s.seq, Runs: []json.RawMessage{}, Leaving: s.leaving}
+	if s.slots != s.sentSlots {
+		call.Slots, s.sentSlots, s.slotsSeq = s.slots, s.slots, s.seq
+	}
 	reported := map[*execution]bool{}
 	var unfinished []*execution
 	hasEnd := false
@@ -259,7 +274,7 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 	for _, task := range answer.Start {
 		switch {
 		case s.started[task.Execution] || s.executions[task.Execution] != nil:
-		case s.leaving && task.LeaseMs != nil:
+		case (s.leaving || s.exceedsNewSlots(answer.Seq)) && task.LeaseMs != nil:
 			e := s.add(task)
 			e.end = handBack("unstarted")
 			s.markUpdated(e)
@@ -273,6 +288,27 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 		}
 	}
 	return true
+}
+
+// exceedsNewSlots reports whether an answer was made for an earlier number of slots, and the current ones are all taken.
+func (s *session) exceedsNewSlots(answerSeq int64) bool {
+	return (s.slots != s.sentSlots || answerSeq < s.slotsSeq) && s.running() >= s.slots
+}
+
+func (s *session) running() (count int) {
+	for _, e := range s.executions {
+		if e.end == nil {
+			count++
+		}
+	}
+	return count
+}
+
+func (s *session) setSlots(slots int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.slots = slots
+	s.signal()
 }
 
 func (s *session) add(task assignment) *execution {
@@ -325,6 +361,20 @@ func (s *session) leave() {
 	s.signal()
 }
 
+// interrupt cancels the running attempts that can save checkpoints, and returns them. They keep their runs until
+// handBackRunning is called.
+func (s *session) interrupt() (interrupted []*execution) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.executions {
+		if e.end == nil && e.checkpoints.isSupported() {
+			e.interrupted, interrupted = true, append(interrupted, e)
+			e.cancel(ErrShutdown)
+		}
+	}
+	return interrupted
+}
+
 // handBackRunning cancels the running attempts and returns them to the cluster.
 func (s *session) handBackRunning() {
 	s.mu.Lock()
@@ -333,6 +383,7 @@ func (s *session) handBackRunning() {
 		if e.end == nil {
 			e.end = handBack("shutdown")
 			e.cancel(ErrShutdown)
+			e.checkpoints.close()
 			s.markUpdated(e)
 		}
 	}
@@ -345,21 +396,15 @@ func (s *session) handBackRunning() {
 type sessionStatus struct {
 	// The attempts whose handlers are running, and those whose ends no server has acknowledged.
 	running, ended int
+	slots          int
 	leaving        bool
 }
 
 func (s *session) status() sessionStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	status := sessionStatus{leaving: s.leaving}
-	for _, e := range s.executions {
-		if e.end == nil {
-			status.running++
-		} else {
-			status.ended++
-		}
-	}
-	return status
+	running := s.running()
+	return sessionStatus{running: running, ended: len(s.executions) - running, slots: s.slots, leaving: s.leaving}
 }
 
 func (s *session) isIdle() bool {

@@ -12,7 +12,8 @@ import (
 )
 
 // Handler processes one attempt of a run. Its return value becomes the run's result. An error or a panic fails the
-// attempt, which is retried according to the job; see [Permanent], [RetryAfter] and [Snooze] for the alternatives.
+// attempt, which is retried according to the job; see [Permanent], [RetryAfter], [RetryExactly] and [Snooze]
+// for the alternatives.
 //
 // The context ends when the attempt must stop, and has the job's timeout as its deadline. [context.Cause] returns
 // [ErrStopped], [ErrLeaseExpired], [ErrShutdown] or [context.DeadlineExceeded].
@@ -25,11 +26,13 @@ var (
 	ErrShutdown     = errors.New("carillon: the worker shut down")
 )
 
-// Task is the attempt that a [Handler] processes. Its methods, Output and Progress are safe for concurrent use.
+// Task is the attempt that a [Handler] processes. Its methods, functions and Output are safe for concurrent use.
 type Task[P any] struct {
 	Payload P
 	// Queue is the name of the job.
 	Queue string
+	// Type is the type of the run, or empty.
+	Type string
 	// RunID is the ID that Enqueue returned. All attempts of a run share it, so it can serve as an idempotency key.
 	RunID string
 	// ExecutionID identifies this attempt.
@@ -40,6 +43,11 @@ type Task[P any] struct {
 	IsLastAttempt bool
 	// Retries is the run's own setting, or else the job's. Older servers leave it zero.
 	Retries int
+	// RetriesUsed is how many retries the run has used. Unlike Attempt, it does not count snoozes and deployments.
+	// Servers before 0.17 leave it zero.
+	RetriesUsed int
+	// EnqueuedAt is when the run was created. Servers before 0.17 leave it zero.
+	EnqueuedAt time.Time
 	// Timeout is the time limit of this attempt, or zero if it has none.
 	Timeout time.Duration
 	// Fence is a fencing token, which increases with each attempt.
@@ -60,11 +68,20 @@ type Task[P any] struct {
 	Headers map[string]string
 	// Traceparent is the W3C trace context that the handler's span should have as its parent, or empty.
 	Traceparent string
+	// Checkpoint is what earlier attempts of the run saved last, or nil. [Task.LoadCheckpoint] decodes it.
+	Checkpoint json.RawMessage
 
 	// Output appends to the run's output. Writes never block or fail.
 	Output io.Writer
 	// Progress reports progress from 0 to 100, with a description that may be empty.
 	Progress func(percent int, text string)
+	// Save buffers a checkpoint for the run's next attempt: up to 16 KiB of JSON, or nil to delete it. The latest
+	// value is written at most every five seconds, and before a failure, a snooze or a hand-back is reported. Save fails
+	// with [ErrInvalid] if the value is too large, and with [ErrConflict] if the cluster is too old or the attempt is known
+	// to have lost its run. A write that fails later is a warning in the run's output.
+	Save func(value any) error
+	// SaveAndWait is like Save, but writes at once, and returns when this checkpoint or a newer one is durable.
+	SaveAndWait func(ctx context.Context, value any) error
 }
 
 // Parent is a finished run on which a run depends.
@@ -102,6 +119,17 @@ type EndedBatch struct {
 	Refused int `json:"refused"`
 }
 
+// LoadCheckpoint decodes Checkpoint into the value that target points to. Without a checkpoint it changes nothing.
+func (t *Task[P]) LoadCheckpoint(target any) error {
+	if t.Checkpoint == nil {
+		return nil
+	}
+	if err := json.Unmarshal(t.Checkpoint, target); err != nil {
+		return fmt.Errorf("carillon: decoding the checkpoint: %w", err)
+	}
+	return nil
+}
+
 // Logf appends a line to the run's output.
 func (t *Task[P]) Logf(format string, args ...any) {
 	io.WriteString(t.Output, strings.TrimSuffix(fmt.Sprintf(format, args...), "\n")+"\n")
@@ -124,10 +152,12 @@ func Permanent(err error) error {
 func (e *PermanentError) Error() string { return e.Err.Error() }
 func (e *PermanentError) Unwrap() error { return e.Err }
 
-// RetryAfterError fails an attempt and delays its retry. Create it with [RetryAfter].
+// RetryAfterError fails an attempt and delays its retry. Create it with [RetryAfter] or [RetryExactly].
 type RetryAfterError struct {
 	Delay time.Duration
 	Err   error
+	// Exact reports that Delay replaces the backoff, instead of being its minimum.
+	Exact bool
 }
 
 // RetryAfter wraps a handler's error so that the retry waits for at least the delay, up to a day. It returns nil if
@@ -136,7 +166,15 @@ func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &RetryAfterError{delay, err}
+	return &RetryAfterError{Delay: delay, Err: err}
+}
+
+// RetryExactly is like [RetryAfter], but the delay replaces the backoff and its jitter.
+func RetryExactly(delay time.Duration, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &RetryAfterError{Delay: delay, Err: err, Exact: true}
 }
 
 func (e *RetryAfterError) Error() string { return e.Err.Error() }

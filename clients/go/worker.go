@@ -5,23 +5,18 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
-	"log/slog"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
-
-	"carillon.invalid/carillon/internal/attempt"
 )
 
 const (
 	// How long a worker tries to hand its attempts back. If it cannot, they are lost when their leases expire.
 	handBackTimeout = 5 * time.Second
-	// How long Work waits for cancelled handlers to return.
-	cleanupTimeout = time.Second
+	slotsMax        = 1000
 )
 
 // WorkOptions configures [Queue.Work] and [Client.Work].
@@ -63,43 +58,89 @@ func (q *Queue[P, R]) Work(ctx context.Context, handler Handler[P, R], options *
 // Work is like [Queue.Work] for up to 100 queues, which share the worker's slots. A free slot goes to the first queue
 // that has a run to start. If any route has a weight, the queues get attempts in the ratio of their weights instead.
 // On older servers they take equal turns.
+//
+// A queue can have several routes for different types. The worker then receives only those types, and takes no work
+// until the cluster is new enough to support that.
 func (c *Client) Work(ctx context.Context, routes []Route, options *WorkOptions) error {
-	pool, err := newPool(routes)
+	worker, err := c.NewWorker(routes, options)
 	if err != nil {
 		return err
 	}
-	if ctx.Err() != nil {
-		return nil
+	return worker.Work(ctx)
+}
+
+// Worker is a worker whose slots can be changed while it works. It is safe for concurrent use.
+type Worker struct {
+	options  WorkOptions
+	executor *executor
+	started  atomic.Bool
+}
+
+// NewWorker returns a worker for the arguments of [Client.Work], without starting it.
+func (c *Client) NewWorker(routes []Route, options *WorkOptions) (*Worker, error) {
+	pool, err := newPool(routes)
+	if err != nil {
+		return nil, err
 	}
 	if options == nil {
 		options = &WorkOptions{}
 	}
 	id := make([]byte, 16)
 	rand.Read(id)
-	w := &worker{ctx: context.WithoutCancel(ctx), logger: c.logger.With("queue", strings.Join(pool.Jobs, ","))}
+	x := &executor{client: c, logger: c.logger.With("queue", strings.Join(pool.Jobs, ","))}
 	if !options.DisableErrorLog {
-		w.errorLog = &errorLog{logger: w.logger}
-		defer w.errorLog.flush()
+		x.errorLog = &errorLog{logger: x.logger}
 	}
-	w.handler = w.reportUndecodable(pool.handle, options.RetryUndecodable)
+	x.handler = x.reportUndecodable(pool.handle, options.RetryUndecodable)
 	for _, middleware := range slices.Backward(c.middleware) {
-		w.handler = middleware.Wrap(w.handler)
+		x.handler = middleware.Wrap(x.handler)
 	}
-	w.session = newSession(workerIdentity{
+	x.session = newSession(workerIdentity{
 		Worker:  hex.EncodeToString(id),
 		pool:    pool,
 		Partial: len(pool.Jobs) > 1,
 		Name:    cmp.Or(options.Name, "worker"),
-		Slots:   cmp.Or(options.Slots, 1),
 		Tags:    maps.Clone(options.Tags),
-	}, w.start)
-	defer w.stopHandlers()
+	}, cmp.Or(options.Slots, 1), x.start)
+	return &Worker{options: *options, executor: x}, nil
+}
 
-	connected, disconnect := context.WithCancel(w.ctx)
+// SetSlots changes the maximum number of concurrent attempts, to between 1 and 1,000. After a decrease, running attempts
+// finish, and no other starts until a slot is free. The context limits only the check of the cluster's version.
+func (w *Worker) SetSlots(ctx context.Context, slots int) error {
+	if slots < 1 || slots > slotsMax {
+		return fmt.Errorf("%w: a worker needs 1 to %d slots, not %d", ErrInvalid, slotsMax, slots)
+	}
+	if slots != w.executor.session.status().slots {
+		if err := w.executor.client.requireLevel(ctx, "changing slots"); err != nil {
+			return err
+		}
+		w.executor.session.setSlots(slots)
+	}
+	return nil
+}
+
+// Work processes runs until the context ends, like [Queue.Work]. It can be called only once.
+func (w *Worker) Work(ctx context.Context) error {
+	if w.started.Swap(true) {
+		return fmt.Errorf("%w: Work was already called for this worker", ErrInvalid)
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	x := w.executor
+	x.ctx = context.WithoutCancel(ctx)
+	if x.errorLog != nil {
+		defer x.errorLog.flush()
+	}
+	defer x.stopHandlers()
+
+	connected, disconnect := context.WithCancel(x.ctx)
 	defer disconnect()
+	x.connected = connected
 	leaving, markLeaving := context.WithCancel(connected)
 	defer markLeaving()
-	link := &link{client: c, session: w.session, logger: w.logger, leaving: leaving}
+	link := &link{client: x.client, session: x.session, logger: x.logger, leaving: leaving}
 	ended := make(chan error, 1)
 	go func() { ended <- link.run(connected) }()
 
@@ -108,139 +149,15 @@ func (c *Client) Work(ctx context.Context, routes []Route, options *WorkOptions)
 		return err
 	case <-ctx.Done():
 	}
-	w.session.leave()
+	x.session.leave()
 	markLeaving()
 	select {
 	case err := <-ended:
 		return err
-	case <-options.Abort:
-	case <-time.After(cmp.Or(options.ShutdownTimeout, 25*time.Second)):
+	case <-w.options.Abort:
+	case <-time.After(cmp.Or(w.options.ShutdownTimeout, 25*time.Second)):
 	}
-	w.session.handBackRunning()
 	defer time.AfterFunc(handBackTimeout, disconnect).Stop()
+	x.handBackRunning()
 	return <-ended
-}
-
-// worker runs the handlers of a session.
-type worker struct {
-	ctx      context.Context
-	handler  RawHandler
-	logger   *slog.Logger
-	errorLog *errorLog // nil if disabled
-	session  *session
-	handlers sync.WaitGroup
-}
-
-func (w *worker) start(task assignment, e *execution) {
-	ctx, cancel := context.WithCancelCause(w.ctx)
-	e.cancel = cancel
-	w.handlers.Go(func() {
-		defer cancel(nil)
-		end, output := w.execute(ctx, task, e)
-		w.session.update(e, func() {
-			e.output.write([]byte(output))
-			e.end = end
-		})
-	})
-}
-
-// execute returns how the attempt ended, and text to append to its output.
-func (w *worker) execute(ctx context.Context, task assignment, e *execution) (end *ending, output string) {
-	if task.TimeoutMs > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(task.TimeoutMs)*time.Millisecond)
-		defer cancel()
-	}
-	fail := func(err error) {
-		end, output = failure(err, errors.Is(context.Cause(ctx), ErrLeaseExpired))
-		if errors.As(err, new(*PanicError)) {
-			w.logger.ErrorContext(ctx, "carillon: the handler panicked", "run", task.Run, "error", output)
-			return
-		}
-		expected := end.Retry != nil || end.Snooze != "" || errors.Is(ctx.Err(), context.Canceled)
-		if w.errorLog != nil && !expected && !errors.As(err, new(*DecodeError)) {
-			w.errorLog.add(ctx, task, strings.TrimSpace(output))
-		}
-	}
-	// The methods of the payload, the result and the error are application code too, and may panic.
-	panicked := attempt.Guard(func() error {
-		if result, err := w.handler(ctx, w.newTask(task, e)); err != nil {
-			fail(err)
-		} else {
-			end = &ending{}
-			end.Result, output = attempt.EncodeResult(result, task.MaxResultBytes)
-			end.ResultOmitted = end.Result == nil
-		}
-		return nil
-	})
-	if panicked != nil {
-		fail(panicked)
-	}
-	return end, output
-}
-
-func (w *worker) newTask(task assignment, e *execution) *Task[json.RawMessage] {
-	return &Task[json.RawMessage]{
-		Payload:       task.Input,
-		Queue:         task.Job,
-		RunID:         task.Run,
-		ExecutionID:   task.Execution,
-		Attempt:       task.Attempt,
-		IsLastAttempt: task.LastAttempt,
-		Retries:       task.Retries,
-		Timeout:       time.Duration(task.TimeoutMs) * time.Millisecond,
-		Fence:         task.Fence,
-		ScheduledAt:   task.ScheduledAt,
-		ScheduleKey:   task.ScheduleKey,
-		Parents:       task.Parents,
-		Workflow:      task.Workflow,
-		Headers:       task.Headers,
-		Traceparent:   cmp.Or(task.Traceparent, task.Headers["traceparent"]),
-		Batch:         task.Batch,
-		Event:         task.Event,
-		Output:        outputWriter{w.session, e},
-		Progress: func(percent int, text string) {
-			progress := &Progress{min(max(percent, 0), 100), truncate(text, reasonCharactersMax)}
-			w.session.update(e, func() { e.progress, e.progressSent = progress, false })
-		},
-	}
-}
-
-// reportUndecodable logs payloads that do not decode. With retry, their failure is no longer permanent.
-func (w *worker) reportUndecodable(handler RawHandler, retry bool) RawHandler {
-	return func(ctx context.Context, task *Task[json.RawMessage]) (any, error) {
-		result, err := handler(ctx, task)
-		if undecodable := (*DecodeError)(nil); errors.As(err, &undecodable) {
-			w.logger.ErrorContext(ctx, "carillon: the payload does not decode", "run", task.RunID, "error", undecodable.Err)
-			if retry {
-				return nil, undecodable
-			}
-		}
-		return result, err
-	}
-}
-
-// stopHandlers cancels the handlers that are still running, and gives them a moment to clean up.
-func (w *worker) stopHandlers() {
-	w.session.handBackRunning()
-	returned := make(chan struct{})
-	go func() {
-		w.handlers.Wait()
-		close(returned)
-	}()
-	select {
-	case <-returned:
-	case <-time.After(cleanupTimeout):
-		w.logger.WarnContext(w.ctx, "carillon: the worker has ended, but a cancelled handler is still running")
-	}
-}
-
-type outputWriter struct {
-	session   *session
-	execution *execution
-}
-
-func (w outputWriter) Write(text []byte) (int, error) {
-	w.session.update(w.execution, func() { w.execution.output.write(text) })
-	return len(text), nil
 }

@@ -19,12 +19,14 @@ type sentCall struct {
 	Worker, Place, Wait string
 	Leaving             bool
 	Runs                []sentReport
+	Slots               int
+	Types               map[string][]string
 }
 
 type sentReport struct {
 	Execution, Output, Error, Snooze string
 	Progress                         *Progress
-	Ended                            bool
+	Ended, Exact                     bool
 	Result                           json.RawMessage
 	Retry                            any
 	HandBack                         string `json:"hand_back"`
@@ -47,12 +49,16 @@ func startWorker[P any](n *network, handler Handler[P, any], options *WorkOption
 }
 
 func startPool(n *network, options *WorkOptions, routes ...Route) *peer {
+	return startPeer(n, func(ctx context.Context) error { return n.client.Work(ctx, routes, options) })
+}
+
+func startPeer(n *network, work func(context.Context) error) *peer {
 	ctx, shutDown := context.WithCancel(n.t.Context())
 	finished := make(chan struct{})
 	n.t.Cleanup(func() { <-finished })
 	ended := background(func() (any, error) {
 		defer close(finished)
-		return nil, n.client.Work(ctx, routes, options)
+		return nil, work(ctx)
 	})
 	return &peer{network: n, t: n.t, shutDown: shutDown, ended: ended}
 }
@@ -270,7 +276,7 @@ func TestOutputKeepsItsTailAndWholeCharacters(t *testing.T) {
 	buffer.write([]byte("\xac" + strings.Repeat("€", 200_000) + "end"))
 	buffer.acknowledge(1)
 
-	equal(t, string(buffer.data) == strings.Repeat("€", 85_332)+"end", true)
+	equal(t, string(buffer.data) == "\ncarillon: "+droppedNote+"\n"+strings.Repeat("€", 85_332)+"end", true)
 	equal(t, buffer.sent, 0)
 }
 
@@ -283,7 +289,7 @@ func TestANewStreamRepeatsWhatWasNotAcknowledgedAndStartsNothingTwice(t *testing
 			task.Logf("first")
 			<-step
 			task.Logf("second")
-			task.Progress(140, "almost")
+			task.Progress(99, "almost")
 			return 1, nil
 		}, nil)
 		p.answer(tasks(1))
@@ -297,7 +303,7 @@ func TestANewStreamRepeatsWhatWasNotAcknowledgedAndStartsNothingTwice(t *testing
 
 		equal(t, first.Runs, lost.Runs)
 		equal(t, first.Runs[0].Output, "second\n")
-		equal(t, first.Runs[0].Progress, &Progress{100, "almost"})
+		equal(t, first.Runs[0].Progress, &Progress{99, "almost"})
 		equal(t, []any{first.Seq, first.Place, len(first.Worker)}, []any{lost.Seq + 1, "p", 32})
 		p.answer(object{"done": []string{"e0"}})
 		p.closeNormally()

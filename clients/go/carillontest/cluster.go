@@ -5,6 +5,7 @@
 package carillontest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,11 +17,12 @@ import (
 	"time"
 
 	"carillon.invalid/carillon"
+	"carillon.invalid/carillon/internal/attempt"
 )
 
 // Cluster is an in-memory stand-in for a cluster. It records queues, jobs and enqueued runs, and supports waiting,
-// cancelling and deduplication by key. It has no clock and no workers: runs stay as they are until [Drain] processes
-// them, and schedules are stored but never fire. It is safe for concurrent use.
+// cancelling, deduplication by key, follow-ups and checkpoints. It has no clock and no workers: runs stay as they are
+// until [Drain] or [DrainRoutes] processes them, and schedules are stored but never fire. It is safe for concurrent use.
 type Cluster struct {
 	client     *carillon.Client
 	middleware []carillon.Middleware
@@ -36,6 +38,7 @@ type Cluster struct {
 	refusal   *carillon.Error
 	// By queue and key.
 	schedules map[string]map[string]json.RawMessage
+	batches   []*batch
 }
 
 type storedRun struct {
@@ -43,23 +46,30 @@ type storedRun struct {
 	fields runFields
 	output string
 	// A handler is processing it.
-	claimed  bool
-	finished chan struct{}
+	claimed    bool
+	finished   chan struct{}
+	checkpoint json.RawMessage
+	// The batches that wait for it, and the batch whose follow-up it is.
+	batches []*batch
+	follows *carillon.EndedBatch
 }
 
 type runFields struct {
-	Payload        json.RawMessage    `json:"payload"`
-	Delay          string             `json:"delay"`
-	At             time.Time          `json:"at"`
-	Key            string             `json:"key"`
-	KeyFor         string             `json:"key_for"`
-	OnSameKey      carillon.KeyPolicy `json:"on_same_key"`
-	ConcurrencyKey string             `json:"concurrency_key"`
-	Priority       int                `json:"priority"`
-	Inputs         map[string]string  `json:"inputs"`
-	AttemptTimeout string             `json:"attempt_timeout"`
-	Retries        *int               `json:"retries"`
-	Headers        map[string]string  `json:"headers"`
+	Payload        json.RawMessage       `json:"payload"`
+	Delay          string                `json:"delay"`
+	At             time.Time             `json:"at"`
+	Key            string                `json:"key"`
+	KeyFor         string                `json:"key_for"`
+	OnSameKey      carillon.KeyPolicy    `json:"on_same_key"`
+	ConcurrencyKey string                `json:"concurrency_key"`
+	Priority       int                   `json:"priority"`
+	Inputs         map[string]string     `json:"inputs"`
+	AttemptTimeout string                `json:"attempt_timeout"`
+	Retries        *int                  `json:"retries"`
+	Headers        map[string]string     `json:"headers"`
+	Type           string                `json:"type"`
+	Retry          *carillon.RetryPolicy `json:"retry"`
+	StartWithin    string                `json:"start_within"`
 	// The same fields as plain JSON values, for validation.
 	sent map[string]any
 }
@@ -88,6 +98,9 @@ func NewClusterWith(middleware ...carillon.Middleware) *Cluster {
 		"POST /v1/jobs":                      c.putJob,
 		"POST /v1/queues/{name}/runs":        c.enqueue,
 		"POST /v1/jobs/{name}/run":           c.enqueueAlone,
+		"POST /v1/jobs/{name}/runs":          c.enqueueBatch,
+		"GET /v1/batches/{batch}/results":    c.batchResults,
+		"GET /v1/cluster":                    func(*http.Request) any { return map[string]int{"feature_level": attempt.FeatureLevel} },
 		"GET /v1/runs/{id}":                  c.withRun(func(run *storedRun) any { return run.Run }),
 		"GET /v1/runs/{id}/logs":             c.withRun(func(run *storedRun) any { return run.output }),
 		"POST /v1/runs/{id}/stop":            c.withRun(c.cancel),
@@ -227,15 +240,20 @@ func (c *Cluster) enqueue(request *http.Request) any {
 	if err := json.NewDecoder(request.Body).Decode(&body); err != nil {
 		return invalid("%v", err)
 	}
-	var outcomes []map[string]any
-	for _, fields := range body.Runs {
-		if problem := c.check(request.PathValue("name"), fields); problem != nil {
+	outcomes, _ := c.addAll(request.PathValue("name"), body.Runs)
+	return map[string]any{"runs": outcomes}
+}
+
+func (c *Cluster) addAll(queue string, runs []runFields) (outcomes []map[string]any, accepted []*storedRun) {
+	for _, fields := range runs {
+		if problem := c.check(queue, fields); problem != nil {
 			outcomes = append(outcomes, map[string]any{"problem": problem})
 		} else {
-			outcomes = append(outcomes, map[string]any{"id": c.add(request.PathValue("name"), fields).ID})
+			run := c.add(queue, fields)
+			outcomes, accepted = append(outcomes, map[string]any{"id": run.ID}), append(accepted, run)
 		}
 	}
-	return map[string]any{"runs": outcomes}
+	return outcomes, accepted
 }
 
 // check applies the server's rules that do not depend on the job.
@@ -270,7 +288,9 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 			if fields.Headers == nil {
 				fields.Headers = same.Headers
 			}
-			same.fields, same.Payload, same.Headers = fields, fields.Payload, fields.Headers
+			fields.Type, fields.Retry = cmp.Or(fields.Type, same.Type), cmp.Or(fields.Retry, same.fields.Retry)
+			fields.StartWithin = cmp.Or(fields.StartWithin, same.fields.StartWithin)
+			same.fields, same.Payload, same.Headers, same.Type = fields, fields.Payload, fields.Headers, fields.Type
 			return same
 		default:
 			return same
@@ -278,7 +298,7 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 	}
 	run := &storedRun{fields: fields, finished: make(chan struct{})}
 	run.ID, run.Job, run.Payload = fmt.Sprintf("run-%d", len(c.runs)+1), queue, fields.Payload
-	run.Headers = fields.Headers
+	run.Headers, run.Type = fields.Headers, fields.Type
 	run.State, run.CreatedAt = carillon.StatePending, time.Now()
 	if duration(fields.Delay) > 0 || fields.At.After(run.CreatedAt) {
 		run.State = carillon.StateDelayed
@@ -314,6 +334,9 @@ func (c *Cluster) finish(run *storedRun, state carillon.State) {
 		delete(c.byKey, key)
 	}
 	close(run.finished)
+	for _, b := range run.batches {
+		c.endBatch(b)
+	}
 }
 
 // duration returns 0 for an option that is not set.

@@ -2,6 +2,7 @@ package carillontest
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
@@ -25,14 +26,30 @@ type EnqueuedRun[P any] struct {
 	// Retries is nil unless the run has its own.
 	Retries *int
 	Headers map[string]string
+	Type    string
+	// Retry is nil unless the run has its own policy.
+	Retry       *carillon.RetryPolicy
+	StartWithin time.Duration
 }
 
 // Enqueued returns all runs of a queue in the order in which they were enqueued, including finished ones. It fails
 // the test if a payload does not decode as P.
 func Enqueued[P any](t testing.TB, cluster *Cluster, queue string) []EnqueuedRun[P] {
 	t.Helper()
+	return decodeRuns[P](t, cluster.snapshot(queue))
+}
+
+// EnqueuedOf is like [Enqueued], for the runs of one type.
+func EnqueuedOf[P, R any](t testing.TB, cluster *Cluster, runType *carillon.Type[P, R]) []EnqueuedRun[P] {
+	t.Helper()
+	isOther := func(run storedRun) bool { return run.Type != runType.Name() }
+	return decodeRuns[P](t, slices.DeleteFunc(cluster.snapshot(runType.Queue()), isOther))
+}
+
+func decodeRuns[P any](t testing.TB, stored []storedRun) []EnqueuedRun[P] {
+	t.Helper()
 	var runs []EnqueuedRun[P]
-	for _, run := range cluster.snapshot(queue) {
+	for _, run := range stored {
 		fields := run.fields
 		enqueued := EnqueuedRun[P]{
 			ID:             run.ID,
@@ -48,9 +65,12 @@ func Enqueued[P any](t testing.TB, cluster *Cluster, queue string) []EnqueuedRun
 			AttemptTimeout: duration(fields.AttemptTimeout),
 			Retries:        fields.Retries,
 			Headers:        fields.Headers,
+			Type:           fields.Type,
+			Retry:          fields.Retry,
+			StartWithin:    duration(fields.StartWithin),
 		}
 		if err := json.Unmarshal(fields.Payload, &enqueued.Payload); err != nil {
-			t.Fatalf("carillontest: the payload of %s in queue %s does not decode: %v", run.ID, queue, err)
+			t.Fatalf("carillontest: the payload of %s in queue %s does not decode: %v", run.ID, run.Job, err)
 		}
 		runs = append(runs, enqueued)
 	}

@@ -1,6 +1,7 @@
 package carillontest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"carillon.invalid/carillon"
 	"carillon.invalid/carillon/internal/attempt"
@@ -26,15 +28,18 @@ type Outcome[R any] struct {
 	Output string
 	// Progress has all progress reports, in order.
 	Progress []carillon.Progress
+	// Checkpoint is the checkpoint when the handler returned: its last save, or else the one that it was given. Pass it to
+	// [RunTask] to test the next attempt.
+	Checkpoint json.RawMessage
 }
 
 // Run calls a handler as a worker would, and waits for it. The payload makes a round trip through JSON.
 func Run[P, R any](ctx context.Context, handler carillon.Handler[P, R], payload P) Outcome[R] {
-	return RunTask(ctx, handler, carillon.Task[P]{Payload: payload, Queue: "test", RunID: "run-1", Attempt: 1})
+	return RunTask(ctx, handler, carillon.Task[P]{Payload: payload, Queue: "test", RunID: "run-1", Attempt: 1, EnqueuedAt: time.Now()})
 }
 
-// RunTask is like [Run], for a handler that depends on other fields of its task, such as Attempt. It sets the fields
-// Output and Progress.
+// RunTask is like [Run], for a handler that depends on other fields of its task, such as Attempt or Checkpoint. It sets
+// the fields Output, Progress, Save and SaveAndWait.
 func RunTask[P, R any](ctx context.Context, handler carillon.Handler[P, R], task carillon.Task[P]) Outcome[R] {
 	payload, err := attempt.Marshal(task.Payload)
 	if err != nil {
@@ -48,42 +53,65 @@ func RunTask[P, R any](ctx context.Context, handler carillon.Handler[P, R], task
 // enqueues. It goes in the order in which they were enqueued, and stops early if the context ends. A failed run is not
 // retried, and a snoozed run stays delayed until the next Drain. Callers that wait for a run get its result.
 func Drain[P, R any](ctx context.Context, cluster *Cluster, queue string, handler carillon.Handler[P, R]) []Outcome[R] {
-	wrapped := carillon.NewQueue[P, R](cluster.client, queue).Route(handler).Handler
-	for _, middleware := range slices.Backward(cluster.middleware) {
-		wrapped = middleware.Wrap(wrapped)
+	return drain[R](ctx, cluster, []carillon.Route{carillon.NewQueue[P, R](cluster.client, queue).Route(handler)})
+}
+
+// DrainRoutes is like [Drain], for the routes of a worker. Runs of a type without a route stay as they are. It fails
+// if [carillon.Client.Work] would refuse the routes.
+func DrainRoutes(ctx context.Context, cluster *Cluster, routes ...carillon.Route) ([]Outcome[json.RawMessage], error) {
+	if _, err := cluster.client.NewWorker(routes, nil); err != nil {
+		return nil, err
 	}
+	for _, route := range routes {
+		for _, name := range route.Types {
+			if problem := refusalOf("run", map[string]any{"type": name}); problem != nil {
+				return nil, problem
+			}
+		}
+	}
+	return drain[json.RawMessage](ctx, cluster, routes), nil
+}
+
+func drain[R any](ctx context.Context, cluster *Cluster, routes []carillon.Route) []Outcome[R] {
 	var outcomes []Outcome[R]
 	for position := 0; ctx.Err() == nil; {
-		run, found := cluster.claim(queue, &position)
+		run, handler, found := cluster.claim(routes, &position)
 		if !found {
 			break
 		}
-		task := carillon.Task[json.RawMessage]{Queue: queue, RunID: run.ID, Attempt: len(run.Attempts) + 1, IsLastAttempt: true}
+		for _, middleware := range slices.Backward(cluster.middleware) {
+			handler = middleware.Wrap(handler)
+		}
+		task := carillon.Task[json.RawMessage]{Queue: run.Job, RunID: run.ID, Attempt: len(run.Attempts) + 1, IsLastAttempt: true}
 		task.Headers, task.Traceparent = maps.Clone(run.Headers), run.Headers["traceparent"]
 		task.ExecutionID, task.Fence = fmt.Sprintf("%s-%d", run.ID, task.Attempt), int64(task.Attempt)
-		outcome, result := call[R](ctx, wrapped, task, run.Payload)
-		cluster.record(run.ID, carillon.Attempt{ID: task.ExecutionID, Result: result}, outcome.Err, outcome.Output)
+		task.Type, task.EnqueuedAt, task.Checkpoint, task.Batch = run.Type, run.CreatedAt, run.checkpoint, run.follows
+		outcome, result := call[R](ctx, handler, task, run.Payload)
+		cluster.record(run.ID, carillon.Attempt{ID: task.ExecutionID, Result: result}, outcome.Err, outcome.Output, outcome.Checkpoint)
 		outcomes = append(outcomes, outcome)
 	}
 	return outcomes
 }
 
-// claim returns the next run to process from a position on, and advances the position.
-func (c *Cluster) claim(queue string, position *int) (carillon.Run, bool) {
+// claim returns the next run to process from a position on, with its handler, and advances the position.
+func (c *Cluster) claim(routes []carillon.Route, position *int) (storedRun, carillon.RawHandler, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for *position < len(c.runs) {
 		run := c.runs[*position]
 		*position++
-		if run.Job == queue && !run.claimed && !run.State.Finished() {
+		index := slices.IndexFunc(routes, func(route carillon.Route) bool {
+			return route.Queue == run.Job && (route.Types == nil || slices.Contains(route.Types, run.Type))
+		})
+		if index >= 0 && !run.claimed && !run.State.Finished() {
 			run.claimed, run.State = true, carillon.StateRunning
-			return run.Run, true
+			return *run, routes[index].Handler, true
 		}
 	}
-	return carillon.Run{}, false
+	return storedRun{}, nil, false
 }
 
-func (c *Cluster) record(id string, ended carillon.Attempt, err error, output string) {
+func (c *Cluster) record(id string, ended carillon.Attempt, err error, output string, checkpoint json.RawMessage) {
 	state := carillon.StateSucceeded
 	if err != nil {
 		state, ended.Reason = carillon.StateFailed, fmt.Sprint(err)
@@ -97,6 +125,7 @@ func (c *Cluster) record(id string, ended carillon.Attempt, err error, output st
 	defer c.mu.Unlock()
 	run := c.byID[id]
 	run.claimed, run.Attempts, run.output = false, append(run.Attempts, ended), run.output+output
+	run.checkpoint = checkpoint
 	if snooze == nil {
 		c.finish(run, state)
 	} else if !run.State.Finished() {
@@ -107,9 +136,10 @@ func (c *Cluster) record(id string, ended carillon.Attempt, err error, output st
 func call[R, P, Returned any](
 	ctx context.Context, handler carillon.Handler[P, Returned], task carillon.Task[P], payload []byte,
 ) (outcome Outcome[R], result json.RawMessage) {
-	reports := &recorder{}
+	reports := &recorder{checkpoint: task.Checkpoint}
 	var zero P
 	task.Payload, task.Output, task.Progress = zero, reports, reports.addProgress
+	task.Save, task.SaveAndWait = reports.save, reports.saveAndWait
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	outcome.Err = attempt.Guard(func() error {
@@ -129,14 +159,32 @@ func call[R, P, Returned any](
 	})
 	reports.mu.Lock()
 	defer reports.mu.Unlock()
-	outcome.Output, outcome.Progress = reports.output.String(), reports.progress
+	outcome.Output, outcome.Progress, outcome.Checkpoint = reports.output.String(), reports.progress, reports.checkpoint
 	return outcome, result
 }
 
 type recorder struct {
-	mu       sync.Mutex
-	output   strings.Builder
-	progress []carillon.Progress
+	mu         sync.Mutex
+	output     strings.Builder
+	progress   []carillon.Progress
+	checkpoint json.RawMessage
+}
+
+func (r *recorder) save(value any) error {
+	encoded, err := attempt.EncodeCheckpoint(value)
+	if err != nil {
+		return fmt.Errorf("%w: %w", carillon.ErrInvalid, err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.checkpoint = encoded; string(encoded) == "null" {
+		r.checkpoint = nil
+	}
+	return nil
+}
+
+func (r *recorder) saveAndWait(ctx context.Context, value any) error {
+	return cmp.Or(r.save(value), ctx.Err())
 }
 
 func (r *recorder) Write(text []byte) (int, error) {

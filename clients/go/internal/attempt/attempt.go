@@ -11,12 +11,16 @@ import (
 )
 
 const (
+	// FeatureLevel is the level that the newest features of this library need.
+	FeatureLevel = 17
 	// ResultBytesMax is what a current server keeps.
 	ResultBytesMax = 1 << 20
 	// Every server keeps this much, also one that announces no limit.
 	resultBytesMin = 64 << 10
 	// A 0.9 server rejects a request that is nested more than 32 levels deep, and a result is on its third level.
 	resultDepthMax = 29
+	// The limit of the operation work-checkpoint.
+	checkpointBytesMax = 16 << 10
 )
 
 // PanicError is the failure of a handler that panicked or called runtime.Goexit.
@@ -64,6 +68,18 @@ func Marshal(value any) ([]byte, error) {
 		return nil, errors.New("the JSON is not valid UTF-8")
 	}
 	return bytes.TrimSuffix(buffer.Bytes(), []byte("\n")), nil
+}
+
+// EncodeCheckpoint returns a checkpoint as JSON, unless it is too large.
+func EncodeCheckpoint(value any) (json.RawMessage, error) {
+	encoded, err := Marshal(value)
+	if err != nil {
+		return nil, fmt.Errorf("encoding the checkpoint: %w", err)
+	}
+	if len(encoded) > checkpointBytesMax {
+		return nil, fmt.Errorf("the checkpoint has %d bytes of JSON, but the limit is %d", len(encoded), checkpointBytesMax)
+	}
+	return encoded, nil
 }
 
 // EncodeResult returns a result as JSON. If servers cannot keep it, it returns a line for the output instead: the

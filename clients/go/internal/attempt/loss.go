@@ -1,0 +1,81 @@
+package attempt
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"unicode/utf8"
+)
+
+// Loss inspects no more values than this.
+const inspectedMax = 10_000
+
+var (
+	jsonMarshaler = reflect.TypeFor[json.Marshaler]()
+	textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()
+)
+
+// Loss describes content of a value that its JSON lacks, as the predicate of a sentence, or returns "". It accepts a
+// struct with both exported and unexported fields, because that is usually deliberate.
+func Loss(value any, encoded []byte) string {
+	if !bytes.Contains(encoded, []byte("{}")) && !bytes.Contains(encoded, []byte(`\ufffd`)) {
+		return ""
+	}
+	values := []reflect.Value{reflect.ValueOf(value)}
+	for index := 0; index < len(values); index++ {
+		switch v := values[index]; {
+		case !v.IsValid() || encodesItself(v):
+		case v.Kind() == reflect.String && !utf8.ValidString(v.String()):
+			return "has a string that is not valid UTF-8, whose invalid bytes JSON replaces; use []byte"
+		case v.Kind() == reflect.Struct && !v.IsZero() && hasOnlyUnexportedFields(v.Type()):
+			return fmt.Sprintf("has a value of type %v, which becomes {} in JSON because it has no exported fields", v.Type())
+		default:
+			values = appendParts(values, v)
+		}
+	}
+	return ""
+}
+
+func encodesItself(v reflect.Value) bool {
+	t := v.Type()
+	if v.CanAddr() && t.Kind() != reflect.Pointer {
+		t = reflect.PointerTo(t)
+	}
+	return t.Implements(jsonMarshaler) || t.Implements(textMarshaler)
+}
+
+func hasOnlyUnexportedFields(t reflect.Type) bool {
+	for index := range t.NumField() {
+		if field := t.Field(index); field.IsExported() || field.Anonymous {
+			return false
+		}
+	}
+	return true
+}
+
+// appendParts appends the values that encoding/json visits within v.
+func appendParts(values []reflect.Value, v reflect.Value) []reflect.Value {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		if len(values) < inspectedMax {
+			values = append(values, v.Elem())
+		}
+	case reflect.Slice, reflect.Array:
+		for index := 0; index < v.Len() && len(values) < inspectedMax && v.Type().Elem().Kind() != reflect.Uint8; index++ {
+			values = append(values, v.Index(index))
+		}
+	case reflect.Map:
+		for entries := v.MapRange(); len(values) < inspectedMax && entries.Next(); {
+			values = append(values, entries.Key(), entries.Value())
+		}
+	case reflect.Struct:
+		for index := 0; index < v.NumField() && len(values) < inspectedMax; index++ {
+			if field := v.Type().Field(index); (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
+				values = append(values, v.Field(index))
+			}
+		}
+	}
+	return values
+}

@@ -1,0 +1,115 @@
+package carillon
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+)
+
+// Untyped stands for the runs that have no type, in [Route.ForTypes].
+const Untyped = ""
+
+// Type is a named type of work in a queue, with payloads of type P and results of type R. It has neither a client nor
+// a handler, so it can be a variable in a package that producers and workers share. It is safe for concurrent use.
+type Type[P, R any] struct {
+	queue, name string
+	defaults    []Option
+}
+
+// NewType declares a type. Its name has up to 128 letters, digits and the characters _ . : / -, and is case-sensitive.
+// The defaults apply to each run. The options of a call override them; [Headers], [Inputs] and [Retry] do so entry by
+// entry. The queue must exist before a run is enqueued: see [OpenQueue].
+func NewType[P, R any](queue, name string, defaults ...Option) *Type[P, R] {
+	return &Type[P, R]{queue, name, append(slices.Clone(defaults), OfType(name))}
+}
+
+// Name returns the name of the type.
+func (t *Type[P, R]) Name() string { return t.name }
+
+// Queue returns the name of the type's queue.
+func (t *Type[P, R]) Queue() string { return t.queue }
+
+func (t *Type[P, R]) handle(client *Client) *Queue[P, R] { return &Queue[P, R]{client, t.queue, t} }
+
+// Enqueue is [Queue.Enqueue] for a run of this type.
+func (t *Type[P, R]) Enqueue(ctx context.Context, client *Client, payload P, options ...Option) (string, error) {
+	return t.handle(client).Enqueue(ctx, payload, options...)
+}
+
+// EnqueueMany is [Queue.EnqueueMany] for runs of this type.
+func (t *Type[P, R]) EnqueueMany(ctx context.Context, client *Client, items []Item[P]) ([]string, error) {
+	return t.handle(client).EnqueueMany(ctx, items)
+}
+
+// EnqueueManyThen is [Queue.EnqueueManyThen] for runs of this type.
+func (t *Type[P, R]) EnqueueManyThen(ctx context.Context, client *Client, items []Item[P], then FollowUp) ([]string, error) {
+	return t.handle(client).EnqueueManyThen(ctx, items, then)
+}
+
+// Wait is [Queue.Wait] for a run of this type.
+func (t *Type[P, R]) Wait(ctx context.Context, client *Client, id string) (R, error) {
+	return t.handle(client).Wait(ctx, id)
+}
+
+// Run is [Type.Enqueue] followed by [Type.Wait].
+func (t *Type[P, R]) Run(ctx context.Context, client *Client, payload P, options ...Option) (R, error) {
+	return t.handle(client).Run(ctx, payload, options...)
+}
+
+// Schedule is [Queue.Schedule] for runs of this type. The type's defaults fill the fields that the schedule does not
+// set; those without a field in a schedule, such as [Delay] and [Key], do not apply. All types of a queue share its
+// schedule keys.
+func (t *Type[P, R]) Schedule(ctx context.Context, client *Client, schedule Schedule[P]) (ScheduleOutcome, error) {
+	return t.handle(client).Schedule(ctx, schedule)
+}
+
+// ScheduleMany is like [Type.Schedule], for any number of schedules; see [Queue.ScheduleMany].
+func (t *Type[P, R]) ScheduleMany(ctx context.Context, client *Client, schedules []Schedule[P]) ([]ScheduleOutcome, error) {
+	return t.handle(client).ScheduleMany(ctx, schedules)
+}
+
+// FollowUp returns a follow-up that starts a run of this type. Of the type's defaults, a follow-up can have only
+// [Inputs]; the client logs a warning if there are others.
+func (t *Type[P, R]) FollowUp(payload P) FollowUp {
+	defaults := t.request(payload, nil)
+	then := FollowUp{Job: t.queue, Type: t.name, Payload: payload, Inputs: defaults.Inputs}
+	defaults.Queue, defaults.Type, defaults.Payload, defaults.Inputs = "", "", nil, nil
+	then.dropsDefaults = !reflect.ValueOf(*defaults).IsZero()
+	return then
+}
+
+// Runs is [Client.Runs] for the runs of this type.
+func (t *Type[P, R]) Runs(client *Client, selector Selector) *Selection {
+	return t.handle(client).Runs(merged(selector, Selector{"type": t.name}))
+}
+
+// Route pairs the type with a handler, for [Client.Work].
+func (t *Type[P, R]) Route(handler Handler[P, R]) Route {
+	return t.handle(nil).Route(handler).ForTypes(t.name)
+}
+
+// request applies the options of a call over the type's defaults.
+func (t *Type[P, R]) request(payload P, options []Option) *EnqueueRequest {
+	request := &EnqueueRequest{Queue: t.queue, Payload: payload}
+	request.Apply(t.defaults...)
+	defaults := *request
+	// Delay and At exclude each other, so either one overrides both.
+	request.Delay, request.At = nil, nil
+	request.Apply(options...)
+	if request.Delay == nil && request.At == nil {
+		request.Delay, request.At = defaults.Delay, defaults.At
+	}
+	request.Headers, request.Inputs = merged(defaults.Headers, request.Headers), merged(defaults.Inputs, request.Inputs)
+	return request
+}
+
+// merged changes neither map, and may return the second.
+func merged[Map ~map[string]string](base, overrides Map) Map {
+	if len(base) == 0 {
+		return overrides
+	}
+	all := maps.Clone(base)
+	maps.Copy(all, overrides)
+	return all
+}

@@ -1,0 +1,238 @@
+package carillon
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var resize = NewType[int, string]("q", "resize",
+	Retries(2), Delay(time.Minute), Headers(map[string]string{"a": "1", "b": "1"}), Retry(RetryPolicy{Delay: time.Second, Jitter: 0.5}))
+
+func (n *network) replyLevel(level int) {
+	n.t.Helper()
+	n.expect("GET a/v1/cluster").reply(200, object{"feature_level": level})
+}
+
+func (n *network) expectNothing() {
+	n.t.Helper()
+	synctest.Wait()
+	equal(n.t, len(n.requests), 0)
+}
+
+func returning(result string) Handler[int, string] {
+	return func(_ context.Context, task *Task[int]) (string, error) { return result + " " + task.Type, nil }
+}
+
+func TestTheOptionsOfACallOverrideTheDefaultsOfItsType(t *testing.T) {
+	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	encode := func(options ...Option) string {
+		run, err := new(Client).encodeRun(t.Context(), resize.request(7, options))
+		must(t, err)
+		return string(run)
+	}
+
+	overridden := encode(At(at), Retries(0), Headers(map[string]string{"b": "2"}), StartWithin(time.Second),
+		Retry(RetryPolicy{Jitter: NoJitter, On: []string{"lost"}}))
+
+	equal(t, overridden, `{"payload":7,"at":"2030-01-02T03:04:05Z","retries":0,"headers":{"a":"1","b":"2"},"type":"resize",`+
+		`"retry":{"delay":"1000ms","jitter":0,"on":["lost"]},"start_within":"1000ms"}`)
+	equal(t, encode(), `{"payload":7,"delay":"60000ms","retries":2,"headers":{"a":"1","b":"1"},"type":"resize",`+
+		`"retry":{"delay":"1000ms","jitter":0.5}}`)
+}
+
+func TestAScheduleGetsTheDefaultsOfItsType(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		schedule := Schedule[int]{Key: "k", Schedule: "@daily", Retry: &RetryPolicy{Delay: -1}, StartWithin: time.Second}
+
+		done := background(func() (ScheduleOutcome, error) { return resize.Schedule(t.Context(), n.client, schedule) })
+		n.replyLevel(17)
+		put := n.expect("PUT" + schedulesPath)
+		sent := decode[struct{ Schedules []wireSchedule[int] }](t, put.body())
+		put.reply(200, object{"schedules": make([]object, 1)})
+
+		must(t, (<-done).err)
+		saved, err := sent.Schedules[0].decode()
+		must(t, err)
+		schedule.Type, schedule.Retries, schedule.Retry = "resize", pointer(2), &RetryPolicy{Delay: -1, Jitter: 0.5}
+		schedule.Headers = map[string]string{"a": "1", "b": "1"}
+		equal(t, saved, schedule)
+	})
+}
+
+func TestAFollowUpHasItsTypeAndWarnsOfDefaultsThatItCannotHave(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		n.client.level.reached.Store(true)
+
+		for _, then := range []*Type[int, string]{NewType[int, string]("q", "plain"), resize} {
+			go resize.EnqueueManyThen(t.Context(), n.client, nil, then.FollowUp(0).IfSucceeded())
+			request := n.expect("POST a/v1/jobs/q/runs")
+
+			equal(t, request.body(), `{"runs":[],"then":{"job":"q","payload":0,"type":"`+then.Name()+`","only_if":"succeeded"}}`)
+			equal(t, strings.Contains(n.logged(), "not the default options of its type"), then == resize)
+			request.reply(202, object{})
+		}
+	})
+}
+
+func TestAnOlderClusterGetsNoNewOption(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		ctx, queue := t.Context(), NewQueue[int, any](n.client, "q")
+		second := func(_ any, err error) error { return err }
+		worker, err := n.client.NewWorker([]Route{resize.Route(returning(""))}, nil)
+		must(t, err)
+
+		for _, c := range []struct {
+			option string
+			call   func() error
+		}{
+			{"type", func() error { return second(resize.Enqueue(ctx, n.client, 1)) }},
+			{"retry", func() error { return second(queue.Enqueue(ctx, 1, Retry(RetryPolicy{Factor: 2}), RequestID("r"))) }},
+			{"start_within", func() error {
+				return second(queue.EnqueueMany(ctx, []Item[int]{{}, {Options: []Option{StartWithin(time.Second)}}}))
+			}},
+			{"start_within", func() error { return second(queue.Schedule(ctx, Schedule[int]{StartWithin: time.Second})) }},
+			{"then.type", func() error { return second(queue.EnqueueManyThen(ctx, nil, resize.FollowUp(1))) }},
+			{"then.only_if", func() error { return second(queue.EnqueueManyThen(ctx, nil, FollowUp{}.IfSucceeded())) }},
+			{"retry.jitter", func() error { return n.client.PutJob(ctx, Job{Backoff: Backoff{Jitter: 0.5}}) }},
+			{"retry.jitter", func() error {
+				return second(OpenQueue[int, int](ctx, n.client, "q", &QueueOptions{Fields: object{"retry": map[string]float64{"jitter": 1}}}))
+			}},
+			{"type", func() error { return second(resize.Runs(n.client, nil).Cancel(ctx, BulkOptions{})) }},
+			{"type", func() error { return second(queue.Runs(nil).Count(ctx, CountOptions{By: "type"})) }},
+			{"type", func() error { return second(queue.Failures(ctx, url.Values{"type": {"resize"}})) }},
+			{"changing slots", func() error { return worker.SetSlots(ctx, 2) }},
+		} {
+			done := background(func() (any, error) { return nil, c.call() })
+			n.replyLevel(16)
+			n.expectNothing()
+
+			err := (<-done).err
+			is(t, err, ErrConflict)
+			equal(t, err.Error(), "carillon: "+c.option+" needs feature level 17: upgrade the cluster to 0.17")
+		}
+	})
+}
+
+func TestTheLevelIsReadOnceAndEnqueuesKeepTheirOrder(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		queue := NewQueue[string, any](n.client, "q")
+		impatient, giveUp := context.WithCancel(t.Context())
+		background(func() (string, error) { return queue.Enqueue(impatient, "gone", OfType("t"), RequestID("r")) })
+		n.expect("GET a/v1/cluster")
+		background(func() (string, error) { return queue.Enqueue(t.Context(), "typed", OfType("t")) })
+		background(func() (string, error) { return queue.Enqueue(t.Context(), "plain") })
+		n.expectNothing()
+
+		giveUp()
+		n.replyLevel(17)
+
+		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"typed"})
+		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"plain"})
+		background(func() (string, error) { return queue.Enqueue(t.Context(), "later", OfType("t")) })
+		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"later"})
+	})
+}
+
+func TestOnAnOlderClusterAPlainRunIsEnqueuedFromASharedRequest(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		queue := NewQueue[string, any](n.client, "q")
+		background(func() (string, error) { return queue.Enqueue(t.Context(), "first") })
+		typed := background(func() (string, error) { return queue.Enqueue(t.Context(), "typed", OfType("t")) })
+		plain := background(func() (string, error) { return queue.Enqueue(t.Context(), "plain") })
+
+		n.expect("POST a/v1/queues/q/runs").accept()
+		n.replyLevel(16)
+
+		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"plain"})
+		is(t, (<-typed).err, ErrConflict)
+		must(t, (<-plain).err)
+	})
+}
+
+func TestAWorkerDeclaresItsTypesOnceTheClusterSupportsThem(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		plain := NewQueue[int, string](n.client, "q").Route(returning("plain")).ForTypes(Untyped, "crop")
+		p := startPool(n, &WorkOptions{Slots: 3}, resize.Route(returning("own")), plain)
+
+		n.replyLevel(16)
+		contains(t, n.logged(), "a worker with types needs feature level 17")
+		n.replyLevel(17)
+		first := p.connect("a")
+		p.admit()
+		answer := tasks(1, 2, 3)
+		answer["start"].([]object)[0]["type"], answer["start"].([]object)[1]["type"] = "resize", "crop"
+		p.answer(answer)
+
+		equal(t, first.Types, map[string][]string{"q": {"resize", "", "crop"}})
+		ends := p.ends(3)
+		equal(t, string(ends["e0"].Result)+string(ends["e1"].Result)+string(ends["e2"].Result), `"own resize""plain crop""plain "`)
+	})
+}
+
+func TestAWorkerWithTypesStopsWithoutContactingAnOlderCluster(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := startPool(n, nil, resize.Route(returning("")))
+		n.replyLevel(16)
+		synctest.Wait()
+
+		p.shutDown()
+
+		must(t, (<-p.ended).err)
+		for len(n.requests) > 0 {
+			n.expect("GET a/v1/cluster")
+		}
+	})
+}
+
+func TestAmbiguousRoutesAreRefused(t *testing.T) {
+	client, err := NewClient(Config{URLs: []string{"http://a"}})
+	must(t, err)
+	typed, all := resize.Route(returning("")), NewQueue[int, string](client, "q").Route(returning(""))
+	many := all.ForTypes()
+	for index := range 1001 {
+		many.Types = append(many.Types, strings.Repeat("x", index))
+	}
+
+	for want, routes := range map[string][]Route{
+		`type "resize" of queue "q" is listed twice`: {typed, all.ForTypes("resize")},
+		"a route for all":           {typed, all},
+		"use ForTypes":              {all, typed},
+		"empty list of types":       {all.ForTypes()},
+		"the weights 2 and 3":       {typed.Weighted(2), all.ForTypes("crop").Weighted(3)},
+		"have 1000 types, not 1001": {many},
+		"the handler is nil":        {resize.Route(nil)},
+	} {
+		_, err := client.NewWorker(routes, nil)
+
+		equal(t, errors.Is(err, ErrInvalid), true)
+		contains(t, err.Error(), want)
+	}
+}
+
+func TestAfterADecreaseOfSlotsATaskInTransitIsHandedBack(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		n.client.level.reached.Store(true)
+		handler, _ := untilCancelled()
+		worker, err := n.client.NewWorker([]Route{NewQueue[any, any](n.client, "q").Route(handler)}, &WorkOptions{Slots: 2})
+		must(t, err)
+		p := startPeer(n, worker.Work)
+		equal(t, p.connect("a").Slots, 2)
+		p.admit()
+		before := p.call
+
+		must(t, worker.SetSlots(t.Context(), 1))
+		equal(t, p.read().Slots, 1)
+		p.call = before
+		p.answer(tasks(1, 2))
+
+		equal(t, p.ends(1)["e1"].HandBack, "unstarted")
+		equal(t, p.call.Slots, 0)
+		is(t, worker.SetSlots(t.Context(), 0), ErrInvalid)
+		is(t, worker.Work(t.Context()), ErrInvalid)
+	})
+}
