@@ -20,8 +20,8 @@ type FollowUp struct {
 	// OnlyIf is [StateSucceeded] to start the follow-up only if every run of the batch was accepted and succeeded.
 	OnlyIf State `json:"only_if,omitempty"`
 
-	// The type has default options that a follow-up cannot have.
-	dropsDefaults bool
+	// The default options of its type, or nil.
+	defaults *EnqueueRequest
 }
 
 // IfSucceeded returns a copy of the follow-up that starts only if every run of the batch was accepted and succeeded.
@@ -78,9 +78,8 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 	if err := q.client.requireLevel(ctx, then.newerOption()); err != nil {
 		return nil, err
 	}
-	if then.dropsDefaults {
-		message := "a follow-up has the settings of its queue, not the default options of its type"
-		q.client.warnOnce(ctx, "follow-up "+then.Type, message, "queue", then.Job, "type", then.Type)
+	if then.defaults != nil {
+		q.client.warnOfDropped(ctx, "a follow-up", then.defaults, "Inputs")
 	}
 	var answer struct{ Runs []runOutcome }
 	if err := q.client.Do(ctx, http.MethodPost, path+"/runs", map[string]any{"runs": runs, "then": then}, &answer); err != nil {

@@ -216,8 +216,11 @@ func (l *link) poll(ctx context.Context) error {
 	case len(call.Runs) > 0:
 		wait = busyPollWait
 	default:
-		// Do not hold up a shutdown.
-		ctx = l.leaving
+		// Do not hold up a shutdown or a change of slots.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(l.leaving)
+		defer cancel()
+		l.session.onSlotsChange(cancel)
 	}
 	call.Seq, call.Wait = 0, formatDuration(wait)
 	poll := request{method: http.MethodPost, path: "/v1/work", body: mustMarshal(call)}

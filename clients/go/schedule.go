@@ -93,7 +93,9 @@ func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P])
 	encoded, newerOption := make([][]byte, len(schedules)), ""
 	for index, schedule := range schedules {
 		if q.runType != nil {
-			schedule = schedule.withDefaults(q.runType.request(schedule.Payload, nil))
+			defaults := q.runType.request(schedule.Payload, nil)
+			schedule = schedule.withDefaults(defaults)
+			q.client.warnOfDropped(ctx, "a schedule", defaults, scheduleOptions...)
 		}
 		var err error
 		if encoded[index], err = q.encodeSchedule(ctx, schedule); err != nil {
@@ -175,6 +177,9 @@ func (q *Queue[P, R]) callSchedules(ctx context.Context, method string, query ur
 	}
 	return q.client.Do(ctx, method, path, body, result)
 }
+
+// scheduleOptions are the fields of an EnqueueRequest that withDefaults applies.
+var scheduleOptions = []string{"ConcurrencyKey", "Priority", "Retries", "Headers", "Retry", "AttemptTimeout", "StartWithin"}
 
 func (s Schedule[P]) withDefaults(defaults *EnqueueRequest) Schedule[P] {
 	s.Type, s.ConcurrencyKey = cmp.Or(s.Type, defaults.Type), cmp.Or(s.ConcurrencyKey, defaults.ConcurrencyKey)

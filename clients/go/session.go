@@ -38,11 +38,12 @@ type session struct {
 	startedOrder []string
 	// The place in the last answer, and the last one that was sent.
 	place, sentPlace string
-	// The number of slots, the last one that was sent, and the first call that had the latter after a change.
+	// The number of slots, and the last one that was sent.
 	slots, sentSlots int
-	slotsSeq         int64
-	seq              int64
-	acknowledged     int64
+	// Cancels the last idle poll, or is nil.
+	cancelPoll   context.CancelFunc
+	seq          int64
+	acknowledged int64
 	// When the calls from the acknowledged one on were sent. The last entry belongs to seq.
 	sentAt  []time.Time
 	leaving bool
@@ -166,7 +167,7 @@ func (s *session) takeUpdates() (workerCall, map[*execution]bool) {
 	}
 	call := workerCall{Seq: s.seq, Runs: []json.RawMessage{}, Leaving: s.leaving}
 	if s.slots != s.sentSlots {
-		call.Slots, s.sentSlots, s.slotsSeq = s.slots, s.slots, s.seq
+		call.Slots, s.sentSlots = s.slots, s.slots
 	}
 	reported := map[*execution]bool{}
 	var unfinished []*execution
@@ -274,7 +275,7 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 	for _, task := range answer.Start {
 		switch {
 		case s.started[task.Execution] || s.executions[task.Execution] != nil:
-		case (s.leaving || s.exceedsNewSlots(answer.Seq)) && task.LeaseMs != nil:
+		case s.leaving && task.LeaseMs != nil:
 			e := s.add(task)
 			e.end = handBack("unstarted")
 			s.markUpdated(e)
@@ -290,25 +291,23 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 	return true
 }
 
-// exceedsNewSlots reports whether an answer was made for an earlier number of slots, and the current ones are all taken.
-func (s *session) exceedsNewSlots(answerSeq int64) bool {
-	return (s.slots != s.sentSlots || answerSeq < s.slotsSeq) && s.running() >= s.slots
-}
-
-func (s *session) running() (count int) {
-	for _, e := range s.executions {
-		if e.end == nil {
-			count++
-		}
-	}
-	return count
-}
-
 func (s *session) setSlots(slots int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.slots = slots
 	s.signal()
+	if s.cancelPoll != nil {
+		s.cancelPoll()
+	}
+}
+
+// onSlotsChange cancels an idle poll once its number of slots is out of date.
+func (s *session) onSlotsChange(cancel context.CancelFunc) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cancelPoll = cancel; s.slots != s.sentSlots {
+		cancel()
+	}
 }
 
 func (s *session) add(task assignment) *execution {
@@ -403,8 +402,15 @@ type sessionStatus struct {
 func (s *session) status() sessionStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	running := s.running()
-	return sessionStatus{running: running, ended: len(s.executions) - running, slots: s.slots, leaving: s.leaving}
+	status := sessionStatus{slots: s.slots, leaving: s.leaving}
+	for _, e := range s.executions {
+		if e.end == nil {
+			status.running++
+		} else {
+			status.ended++
+		}
+	}
+	return status
 }
 
 func (s *session) isIdle() bool {

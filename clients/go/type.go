@@ -2,9 +2,11 @@ package carillon
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // Untyped stands for the runs that have no type, in [Route.ForTypes].
@@ -58,8 +60,8 @@ func (t *Type[P, R]) Run(ctx context.Context, client *Client, payload P, options
 }
 
 // Schedule is [Queue.Schedule] for runs of this type. The type's defaults fill the fields that the schedule does not
-// set; those without a field in a schedule, such as [Delay] and [Key], do not apply. All types of a queue share its
-// schedule keys.
+// set; those without a field in a schedule, such as [Delay] and [Key], do not apply, and cause a warning. All types of
+// a queue share its schedule keys.
 func (t *Type[P, R]) Schedule(ctx context.Context, client *Client, schedule Schedule[P]) (ScheduleOutcome, error) {
 	return t.handle(client).Schedule(ctx, schedule)
 }
@@ -73,10 +75,7 @@ func (t *Type[P, R]) ScheduleMany(ctx context.Context, client *Client, schedules
 // [Inputs]; the client logs a warning if there are others.
 func (t *Type[P, R]) FollowUp(payload P) FollowUp {
 	defaults := t.request(payload, nil)
-	then := FollowUp{Job: t.queue, Type: t.name, Payload: payload, Inputs: defaults.Inputs}
-	defaults.Queue, defaults.Type, defaults.Payload, defaults.Inputs = "", "", nil, nil
-	then.dropsDefaults = !reflect.ValueOf(*defaults).IsZero()
-	return then
+	return FollowUp{Job: t.queue, Type: t.name, Payload: payload, Inputs: defaults.Inputs, defaults: defaults}
 }
 
 // Runs is [Client.Runs] for the runs of this type.
@@ -102,6 +101,21 @@ func (t *Type[P, R]) request(payload P, options []Option) *EnqueueRequest {
 	}
 	request.Headers, request.Inputs = merged(defaults.Headers, request.Headers), merged(defaults.Inputs, request.Inputs)
 	return request
+}
+
+// warnOfDropped logs the defaults of a type that are not among the kept fields.
+func (c *Client) warnOfDropped(ctx context.Context, what string, defaults *EnqueueRequest, kept ...string) {
+	var dropped []string
+	fields, kept := reflect.ValueOf(*defaults), append(kept, "Queue", "Payload", "Type")
+	for index := range fields.NumField() {
+		if name := fields.Type().Field(index).Name; !fields.Field(index).IsZero() && !slices.Contains(kept, name) {
+			dropped = append(dropped, name)
+		}
+	}
+	if len(dropped) > 0 {
+		message := fmt.Sprintf("%s of type %s does not get these options of the type: %s", what, defaults.Type, strings.Join(dropped, ", "))
+		c.warnOnce(ctx, message, message, "queue", defaults.Queue)
+	}
 }
 
 // merged changes neither map, and may return the second.

@@ -61,6 +61,7 @@ func TestAScheduleGetsTheDefaultsOfItsType(t *testing.T) {
 		schedule.Type, schedule.Retries, schedule.Retry = "resize", pointer(2), &RetryPolicy{Delay: -1, Jitter: 0.5}
 		schedule.Headers = map[string]string{"a": "1", "b": "1"}
 		equal(t, saved, schedule)
+		contains(t, n.logged(), `a schedule of type resize does not get these options of the type: Delay"`)
 	})
 }
 
@@ -73,7 +74,7 @@ func TestAFollowUpHasItsTypeAndWarnsOfDefaultsThatItCannotHave(t *testing.T) {
 			request := n.expect("POST a/v1/jobs/q/runs")
 
 			equal(t, request.body(), `{"runs":[],"then":{"job":"q","payload":0,"type":"`+then.Name()+`","only_if":"succeeded"}}`)
-			equal(t, strings.Contains(n.logged(), "not the default options of its type"), then == resize)
+			equal(t, strings.Contains(n.logged(), "these options of the type: Headers, Retries, Delay, Retry"), then == resize)
 			request.reply(202, object{})
 		}
 	})
@@ -214,25 +215,40 @@ func TestAmbiguousRoutesAreRefused(t *testing.T) {
 	}
 }
 
-func TestAfterADecreaseOfSlotsATaskInTransitIsHandedBack(t *testing.T) {
+func resizableWorker(n *network) (*Worker, *peer) {
+	n.client.level.reached.Store(true)
+	worker, err := n.client.NewWorker([]Route{NewQueue[any, any](n.client, "q").Route(echo)}, &WorkOptions{Slots: 2})
+	must(n.t, err)
+	return worker, startPeer(n, worker.Work)
+}
+
+func TestAStreamSendsChangedSlotsOnce(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
-		n.client.level.reached.Store(true)
-		handler, _ := untilCancelled()
-		worker, err := n.client.NewWorker([]Route{NewQueue[any, any](n.client, "q").Route(handler)}, &WorkOptions{Slots: 2})
-		must(t, err)
-		p := startPeer(n, worker.Work)
+		worker, p := resizableWorker(n)
 		equal(t, p.connect("a").Slots, 2)
 		p.admit()
-		before := p.call
 
 		must(t, worker.SetSlots(t.Context(), 1))
-		equal(t, p.read().Slots, 1)
-		p.call = before
-		p.answer(tasks(1, 2))
 
-		equal(t, p.ends(1)["e1"].HandBack, "unstarted")
-		equal(t, p.call.Slots, 0)
+		equal(t, p.read().Slots, 1)
+		p.answer(object{})
+		equal(t, p.read().Slots, 0)
 		is(t, worker.SetSlots(t.Context(), 0), ErrInvalid)
 		is(t, worker.Work(t.Context()), ErrInvalid)
+	})
+}
+
+func TestChangingSlotsEndsAnIdlePoll(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		worker, p := resizableWorker(n)
+		n.expect("GET a/v1/work/stream").refuse(404, "not-found")
+		p.poll("a", nil)
+		equal(t, p.open("POST a/v1/work").Wait, "10000ms")
+
+		must(t, worker.SetSlots(t.Context(), 1))
+
+		synctest.Wait()
+		is(t, p.Context().Err(), context.Canceled)
+		equal(t, p.poll("a", nil).Slots, 1)
 	})
 }

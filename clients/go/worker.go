@@ -106,7 +106,7 @@ func (c *Client) NewWorker(routes []Route, options *WorkOptions) (*Worker, error
 }
 
 // SetSlots changes the maximum number of concurrent attempts, to between 1 and 1,000. After a decrease, running attempts
-// finish, and no other starts until a slot is free. The context limits only the check of the cluster's version.
+// finish, and the cluster sends no other until a slot is free. The context limits only the check of the cluster's version.
 func (w *Worker) SetSlots(ctx context.Context, slots int) error {
 	if slots < 1 || slots > slotsMax {
 		return fmt.Errorf("%w: a worker needs 1 to %d slots, not %d", ErrInvalid, slotsMax, slots)
