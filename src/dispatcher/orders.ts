@@ -76,7 +76,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(run.workflow === undefined ? {} : { workflow: taskWorkflow(run.workflow) }),
     ...(run.afterBatch === undefined ? {} : { batch: run.afterBatch }),
     ...(run.options?.headers === undefined ? {} : { headers: run.options.headers }),
-    ...(run.options?.type === undefined || wanted.executor !== 'worker' ? {} : { type: run.options.type }),
+    ...(run.options?.type === undefined ? {} : { type: run.options.type }),
     ...(run.schedule === undefined ? {} : { scheduleKey: run.schedule }),
     ...(row.isTriedAgain === true ? { isTriedAgain: true } : {}),
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),

@@ -95,7 +95,7 @@ export interface Task {
   readonly checkpoint?: string;
   /** The key of the queue schedule that enqueued the run. Older builds ignore it. */
   readonly scheduleKey?: string;
-  /** The run's type. Only for workers. */
+  /** The run's type. Older builds ignore it. */
   readonly type?: string;
   /** The headers that the run was enqueued with. Older builds ignore them. */
   readonly headers?: Readonly<Record<string, string>>;

@@ -283,7 +283,7 @@ export class RequestDraws {
   }
 
   #failuresUrl(action: string): string {
-    const filter = this.#one('all=true', 'all=true', 'since=1m', `key=${this.#name()}`, `run=${this.#runId()}`);
+    const filter = this.#one('all=true', 'type=x', 'since=1m', `key=${this.#name()}`, `run=${this.#runId()}`);
     return `/v1/queues/${this.#name()}/failures${action}?${filter}`;
   }
 

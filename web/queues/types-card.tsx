@@ -11,7 +11,8 @@ import { capitalize, count } from '../format/text.ts';
 import { figure } from './queue-text.ts';
 
 const PHASES = { waiting: 'waiting', running: 'running', failed: 'owed' } as const;
-const STEP = '150ms';
+/** Until a type is found, a short step is enough. `useApi` repeats a slow request less often. */
+const STEP = { first: '100ms', live: '500ms' };
 const SHOWN = 8;
 const SHOWN_MAX = 500;
 
@@ -19,6 +20,7 @@ interface Column {
   readonly name: keyof typeof PHASES;
   /** Null stands for the runs without a type. */
   readonly counts: ReadonlyMap<string | null, number>;
+  readonly counted: number;
   /** The step ended before it had examined all runs. */
   readonly isCut: boolean;
 }
@@ -74,28 +76,41 @@ export function TypesCard({ queue }: { readonly queue: Queue }): ReactNode {
           </tbody>
         </table>
       )}
+      {columns
+        .filter(({ isCut }) => isCut)
+        .map(({ name, counted }) => (
+          <p key={name} className="soft">
+            These counts cover the oldest {figure(counted)} of {figure(queue[name])} {name} runs.{' '}
+            <Link href={finderPath({ job, phase: PHASES[name], by: 'type' })}>Count all {name} runs</Link>
+          </p>
+        ))}
       {types.length > shown && (
         <button type="button" className="older" disabled={shown === SHOWN_MAX} onClick={() => setShown(SHOWN_MAX)}>
           {count(types.length - shown, 'more type')}
         </button>
       )}
-      {columns
-        .filter(({ isCut }) => isCut)
-        .map(({ name }) => (
-          <p key={name} className="soft">
-            Only the oldest {name} runs were counted.{' '}
-            <Link href={finderPath({ job, phase: PHASES[name], by: 'type' })}>Count all {name} runs</Link>
-          </p>
-        ))}
     </Card>
   );
 }
 
 function useColumn(queue: Queue, name: Column['name'], isLive: boolean): Column {
-  const path = `/v1/runs/count${query({ job: queue.name, phase: PHASES[name], by: 'type', timeout: STEP })}`;
-  const found = useApi<CountedRuns>(queue[name] === 0 ? null : path, isLive && SLOW_POLL_MS).data;
-  const { groups = [], next = null } = queue[name] > 0 && found?.path === path ? found.body : {};
-  return { name, counts: new Map(groups.map(({ value, count: runs }) => [value, runs])), isCut: next !== null };
+  const path = `/v1/runs/count${query({ job: queue.name, phase: PHASES[name], by: 'type' })}`;
+  const timeout = isLive ? STEP.live : STEP.first;
+  const found = useApi<CountedRuns>(
+    queue[name] === 0 ? null : `${path}&timeout=${timeout}`,
+    isLive && SLOW_POLL_MS,
+  ).data;
+  const {
+    groups = [],
+    count: counted = 0,
+    next = null,
+  } = queue[name] > 0 && found?.path?.startsWith(path) ? found.body : {};
+  return {
+    name,
+    counts: new Map(groups.map(({ value, count: runs }) => [value, runs])),
+    counted,
+    isCut: next !== null,
+  };
 }
 
 function Cell({ job, type, column }: Readonly<{ job: string; type: string | null; column: Column }>): ReactNode {

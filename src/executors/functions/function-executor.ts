@@ -103,6 +103,7 @@ export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions>
     ...(workflow === undefined ? {} : { workflow }),
     ...(batch === undefined ? {} : { batch }),
     ...(task.scheduleKey === undefined ? {} : { scheduleKey: task.scheduleKey }),
+    ...(task.type === undefined ? {} : { type: task.type }),
     ...(task.headers === undefined ? {} : { headers: task.headers }),
   };
 }

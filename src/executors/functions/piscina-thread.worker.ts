@@ -190,6 +190,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       event: call.event,
       headers: call.headers,
       schedule_key: call.scheduleKey,
+      type: call.type,
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });

@@ -53,6 +53,7 @@ export type FunctionCall = FunctionOptions &
     | 'batch'
     | 'headers'
     | 'scheduleKey'
+    | 'type'
   >;
 
 export type ToHost<Work> =

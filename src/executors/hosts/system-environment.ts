@@ -39,6 +39,7 @@ export function taskEnvironment(
     | 'batch'
     | 'headers'
     | 'scheduleKey'
+    | 'type'
   >,
 ): Readonly<Record<string, string>> {
   const { parents = [], scheduleKey } = task;
@@ -68,6 +69,7 @@ export function taskEnvironment(
     ...(task.headers && { CARILLON_HEADERS: JSON.stringify(task.headers) }),
     ...(subject === undefined || subject.includes('\0') ? {} : { CARILLON_SUBJECT: subject }),
     ...(scheduleKey === undefined || scheduleKey.includes('\0') ? {} : { CARILLON_SCHEDULE_KEY: scheduleKey }),
+    ...(task.type === undefined ? {} : { CARILLON_RUN_TYPE: task.type }),
     ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
     ...Object.fromEntries(Object.entries(outgoingTrace(task)).map(([name, value]) => [name.toUpperCase(), value])),
   };

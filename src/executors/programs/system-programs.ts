@@ -94,6 +94,7 @@ export function programWorkOf(
     fence,
     scheduled_at: scheduledAt,
     schedule_key: task.scheduleKey,
+    type: task.type,
     options,
     payload,
   };

@@ -88,6 +88,20 @@ test("the large payload of a batch's follow-up run is retained until the batch f
   assert.ok(fixture.stdin(String(at(machine.state.get(keys.batch(batch)), 'followUp.run'))) === payload);
 });
 
+test('a follow-up that only_if skips frees its large payload', async () => {
+  const fixture = webhookFixture();
+  const { machine } = fixture;
+  const followUp = JSON.stringify({ job: 'deploy', only_if: 'succeeded', payload: noise(400_000) });
+  const reply = await fixture.call('POST', BULK_URL, `{"runs":[{}],"then":${followUp}}`);
+  fixture.start(idOf(reply));
+  fixture.end(idOf(reply), 'failed');
+  assert.notDeepEqual(fixture.payloadRows(), []);
+
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [String(at(reply.json, 'batch'))] });
+
+  assert.deepEqual(fixture.payloadRows(), []);
+});
+
 test('a full payload quota rejects only new large payloads, and evicts the payloads of failed runs last', {
   slow: true,
 }, async () => {

@@ -31,6 +31,17 @@ test("a run's trace spans from its scheduled time to its finish, with an attempt
   assert.equal(`00-${attempt?.traceId}-${attempt?.spanId}-01`, traceparentOf(executionIdOf(id, 0, 1)));
 });
 
+test('all spans of a typed run have its type, and those of other runs have none', async () => {
+  const { run, send, posts } = traceFixture();
+  run('succeeded', 'full');
+  run('succeeded');
+
+  await send();
+
+  const types = spansIn(posts).map(({ attributes }) => attributes.find(({ key }) => key === 'carillon.type')?.value);
+  assert.deepEqual(types, [{ stringValue: 'full' }, { stringValue: 'full' }, undefined, undefined]);
+});
+
 test('the standard OTEL environment variables set the service name, attributes and headers', async () => {
   const { run, send, posts } = traceFixture({
     environment: {

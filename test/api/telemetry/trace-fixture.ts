@@ -20,8 +20,8 @@ export function traceFixture({ endpoint = FAKE_ENDPOINT, environment = {} }: Tra
   const machine = new Machine();
   const node = machine.node('n1', { name: 'a1' });
   machine.put({ name: 'backup', targets: 1 });
-  const run = (outcome: 'succeeded' | 'failed') => {
-    const completed = machine.completed({ type: 'run-job', name: 'backup' });
+  const run = (outcome: 'succeeded' | 'failed', type?: string) => {
+    const completed = machine.completed({ type: 'run-job', name: 'backup', ...(type && { terms: { type } }) });
     assert.ok(completed.type === 'command' && completed.command.type === 'run-job');
     machine.apply({ ...completed.command, targets: [node] });
     const id = machine.openRuns(machine.uid('backup') as string)[0]?.id as string;

@@ -50,7 +50,6 @@ export function addQueueFailures(queue: Command): void {
     const reply = await session.ask({ operation: 'queue-failures', name, query });
     const found = answerOf(reply);
     const retries = await askIfSupported(session, { operation: 'queue-retrying', name, query });
-    for (const item of [...found.items, ...(retries?.items ?? [])]) requireType(item, flags);
     if (session.isJson) session.print(`${JSON.stringify({ ...found, retrying: retries })}\n`);
     else if (found.count === 0 && retries?.count) session.print(retryingText(retries).trimStart());
     else session.print(`${failuresText(found)}${retries === undefined ? '' : retryingText(retries)}`);
@@ -132,12 +131,6 @@ function filterQuery({ group, since, until, type, key, run }: FailureFlags): Rea
   return query;
 }
 
-/** An older server refuses a write with `type`, but its lists ignore the field. */
-function requireType<Item extends Pick<KeptFailure, 'type'>>(item: Item, { type }: FailureFlags): Item {
-  if (type === undefined || item.type === type) return item;
-  throw new CodedError('conflict', 'the server ignores --type: upgrade the cluster to 0.17');
-}
-
 function selection(operation: 'queue-retry' | 'queue-discard', name: string, flags: FailureFlags): ClientCall {
   const query = { ...filterQuery(flags), ...(flags.all === true ? { all: 'true' } : {}) };
   if (Object.keys(query).length > 0) return { operation, name, query: { ...query, ...retryQuery(flags) } };
@@ -165,14 +158,13 @@ async function preview(
     ...failure,
   });
   async function* checked(): AsyncIterable<Partial<ListedRun>> {
-    for await (const failure of everyItem(session, call({ check_retry: 'true' })))
-      yield asRun(requireType(failure, flags));
+    for await (const failure of everyItem(session, call({ check_retry: 'true' }))) yield asRun(failure);
   }
   if (action === 'retry') return printPreview(session, action, await previewOfList(checked()));
   const { count, items } = answerOf(await session.ask(call({ limit: String(SAMPLE_MAX) })));
   return printPreview(session, action, {
     matched: count,
-    sample: items.map((item) => asRun(requireType(item, flags))),
+    sample: items.map(asRun),
   });
 }
 

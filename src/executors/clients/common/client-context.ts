@@ -22,6 +22,7 @@ export interface ClientWork {
     | 'batch'
     | 'headers'
     | 'scheduleKey'
+    | 'type'
     | 'masked'
   >;
 }

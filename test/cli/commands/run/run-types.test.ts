@@ -50,18 +50,6 @@ for (const [line, fields, output] of [
     assert.match(await ok(`${line} --type a`), output);
   });
 
-test('the list of kept failures fails if the server ignores --type', SLOW, async () => {
-  const { cli, enqueue } = await virtualCli({}, (url) => url.replace(/\btype=a&?/, ''));
-  await enqueue({});
-
-  for (const line of ['queue failures mail', 'queue retry mail --dry-run', 'queue discard mail --dry-run']) {
-    const { code, out, error } = await cli(`${line} --type a`);
-
-    assert.deepEqual([code, out], [125, ''], line);
-    assert.match(error, /the server ignores --type/);
-  }
-});
-
 test('run wait --batch says why --then-only-if has kept the follow-up from starting', SLOW, async () => {
   const { cli, ok, settle } = await virtualCli();
   const { error } = await cli('job run-many mail --then mail --then-only-if succeeded', '{}\n');
