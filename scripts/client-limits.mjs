@@ -11,6 +11,7 @@ const { JOB_NAME_BYTES_MAX } = await load('jobs/ids');
 const { DOCUMENT_FIELDS } = await load('jobs/job-fields');
 const { PAYLOAD_BYTES_MAX, RUN_OVERRIDES_BYTES_MAX } = await load('jobs/run');
 const { ENQUEUE_DELAY_MS_MAX, ENQUEUE_OPTIONS, RUN_KEY_BYTES_MAX } = await load('jobs/runs/enqueue-options');
+const { capRetryDelayMs, retryParts } = await load('jobs/runs/retry');
 const { RUN_TYPE_PATTERN } = await load('jobs/runs/run-type');
 const { CRON_FIELDS, DAY_OF_WEEK } = await load('jobs/schedule/cron/parse-field');
 const { DESCRIPTORS } = await load('jobs/schedule/schedule');
@@ -30,7 +31,7 @@ export function limitFiles() {
     JSON.stringify(Object.fromEntries(owners.map((owner) => [owner, Object.fromEntries(EQUIVALENTS[owner])])), null, 2);
   return {
     'src/client/fake-limits.ts': `/** ${NOTICE} */\n\n// biome-ignore format: generated\nexport const LIMITS = ${json};\n`,
-    'clients/python/src/carillon/_limits.py': `# ${NOTICE}\n# ruff: noqa: E501\nfrom typing import Any\n\n# fmt: off\nLIMITS: dict[str, dict[str, dict[str, Any]]] = ${json}\n\nEQUIVALENTS: dict[str, dict[str, str]] = ${equivalents('job', 'run', 'schedule')}\n`,
+    'clients/python/src/carillon/_limits.py': `# ${NOTICE}\n# ruff: noqa: E501\nfrom typing import Any\n\n# fmt: off\nLIMITS: dict[str, dict[str, dict[str, Any]]] = ${json}\n\nEQUIVALENTS: dict[str, dict[str, str]] = ${equivalents('job', 'run', 'schedule')}\n\nRETRY_PARTS: dict[str, dict[str, Any]] = {\n${retryRules().join(',\n')}\n}\n`,
     'clients/go/carillontest/limits.go': `// ${NOTICE}\n\npackage carillontest\n\nconst limitsJSON = \`${json}\`\n\nconst equivalentsJSON = \`${equivalents('job', 'schedule')}\`\n`,
   };
 }
@@ -59,6 +60,21 @@ function limits() {
     payload: sizeRule(RUN_OVERRIDES_BYTES_MAX),
   };
   return { run, job, schedule };
+}
+
+function retryRules() {
+  return Object.entries(retryParts.parts).map(([name, kind]) => {
+    const words = kind.shape.schema.items?.enum;
+    const list = words && {
+      allowed: `a list of ${words.join(', ')}`,
+      pattern: `.*(${words.join('|').replaceAll('-', '.?')}).*`,
+    };
+    const limit = kind.type === 'duration' && {
+      allowed: 'a duration of at most one day',
+      ms: [0, capRetryDelayMs(Infinity)],
+    };
+    return `  "${name}": ${JSON.stringify({ ...fieldRule(kind), ...list, ...limit })}`;
+  });
 }
 
 function sizeRule(bytes) {

@@ -179,6 +179,7 @@ const equivalentsJSON = `{
     "retrybackoffmax": "retry, with delay, factor and max_delay",
     "retrydelay": "retry, with delay, factor and max_delay",
     "defaultretrydelay": "retry, with delay, factor and max_delay",
+    "retryjitter": "retry, with jitter from 0 to 1",
     "countdown": "delay",
     "startafter": "delay",
     "timelimit": "timeout",
@@ -206,6 +207,7 @@ const equivalentsJSON = `{
     "retrybackoffmax": "retry, with delay, factor and max_delay",
     "retrydelay": "retry, with delay, factor and max_delay",
     "defaultretrydelay": "retry, with delay, factor and max_delay",
+    "retryjitter": "retry, with jitter from 0 to 1",
     "data": "payload",
     "args": "payload",
     "kwargs": "payload",
@@ -221,6 +223,7 @@ const equivalentsJSON = `{
     "tz": "timezone",
     "zone": "timezone",
     "startdate": "starts_at",
-    "enddate": "expires_at"
+    "enddate": "expires_at",
+    "expires": "start_within for each run, or expires_at for the schedule"
   }
 }`

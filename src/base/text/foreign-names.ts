@@ -36,6 +36,7 @@ const PER_RUN: Equivalents = {
   ...RETRIES,
   ...ON_THE_QUEUE,
   'retry, with delay, factor and max_delay': BACKOFF,
+  'retry, with jitter from 0 to 1': ['retry_jitter'],
   payload: ['data', 'args', 'kwargs'],
   attempt_timeout: TIME_LIMIT,
 };
@@ -47,6 +48,7 @@ export const EQUIVALENTS: Readonly<Record<OptionOwner, ReadonlyMap<string, strin
     ...TIMING,
     ...QUEUE_ONLY,
     'retry, with delay, factor and max_delay': BACKOFF,
+    'retry, with jitter from 0 to 1': ['retry_jitter'],
     delay: DELAY,
     timeout: TIME_LIMIT,
     command: ['script'],
@@ -58,10 +60,15 @@ export const EQUIVALENTS: Readonly<Record<OptionOwner, ReadonlyMap<string, strin
     ...PER_RUN,
     delay: DELAY,
     at: ['eta', 'runAt'],
+    start_within: ['expires'],
     key: ['jobId', 'task_id', 'singletonKey', 'deduplication'],
     concurrency_key: ['group'],
   }),
-  schedule: byForeignName({ ...PER_RUN, ...TIMING }),
+  schedule: byForeignName({
+    ...PER_RUN,
+    ...TIMING,
+    'start_within for each run, or expires_at for the schedule': ['expires'],
+  }),
   worker: byForeignName({
     ...ON_THE_QUEUE,
     'retry on the queue': BACKOFF,

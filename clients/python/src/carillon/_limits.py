@@ -180,6 +180,7 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "retrybackoffmax": "retry, with delay, factor and max_delay",
     "retrydelay": "retry, with delay, factor and max_delay",
     "defaultretrydelay": "retry, with delay, factor and max_delay",
+    "retryjitter": "retry, with jitter from 0 to 1",
     "countdown": "delay",
     "startafter": "delay",
     "timelimit": "timeout",
@@ -207,6 +208,7 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "retrybackoffmax": "retry, with delay, factor and max_delay",
     "retrydelay": "retry, with delay, factor and max_delay",
     "defaultretrydelay": "retry, with delay, factor and max_delay",
+    "retryjitter": "retry, with jitter from 0 to 1",
     "data": "payload",
     "args": "payload",
     "kwargs": "payload",
@@ -217,6 +219,7 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "startafter": "delay",
     "eta": "at",
     "runat": "at",
+    "expires": "start_within",
     "jobid": "key",
     "taskid": "key",
     "singletonkey": "key",
@@ -240,6 +243,7 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "retrybackoffmax": "retry, with delay, factor and max_delay",
     "retrydelay": "retry, with delay, factor and max_delay",
     "defaultretrydelay": "retry, with delay, factor and max_delay",
+    "retryjitter": "retry, with jitter from 0 to 1",
     "data": "payload",
     "args": "payload",
     "kwargs": "payload",
@@ -255,6 +259,16 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "tz": "timezone",
     "zone": "timezone",
     "startdate": "starts_at",
-    "enddate": "expires_at"
+    "enddate": "expires_at",
+    "expires": "start_within for each run, or expires_at for the schedule"
   }
+}
+
+RETRY_PARTS: dict[str, dict[str, Any]] = {
+  "delay": {"allowed":"a duration of at most one day","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[0,86400000]},
+  "factor": {"allowed":"a number from 1 to 100","range":[1,100]},
+  "max_delay": {"allowed":"a duration of at most one day","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[0,86400000]},
+  "on": {"allowed":"a list of failed, timed-out, lost","pattern":".*(failed|timed.?out|lost).*"},
+  "node": {"allowed":"same, other, any","pattern":"same|other|any"},
+  "jitter": {"allowed":"a number from 0 to 1","range":[0,1]}
 }
