@@ -2,6 +2,7 @@
 
 import asyncio
 import atexit
+import logging
 import os
 import re
 import signal
@@ -80,6 +81,23 @@ class Prefix(carillon.Middleware):
 
 client = carillon.Client(middleware=[Prefix()])
 handlers = [client.get_queue("mail").handler(act), client.get_queue("sms").handler(lambda text, _: text)]
+
+
+imports = client.get_queue("imports")
+
+
+@imports.function
+def load(context: carillon.Context, crash: bool = False):
+    context.save(context.checkpoint + 1, wait=True)
+    context.save(context.checkpoint + 2)
+    if crash:
+        os.kill(os.getpid(), signal.SIGKILL)
+
+
+def logging_handlers():
+    own = logging.getLogger("own")
+    own.addHandler(logging.StreamHandler())
+    return client.get_queue("mail").handler(lambda _: (logging.getLogger("shop").info("SENT"), own.info("OWN")))
 
 
 async def async_handlers():

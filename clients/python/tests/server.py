@@ -145,6 +145,11 @@ class Server(ThreadingHTTPServer):
         self._taken.append(self.requests.get(timeout=PATIENCE))
         return self._taken[-1]
 
+    def tell_level(self, level):
+        request = self.take()
+        assert request.path == "/v1/cluster", request.path
+        request.respond({"feature_level": level})
+
     def take_stream(self):
         stream = self.take()
         assert stream.path == "/v1/work/stream", stream.path

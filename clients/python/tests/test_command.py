@@ -76,6 +76,59 @@ class CommandTest(ServerTest):
         self.assertEqual(self.attempt(None)["result"], before["result"])
         self.assertNotEqual(before["result"], self.parent.pid)
 
+    def test_the_log_level_shows_the_info_lines_of_a_child_once(self):
+        logs = []
+        for flags in ((), ("--log-level", "INFO")):
+            self.work(*flags, target="command_app:logging_handlers")
+            self.attempt(None)
+            self.parent.kill()
+            logs.append(self.wait_for_all_processes())
+
+        self.assertNotRegex(logs[0], "SENT|OWN")
+        self.assertRegex(logs[1], r" INFO shop\[\d+\]: SENT\nOWN\n$")
+
+    def test_a_child_serves_declared_types_and_its_last_checkpoint_survives_a_crash(self):
+        self.spawn(target="command_app:imports")
+        self.server.tell_level(17)
+        self.stream = self.server.take_stream()
+        first, fields = self.stream.line, {"job": "imports", "type": "load", "enqueued_ms": 1, "checkpoint": 10}
+
+        self.stream.write_line(start=[task("a", {"crash": True}, **fields)])
+        saved = []
+        for _ in range(2):
+            request = self.server.take()
+            saved.append(request.body["checkpoint"])
+            request.respond({})
+        crashed = self.until("a", "ended")
+        self.stream.write_line(start=[task("b", **fields)])
+        self.server.take().refuse(409, "conflict", "the attempt has ended")
+
+        self.assertEqual((first["types"], saved), ({"imports": ["load"]}, [11, 12]))
+        self.assertEqual(crashed["error"], "its process was killed by SIGKILL")
+        self.assertEqual(self.until("b", "ended")["error"], "CarillonError: the attempt has ended")
+        self.assertIn("no handler for the type 'x'", self.attempt(None, job="imports", type="x")["error"])
+
+    def test_signals_change_the_number_of_processes(self):
+        def change(number, slots):
+            self.parent.send_signal(number)
+            if slots == 2 and number == signal.SIGTTIN:
+                self.server.tell_level(17)
+            self.stream.read_until(lambda line: line.get("slots") == slots)
+
+        self.work()
+        self.attempt("wait", "progress")
+
+        for slots in (2, 3):
+            change(signal.SIGTTIN, slots)
+            self.attempt("wait", "progress")
+        for slots in (2, 1):
+            change(signal.SIGTTOU, slots)
+        (self.folder / "continue").touch()
+
+        self.assertEqual(len({self.until(execution, "ended")["result"] for execution in "012"}), 3)
+        while len(list(self.folder.glob("exited-*"))) < 2:
+            self.attempt(None)
+
     def test_a_crash_fails_only_its_own_attempt_and_keeps_the_output(self):
         self.work("--processes", "2")
         self.attempt("wait", "progress")

@@ -11,16 +11,19 @@ LINES_MAX = 500
 
 # Bottom to top. The groups in one row do not import each other.
 LAYERS = [
-    {"values": "_codec _deadline _errors _limits _options _pydantic _round_trip _schedules _types _validation"},
+    {
+        "values": "_codec _deadline _errors _level _limits _options _pydantic _round_trip _schedules _types "
+        "_validation _warnings"
+    },
     {
         "transport": "_cluster _http _loop _request_stream _sequences _settings _websocket",
-        "handlers": "_context _handler _launchers _middleware _signature _spec _variables",
+        "handlers": "_context _declaration _handler _launchers _middleware _signature _spec _variables",
     },
     {"backend interface": "_backend _batches"},
-    {"producers": "_enqueuer _requests", "workers": "_session _state _worker_stream"},
+    {"producers": "_enqueuer _requests", "workers": "_checkpoints _session _state _worker_stream"},
     {"backends": "_blocking _remote"},
-    {"clients": "__init__ _async _common _queue_handler _selection _sync"},
-    {"command": "__main__ _command", "tracing": "otel", "fakes": "testing"},
+    {"clients": "__init__ _async _common _queue_handler _selection _sync _type_handle"},
+    {"command": "__main__ _command", "tracing": "otel", "fakes": "_fake testing"},
     {"frameworks": "django"},
 ]
 GROUPS = {

@@ -54,6 +54,14 @@ class OpenTelemetryTest(unittest.TestCase):
         found = [(span.status.description, len(span.events)) for span in processed]
         self.assertEqual(found, [(None, 0), ("ValueError: no address", 1)])
 
+    def test_both_spans_have_the_type(self):
+        welcome = self.mail.type("welcome")(lambda _: None)
+        self.mail.work()
+
+        welcome.run(1)
+
+        self.assertEqual([span.attributes["carillon.run.type"] for span in self.spans()], ["welcome", "welcome"])
+
     def test_a_traceparent_from_the_caller_is_kept(self):
         headers = {"traceparent": f"00-{'a' * 32}-{'b' * 16}-01"}
 

@@ -122,6 +122,19 @@ class QueueTest(TransactionTestCase):
         [run] = cluster.enqueued()
         self.assertEqual((run.payload, run.options), (["committed"], {"priority": 3, "headers": {"tenant": "acme"}}))
 
+    def test_a_commit_enqueues_a_declared_type_with_its_options(self):
+        cluster = FakeCluster(strict=True)
+        confirm = cluster.client().get_queue("shop").function("confirm", retries=2)(lambda order: None)
+
+        with transaction.atomic():
+            enqueue_on_commit(confirm.using(priority=3), confirm.arguments(7), key="k")
+            self.assertRaisesRegex(TypeError, "confirm.arguments", enqueue_on_commit, confirm, 7)
+            self.assertEqual(cluster.enqueued(), [])
+
+        [run] = cluster.enqueued()
+        options = {"type": "confirm", "retries": 2, "priority": 3, "key": "k"}
+        self.assertEqual((run.payload, run.options), ({"order": 7}, options))
+
     def test_a_foreseeable_refusal_comes_before_the_commit(self):
         mail = get_client().queue("foreseen")
 

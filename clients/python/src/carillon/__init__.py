@@ -5,10 +5,11 @@
 
 import typing as _typing
 
-from ._async import AsyncClient, AsyncQueue, AsyncRun, AsyncWorker
+from ._async import AsyncClient, AsyncFunctionType, AsyncQueue, AsyncRun, AsyncRunType, AsyncWorker
 from ._batches import BatchResult, FollowUp
 from ._common import Item
 from ._context import Context, EndedBatch, RunLogHandler, Workflow
+from ._declaration import Arguments
 from ._errors import (
     Cancelled,
     CarillonError,
@@ -20,16 +21,19 @@ from ._errors import (
     UnavailableError,
 )
 from ._middleware import EnqueueRequest, Middleware
-from ._options import Duration, RunOptions
+from ._options import Duration, RetryPolicy, RunOptions
 from ._queue_handler import QueueHandler
 from ._schedules import Schedule, ScheduleOptions, StoredSchedule
 from ._selection import AsyncSelection, BulkOptions, BulkResult, RunCount, RunGroup, Selection, Selector
-from ._sync import Client, Queue, Run, Worker
+from ._sync import Client, FunctionType, Queue, Run, RunType, Worker
 
 __all__ = [
+    "Arguments",
     "AsyncClient",
+    "AsyncFunctionType",
     "AsyncQueue",
     "AsyncRun",
+    "AsyncRunType",
     "AsyncSelection",
     "AsyncWorker",
     "BatchResult",
@@ -44,18 +48,21 @@ __all__ = [
     "EnqueueRequest",
     "Fail",
     "FollowUp",
+    "FunctionType",
     "Item",
     "Middleware",
     "Queue",
     "QueueHandler",
     "RefusedRunsError",
     "ResultTimeoutError",
+    "RetryPolicy",
     "Run",
     "RunCount",
     "RunFailedError",
     "RunGroup",
     "RunLogHandler",
     "RunOptions",
+    "RunType",
     "Schedule",
     "ScheduleOptions",
     "Selection",

@@ -17,7 +17,7 @@ def main() -> None:
     worker.add_argument(
         "target",
         metavar="MODULE:NAME",
-        help="the value of queue.handler(function), a list of them, or a function that returns either",
+        help="a queue with types, the value of queue.handler(...), a list of them, or a function that returns one",
     )
     add_worker_arguments(worker)
     options = parser.parse_args()

@@ -4,28 +4,36 @@ from __future__ import annotations
 
 import asyncio
 from asyncio import wrap_future
-from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
 from ._backend import Submission, WorkerHandle, quote_name
-from ._batches import BatchResult, FollowUp, read_batch, read_result
+from ._batches import BatchResult, FollowUp, Named, read_batch, read_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
+from ._context import Context
+from ._declaration import Arguments, Declaration, DeclarationOptions, FunctionDeclaration
 from ._middleware import EnqueueRequest, call_through
-from ._options import Duration, RunOptions, format_options
+from ._options import CallOptions, Duration, RunOptions, format_options
 from ._queue_handler import QueueHandler, by_queue
-from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
+from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule, TypeScheduleOptions
 from ._selection import AsyncSelection, FailureQuery, Selector
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
+from ._type_handle import BaseType, decorate
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
 P = TypeVar("P")
 R = TypeVar("R")
+T = TypeVar("T")
+U = TypeVar("U")
+# The parameters of a declared function, and those without the context.
+C = ParamSpec("C")
+A = ParamSpec("A")
 
 
 async def _wait_all(ends: Iterable[Future[None]]) -> None:
@@ -102,15 +110,18 @@ class AsyncClient(BaseClient):
 
     def work(
         self,
-        handlers: Iterable[QueueHandler],
+        handlers: Iterable[QueueHandler | AsyncQueue[Any, Any]],
         *,
         slots: int = 1,
         tags: Mapping[str, str] | None = None,
         name: str = "python",
     ) -> AsyncWorker:
-        """Starts one worker for several queues. They share its slots by weight or, without weights, in order."""
+        """Starts one worker for several queues. They share its slots by weight or, without weights, in order.
+
+        A queue in `handlers` stands for all its declared types.
+        """
         spec = WorkerSpec(by_queue(handlers, self._backend), slots, tags, name, asyncio.get_running_loop())
-        return AsyncWorker(self._backend.work(spec))
+        return AsyncWorker(self, spec)
 
     async def run_workers(self, *, shutdown_timeout: Duration | None = None) -> None:
         """Like `AsyncWorker.run`, for all workers of this client. A worker that fails does not stop the others."""
@@ -153,7 +164,7 @@ class AsyncQueue(BaseQueue[P, R]):
         self,
         items: Iterable[P | Item[P]],
         *,
-        then: str | FollowUp | None = None,
+        then: str | Named | FollowUp | None = None,
         request_timeout: Duration | None = None,
         **options: Unpack[RunOptions],
     ) -> list[AsyncRun[R]]:
@@ -193,7 +204,7 @@ class AsyncQueue(BaseQueue[P, R]):
     ) -> list[ScheduleOutcome]:
         """Saves any number of schedules. After an error some may be saved, and the call can safely be repeated."""
         responses = [await wrap_future(part) for part in self._save_schedules(schedules, request_timeout)]
-        return [saved["outcome"] for response in responses for saved in response["schedules"]]
+        return [saved["outcome"] for response in responses if response for saved in response["schedules"]]
 
     async def schedules(
         self, *, prefix: str = "", request_timeout: Duration | None = None
@@ -270,19 +281,57 @@ class AsyncQueue(BaseQueue[P, R]):
 
     def work(
         self,
-        handler: HandlerFunction[P, Awaitable[R]],
+        handler: HandlerFunction[P, Awaitable[R]] | None = None,
         *,
+        types: Iterable[str | Named] | None = None,
+        untyped: HandlerFunction[P, Awaitable[R]] | None = None,
         slots: int = 1,
         tags: Mapping[str, str] | None = None,
         name: str = "python",
     ) -> AsyncWorker:
-        """Starts a worker in the background, which runs `handler` in up to `slots` tasks on the current loop."""
-        spec = WorkerSpec({self.name: self.handler(handler)}, slots, tags, name, asyncio.get_running_loop())
-        return AsyncWorker(self._backend.work(spec))
+        """Starts a worker in the background, which runs handlers in up to `slots` tasks on the current loop.
 
-    def handler(self, function: HandlerFunction[P, Awaitable[R]], *, weight: int | None = None) -> QueueHandler:
-        """Pairs this queue with a handler, for `AsyncClient.work` or the worker command. Starts nothing."""
-        return QueueHandler(self, function, weight, is_async=True)
+        Without `handler`, it takes the runs of the queue's declared types. `types` selects the types to take, and
+        `untyped` handles the runs without a type.
+        """
+        handlers = by_queue([self.handler(handler, types=types, untyped=untyped)], self._backend)
+        return AsyncWorker(self._client, WorkerSpec(handlers, slots, tags, name, asyncio.get_running_loop()))
+
+    def handler(
+        self,
+        function: HandlerFunction[P, Awaitable[R]] | None = None,
+        *,
+        types: Iterable[str | Named] | None = None,
+        untyped: HandlerFunction[P, Awaitable[R]] | None = None,
+        weight: int | None = None,
+    ) -> QueueHandler:
+        """Takes handlers as `work` does, for `AsyncClient.work` or the worker command. Starts nothing."""
+        return QueueHandler(self, function, weight, types, untyped)
+
+    @overload
+    def type(self, name: Callable[[T, Context], Awaitable[U]], /) -> AsyncRunType[[T, Context], T, U]: ...
+    @overload
+    def type(self, name: Callable[[T], Awaitable[U]], /) -> AsyncRunType[[T], T, U]: ...
+    @overload
+    def type(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _TypeDecorator: ...
+    def type(self, name: Any = None, **options: Any) -> Any:
+        """A decorator that declares a type of work, without a request. `name` defaults to the function's name.
+
+        The function takes a payload, whose annotation is the payload type, and optionally the context.
+        """
+        return decorate(self, Declaration, AsyncRunType, name, options)
+
+    @overload
+    def function(
+        self, name: Callable[Concatenate[Context, A], Awaitable[U]], /
+    ) -> AsyncFunctionType[Concatenate[Context, A], A, U]: ...
+    @overload
+    def function(self, name: Callable[A, Awaitable[U]], /) -> AsyncFunctionType[A, A, U]: ...
+    @overload
+    def function(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _FunctionDecorator: ...
+    def function(self, name: Any = None, **options: Any) -> Any:
+        """Like `type`, for a function with any number of parameters. The first one may be the context."""
+        return decorate(self, FunctionDeclaration, AsyncFunctionType, name, options)
 
 
 class AsyncRun(BaseRun[R]):
@@ -304,6 +353,11 @@ class AsyncWorker(BaseWorker):
         """Waits until the worker has ended. SIGINT, SIGTERM and cancellation call `close(shutdown_timeout)`."""
         await _run([self._handle], shutdown_timeout)
 
+    async def set_slots(self, slots: int, *, request_timeout: Duration | None = None) -> None:
+        """After a decrease, running attempts finish, and no new one starts until there is room."""
+        await wrap_future(self._check_slots(slots, request_timeout))
+        self._handle.set_slots(slots)
+
     async def wait(self) -> None:
         """Waits until the worker has ended, without handling signals. Raises the error if a server rejected it."""
         await wrap_future(self._handle.ended)
@@ -318,3 +372,97 @@ class AsyncWorker(BaseWorker):
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+
+class _AsyncType(BaseType, Generic[C, P, R]):
+    def __call__(self, /, *args: C.args, **kwargs: C.kwargs) -> Coroutine[Any, Any, R]:
+        """Calls the function here, without a run."""
+        result: Coroutine[Any, Any, R] = self._declaration.function(*args, **kwargs)
+        return result
+
+    async def enqueue_many(
+        self,
+        items: Iterable[P | Item[P]],
+        *,
+        then: str | Named | FollowUp | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[CallOptions],
+    ) -> list[AsyncRun[R]]:
+        """Like `AsyncQueue.enqueue_many`."""
+        given = self._merge({"then": then, "request_timeout": request_timeout, **options})
+        runs: list[AsyncRun[R]] = await self._queue.enqueue_many(self._items(items), **given)
+        return runs
+
+    async def schedule(
+        self,
+        key: str,
+        schedule: str,
+        *,
+        payload: P | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[TypeScheduleOptions],
+    ) -> ScheduleOutcome:
+        """Like `AsyncQueue.schedule`. The key is unique among all schedules of the queue."""
+        given = self._merge({"request_timeout": request_timeout, **options})
+        outcome: ScheduleOutcome = await self._queue.schedule(key, schedule, payload=self._payload(payload), **given)
+        return outcome
+
+    def get_run(self, run_id: str) -> AsyncRun[R]:
+        """Returns a handle for a run, without sending a request."""
+        return AsyncRun(self._queue, run_id)
+
+
+class AsyncRunType(_AsyncType[C, P, R]):
+    """A type with payloads of type `P` and results of type `R`. `AsyncQueue.type` creates it."""
+
+    async def enqueue(
+        self,
+        payload: P,
+        *,
+        request_id: str | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[CallOptions],
+    ) -> AsyncRun[R]:
+        """Like `AsyncQueue.enqueue`. The options take precedence over the type's."""
+        given = self._merge({"request_id": request_id, "request_timeout": request_timeout, **options})
+        run: AsyncRun[R] = await self._queue.enqueue(payload, **given)
+        return run
+
+    async def run(self, payload: P, *, timeout: Duration | None = None, **options: Unpack[CallOptions]) -> R:
+        """Enqueues a run, and waits for its result for up to `timeout`."""
+        run = await self.enqueue(payload, **options)
+        return await run.result(timeout)
+
+
+class AsyncFunctionType(_AsyncType[C, Arguments, R], Generic[C, A, R]):
+    """A type whose payload is the arguments of a call. `AsyncQueue.function` creates it; `using` sets options."""
+
+    async def enqueue(self, /, *args: A.args, **kwargs: A.kwargs) -> AsyncRun[R]:
+        """Enqueues a call with these arguments."""
+        run: AsyncRun[R] = await self._queue.enqueue(self._arguments(*args, **kwargs), **self._merge({}))
+        return run
+
+    async def run(self, /, *args: A.args, **kwargs: A.kwargs) -> R:
+        """Enqueues a call, and waits for its result."""
+        run = await self.enqueue(*args, **kwargs)
+        return await run.result()
+
+    def arguments(self, /, *args: A.args, **kwargs: A.kwargs) -> Arguments:
+        """Returns the payload of a call, for `enqueue_many`, `schedule`, `FollowUp` or `enqueue_on_commit`."""
+        return self._arguments(*args, **kwargs)
+
+
+class _TypeDecorator(Protocol):
+    @overload
+    def __call__(self, function: Callable[[P, Context], Awaitable[R]], /) -> AsyncRunType[[P, Context], P, R]: ...
+    @overload
+    def __call__(self, function: Callable[[P], Awaitable[R]], /) -> AsyncRunType[[P], P, R]: ...
+
+
+class _FunctionDecorator(Protocol):
+    @overload
+    def __call__(
+        self, function: Callable[Concatenate[Context, A], Awaitable[R]], /
+    ) -> AsyncFunctionType[Concatenate[Context, A], A, R]: ...
+    @overload
+    def __call__(self, function: Callable[A, Awaitable[R]], /) -> AsyncFunctionType[A, A, R]: ...

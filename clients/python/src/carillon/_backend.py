@@ -32,6 +32,11 @@ class WorkerHandle(Protocol):
     def stop(self, timeout: float | None) -> None:
         """Takes no lock, so that a signal handler can call it."""
 
+    @property
+    def slots(self) -> int: ...
+
+    def set_slots(self, slots: int) -> None: ...
+
 
 class Backend(Protocol):
     """Every method can be called from any thread. It returns at once, except in the backend of `Client`."""
@@ -51,7 +56,13 @@ class Backend(Protocol):
     def schedules(self, method: str, queue: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         """Saves (PUT), lists (GET) or removes (DELETE) schedules of a queue."""
 
-    def request(self, method: str, path: str, body: object, deadline: float) -> Future[Any]: ...
+    def request(
+        self, method: str, path: str, body: object, deadline: float, new_option: str | None = None
+    ) -> Future[Any]:
+        """With `new_option`, calls `require_level` first."""
+
+    def require_level(self, option: str, deadline: float) -> Future[None]:
+        """Fails with a conflict that names `option`, if the cluster is older than 0.17."""
 
     def work(self, spec: WorkerSpec) -> WorkerHandle: ...
 

@@ -2,24 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, Literal, Protocol, TypeVar
 
-from ._backend import Accepted, Submission
-from ._codec import convert, loads
+from ._backend import Accepted
+from ._codec import convert
 from ._errors import RefusedRunsError, error_from_problem
 
 R = TypeVar("R")
+
+
+class Named(Protocol):
+    """A declared type."""
+
+    @property
+    def name(self) -> str: ...
+
+    @property
+    def queue_name(self) -> str: ...
 
 
 @dataclass(frozen=True)
 class FollowUp:
     """A job that starts once when all runs of a batch have ended. Its handler finds the batch in `context.batch`."""
 
-    job: str
+    job: str | Named
+    """The name of a job, or a declared type."""
     payload: object = None
     inputs: Mapping[str, Any] | None = None
+    type: str | None = None
+    only_if: Literal["succeeded"] | None = None
+    """Starts the job only if every run of the batch was accepted and has succeeded."""
 
 
 @dataclass(frozen=True)
@@ -32,10 +46,14 @@ class BatchResult(Generic[R]):
     result_omitted: bool
 
 
-def format_batch(runs: Sequence[Submission], then: str | FollowUp) -> dict[str, Any]:
-    fields = vars(FollowUp(then) if isinstance(then, str) else then)
-    given = {name: value for name, value in fields.items() if value is not None}
-    return {"runs": [loads(run.data) for run in runs], "then": given}
+def format_follow_up(then: str | Named | FollowUp) -> dict[str, Any]:
+    follow_up = then if isinstance(then, FollowUp) else FollowUp(then)
+    fields = {name: value for name, value in vars(follow_up).items() if value is not None}
+    if isinstance(follow_up.job, str):
+        return fields
+    if follow_up.type is not None or not hasattr(follow_up.job, "queue_name"):
+        raise TypeError(f"a follow-up takes either a job's name and a type, or a declared type, not {follow_up.job!r}")
+    return {**fields, "job": follow_up.job.queue_name, "type": follow_up.job.name}
 
 
 def read_batch(response: Mapping[str, Any]) -> list[Accepted]:

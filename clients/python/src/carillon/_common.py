@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import copy
+import inspect
 import math
 import os
 import re
@@ -15,20 +17,24 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
 from urllib.parse import quote, urlencode
 
-from ._backend import Accepted, Backend, Submission, WorkerHandle, quote_name
-from ._batches import FollowUp, format_batch
+from ._backend import Accepted, Backend, Submission, WorkerHandle, completed, quote_name
+from ._batches import FollowUp, Named, format_follow_up
 from ._blocking.backend import BlockingBackend
 from ._codec import convert, dumps, loads
+from ._declaration import Declaration
 from ._enqueuer import split
+from ._level import new_run_option
 from ._middleware import EnqueueRequest, Middleware, hooks_of
-from ._options import Duration, RunOptions, format_fields, format_run_options, to_seconds
+from ._options import Duration, RunOptions, format_fields, format_run_options, merge_options, to_seconds
 from ._remote import RemoteBackend
 from ._round_trip import check_payload
 from ._schedules import Schedule, format_schedule
 from ._settings import read_settings
+from ._spec import SLOTS_MAX, WorkerSpec, check_count
+from ._warnings import warn_once
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing_extensions import Self, Unpack
 
 P = TypeVar("P")
 R = TypeVar("R")
@@ -79,6 +85,7 @@ class BaseClient:
 
     def _attach(self, backend: Backend, middleware: Iterable[Middleware], request_timeout: Duration | None) -> None:
         self._backend = backend
+        self._declarations: dict[str, dict[str, Declaration]] = {}
         self._middleware = tuple(middleware)
         self._enqueue_hooks = hooks_of(self._middleware, "enqueue", self._is_async)
         self._request_seconds = math.inf if request_timeout is None else to_seconds(request_timeout)
@@ -86,10 +93,12 @@ class BaseClient:
     def _deadline(self, request_timeout: Duration | None) -> float:
         return time.monotonic() + (self._request_seconds if request_timeout is None else to_seconds(request_timeout))
 
-    def _request(self, method: str, path: str, body: object, request_timeout: Duration | None) -> Future[Any]:
+    def _request(
+        self, method: str, path: str, body: object, request_timeout: Duration | None, new_option: str | None = None
+    ) -> Future[Any]:
         if not re.fullmatch(r"(GET|PUT|POST|PATCH|DELETE) /[!-~]*", f"{method} {path}"):
             raise ValueError(f"{method} {path} is not a method with a URL-encoded path, such as GET /v1/queues")
-        return self._backend.request(method, path, body, self._deadline(request_timeout))
+        return self._backend.request(method, path, body, self._deadline(request_timeout), new_option)
 
     def _stop_workers(self, timeout: Duration | None) -> list[Future[None]]:
         workers = self._backend.workers()
@@ -103,7 +112,6 @@ class BaseQueue(Generic[P, R]):
         quote_name(name)
         self.name = name
         self._client = client
-        self._backend = client._backend
         self._middleware = client._middleware
         self._hooks = client._enqueue_hooks
         self._deadline = client._deadline
@@ -113,7 +121,40 @@ class BaseQueue(Generic[P, R]):
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name}>"
 
+    @property
+    def _backend(self) -> Backend:
+        return self._client._backend
+
+    @property
+    def _declarations(self) -> Mapping[str, Declaration]:
+        """All handles that one client has for a queue share its types."""
+        return self._client._declarations.get(self.name, {})
+
+    def _declare(self, declaration: Declaration) -> Declaration:
+        if not self._client._is_async and inspect.iscoroutinefunction(declaration.function):
+            raise TypeError("use AsyncClient for an async handler")
+        if (
+            self._client._declarations.setdefault(self.name, {}).setdefault(declaration.name, declaration)
+            is declaration
+        ):
+            return declaration
+        raise ValueError(
+            f"the queue {self.name} already has the type {declaration.name}: give one of them another name"
+        )
+
+    def _typed_as(self, declaration: Declaration) -> Self:
+        queue = copy.copy(self)
+        queue._payload_type, queue._result_type = declaration.handler.payload_type, declaration.handler.result_type
+        return queue
+
+    def _with_type_options(self, options: Mapping[str, Any]) -> dict[str, Any]:
+        name = options.get("type")
+        declaration = self._declarations.get(name) if isinstance(name, str) else None
+        return {**options} if declaration is None else merge_options(declaration.options, options)
+
     def _request(self, payload: object, options: dict[str, Any]) -> EnqueueRequest:
+        if "type" in options:
+            options = self._with_type_options(options)
         if self._hooks:
             options["headers"] = dict(options.get("headers") or {})
         return EnqueueRequest(self.name, payload, options)
@@ -135,21 +176,37 @@ class BaseQueue(Generic[P, R]):
     def _enqueue_many(self, runs: Sequence[Submission], deadline: float) -> Future[list[Accepted]]:
         return self._backend.enqueue(self.name, runs, deadline, is_bulk=True, request_id=None)
 
-    def _enqueue_then(self, runs: Sequence[Submission], then: str | FollowUp, deadline: float) -> Future[Any]:
-        return self._backend.request(
-            "POST", f"/v1/jobs/{quote_name(self.name)}/runs", format_batch(runs, then), deadline
-        )
+    def _enqueue_then(self, runs: Sequence[Submission], then: str | Named | FollowUp, deadline: float) -> Future[Any]:
+        fields = format_follow_up(then)
+        declaration = self._client._declarations.get(fields["job"], {}).get(fields.get("type", ""))
+        if declaration is not None:
+            payload = fields.get("payload")
+            check_payload(payload, dumps(payload), declaration.handler.payload_type)
+            if declaration.options:
+                ignored = f"{', '.join(declaration.options)} of the type {declaration.name}"
+                warn_once("follow-up", f"a follow-up has its queue's settings instead of the options {ignored}")
+        new_option = next((f"then.{name}" for name in ("type", "only_if") if name in fields), None)
+        new_option = new_option or new_run_option(run.options for run in runs)
+        body = {"runs": [loads(run.data) for run in runs], "then": fields}
+        return self._backend.request("POST", f"/v1/jobs/{quote_name(self.name)}/runs", body, deadline, new_option)
 
     def _call(self, method: str, path: str, query: Mapping[str, Any], timeout: Duration | None) -> Future[Any]:
         """`{}` in the path stands for the name of the queue."""
         fields = format_fields({**query, "consistent": "true" if method == "GET" else None})
         text = urlencode({name: value for name, value in fields.items() if value is not None}, quote_via=quote)
-        return self._client._request(method, f"/v1/{path.format(quote_name(self.name))}?{text}", None, timeout)
+        path = f"/v1/{path.format(quote_name(self.name))}?{text}"
+        return self._client._request(method, path, None, timeout, new_run_option([query]))
 
     def _save_schedules(self, schedules: Iterable[Schedule[P]], timeout: Duration | None) -> Iterator[Future[Any]]:
         """Sends each part when the caller asks for it."""
         deadline = self._deadline(timeout)
-        for part in split([format_schedule(schedule, self._payload_type) for schedule in schedules]):
+        entries = [(schedule, self._with_type_options(schedule.options)) for schedule in schedules]
+        formatted = [format_schedule(schedule, options, self._payload_type) for schedule, options in entries]
+        parts = list(split(formatted))
+        if len(parts) > 1 and (new_option := new_run_option(options for _, options in entries)):
+            # Otherwise an older cluster would store the parts before the one with this option.
+            yield self._backend.require_level(new_option, deadline)
+        for part in parts:
             yield self._backend.schedules("PUT", self.name, {"schedules": list(map(loads, part))}, deadline)
 
     def _list_schedules(self, prefix: str, cursor: str, timeout: Duration | None) -> Future[Any]:
@@ -200,8 +257,19 @@ class BaseRun(Generic[R]):
 
 
 class BaseWorker:
-    def __init__(self, handle: WorkerHandle) -> None:
-        self._handle = handle
+    def __init__(self, client: BaseClient, spec: WorkerSpec) -> None:
+        self._client = client
+        self._handle = client._backend.work(spec)
+
+    @property
+    def slots(self) -> int:
+        return self._handle.slots
+
+    def _check_slots(self, slots: int, request_timeout: Duration | None) -> Future[None]:
+        check_count("slots", slots, SLOTS_MAX)
+        if slots == self.slots:
+            return completed(None)
+        return self._client._backend.require_level("set_slots", self._client._deadline(request_timeout))
 
     def stop(self, timeout: Duration | None = None) -> None:
         """Starts a graceful shutdown like `close`, but does not wait. Safe in handlers and signal handlers."""

@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import math
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Generator, Mapping
+from concurrent.futures import Future
 from contextvars import ContextVar
 from dataclasses import dataclass, field, fields
-from datetime import date, datetime, timedelta
-from typing import Any, NamedTuple
+from datetime import date, datetime, timedelta, timezone
+from typing import Any, NamedTuple, Protocol
 
-from ._codec import parse_datetime
-from ._errors import Cancelled
+from ._codec import dumps, parse_datetime
+from ._errors import Cancelled, CarillonError
+from ._level import upgrade_error
 from ._options import Duration, to_seconds
+from ._warnings import warn_once
 
 # Servers keep no more than this.
 OUTPUT_CHARACTERS_MAX = 256_000
+DROPPED_OUTPUT_MARK = "carillon: earlier output was dropped\n"
 _PROGRESS_CHARACTERS_MAX = 200
+_CHECKPOINT_BYTES_MAX = 16_384
 
 current_context: ContextVar[Context | None] = ContextVar("carillon_context", default=None)
 
@@ -25,6 +31,42 @@ current_context: ContextVar[Context | None] = ContextVar("carillon_context", def
 class Progress(NamedTuple):
     percent: int | None
     text: str
+
+
+class Saver(Protocol):
+    """Stores the checkpoints of one attempt. Any thread can call it."""
+
+    def save(self, data: bytes) -> None:
+        """Takes JSON, and does not wait."""
+
+    def confirm(self) -> Future[None]:
+        """Sends the latest checkpoint at once. Completes when that one or a newer one is durable."""
+
+
+class Save:
+    """The value of `Context.save`. Awaiting it is optional, so it is not a coroutine."""
+
+    def __init__(self, saver: Saver) -> None:
+        self._saver = saver
+
+    def __await__(self) -> Generator[Any, None, None]:
+        return asyncio.wrap_future(self._saver.confirm()).__await__()
+
+
+def attempt_ended_error() -> CarillonError:
+    return CarillonError("the checkpoint was not saved, because the attempt has ended", "conflict", 409)
+
+
+class _EndedSaver:
+    """For a handler that is still running after its attempt has ended."""
+
+    def save(self, data: bytes) -> None:
+        warn_once("late-checkpoint", str(attempt_ended_error()))
+
+    def confirm(self) -> Future[None]:
+        future: Future[None] = Future()
+        future.set_exception(attempt_ended_error())
+        return future
 
 
 @dataclass(frozen=True)
@@ -67,17 +109,24 @@ def append_output(output: str, text: str) -> str:
     output += text
     if len(output) <= 2 * OUTPUT_CHARACTERS_MAX:
         return output
-    return f"carillon: earlier output was dropped\n{output[-OUTPUT_CHARACTERS_MAX:]}"
+    return DROPPED_OUTPUT_MARK + output[-OUTPUT_CHARACTERS_MAX:]
 
 
 class Context:
-    """Describes the current attempt, and reports on it. Its methods are thread-safe and do no I/O."""
+    """Describes the current attempt, and reports on it. Its methods are thread-safe; only `save` can wait."""
 
     run_id: str
     execution_id: str
     queue: str
+    type: str | None
     attempt: int
     """Counts from 1, and includes snoozed attempts."""
+    retries_used: int | None
+    """Unlike `attempt`, it does not count snoozes and deploys. None on an older cluster."""
+    enqueued_at: datetime | None
+    """None on an older cluster."""
+    checkpoint: Any
+    """The JSON value that an earlier attempt saved last, or None. `save` does not change it."""
     fence: int
     """A fencing token that increases with each attempt."""
     scheduled_at: datetime | None
@@ -104,11 +153,21 @@ class Context:
     traceparent: str | None
     """The W3C trace context of the parent for the handler's spans."""
 
-    def __init__(self, task: Mapping[str, Any], on_update: Callable[[], object] = lambda: None) -> None:
+    def __init__(
+        self,
+        task: Mapping[str, Any],
+        on_update: Callable[[], object] = lambda: None,
+        open_saver: Callable[[Context], Saver] | None = None,
+    ) -> None:
         self.run_id = task["run"]
         self.execution_id = task["execution"]
         self.queue = task["job"]
+        self.type = task.get("type")
         self.attempt = task["attempt"]
+        enqueued_ms = task.get("enqueued_ms")
+        self.retries_used = None if enqueued_ms is None else task.get("retries_used", 0)
+        self.enqueued_at = None if enqueued_ms is None else datetime.fromtimestamp(enqueued_ms / 1000, timezone.utc)
+        self.checkpoint = task.get("checkpoint")
         self.fence = task["fence"]
         self.scheduled_at = parse_datetime(task["scheduled_at"]) if task.get("scheduled_at") else None
         self.schedule_key = task.get("schedule_key")
@@ -124,6 +183,8 @@ class Context:
         self.batch = _read_batch(task["batch"]) if task.get("batch") else None
         self._task = task
         self._on_update = on_update
+        self._open_saver = open_saver
+        self._warned: tuple[str, ...] = ()
         # Older servers announce no limit.
         self._result_bytes_max: int = task.get("max_result_bytes", 64 * 1024)
         self._cancelled = threading.Event()
@@ -151,8 +212,45 @@ class Context:
 
     def progress(self, percent: float | None, text: str = "") -> None:
         """Reports progress from 0 to 100, or None if it is unknown."""
-        share = round(min(100, max(0, percent))) if percent is not None and math.isfinite(percent) else None
-        self._update("", Progress(share, str(text)[:_PROGRESS_CHARACTERS_MAX]))
+        try:
+            share = round(min(100, max(0, percent))) if percent is not None and math.isfinite(percent) else None
+        except TypeError:
+            advice = "pass a number from 0 to 100 and a text, or keep other state with save"
+            self._warn("progress-type", f"progress of the type {type(percent).__name__} is ignored: {advice}")
+            share = None
+        text = str(text)
+        if len(text) > _PROGRESS_CHARACTERS_MAX:
+            self._warn("progress-text", f"the progress text is shortened to {_PROGRESS_CHARACTERS_MAX} characters")
+        self._update("", Progress(share, text[:_PROGRESS_CHARACTERS_MAX]))
+
+    def save(self, value: object, *, wait: bool = False) -> Save:
+        """Saves up to 16 KiB of JSON, which the run's next attempt gets as `checkpoint`. None deletes it.
+
+        Await the result, or pass `wait=True`, to continue only when it is durable. That raises `CarillonError` if the
+        attempt has lost the run. Otherwise, at most one checkpoint is written every five seconds.
+        """
+        if self.enqueued_at is None:
+            raise upgrade_error("save")
+        data = dumps(value)
+        if len(data) > _CHECKPOINT_BYTES_MAX:
+            message = f"checkpoint: has {len(data)} bytes; allowed: {_CHECKPOINT_BYTES_MAX} bytes of JSON"
+            raise CarillonError(message, "invalid", 400)
+        saver = self._saver()
+        saver.save(data)
+        if wait:
+            saver.confirm().result()
+        return Save(saver)
+
+    def _saver(self) -> Saver:
+        with self._lock:
+            return _EndedSaver() if self._open_saver is None else self._open_saver(self)
+
+    def _warn(self, kind: str, message: str) -> None:
+        """Reports each kind once in the attempt's output, and once in the log of the process."""
+        if kind not in self._warned:
+            self._warned += (kind,)
+            self.log(f"carillon: {message}")
+            warn_once(kind, f"run {self.run_id} of {self.queue}: {message}")
 
     def _update(self, output: str, progress: Progress | None) -> None:
         with self._lock:

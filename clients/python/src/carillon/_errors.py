@@ -55,12 +55,16 @@ class RefusedRunsError(CarillonError):
 class Fail(Exception):
     """Raise in a handler to fail the attempt without a traceback.
 
-    `retry=False` fails the run permanently, and a duration sets the minimum delay before the retry.
+    `retry=False` fails the run permanently, and a duration sets the minimum delay before the retry. With `exact`,
+    that duration replaces the backoff.
     """
 
-    def __init__(self, reason: str, *, retry: bool | Duration = True) -> None:
+    def __init__(self, reason: str, *, retry: bool | Duration = True, exact: bool = False) -> None:
+        if exact and isinstance(retry, bool):
+            raise ValueError('exact needs a delay, as in Fail(reason, retry="60s", exact=True)')
         super().__init__(reason)
         self.retry = retry
+        self.exact = exact
         self._hint: Literal[False] | str | None = None
         if retry is not True:
             self._hint = False if retry is False else format_duration(retry)

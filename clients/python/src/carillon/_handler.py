@@ -7,21 +7,25 @@ import inspect
 import logging
 import re
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
 from ._codec import convert, dumps
 from ._context import Context, current_context
 from ._errors import Cancelled, Fail, Snooze
+from ._level import upgrade_error
 from ._middleware import Hook, call_through
+from ._options import to_seconds
 from ._round_trip import check_result_type
+from ._warnings import warn_once
 
 logger = logging.getLogger("carillon")
 
 # A 0.9 server rejects the worker for a `__proto__` key, or for more than 32 levels, of which the request takes three.
 _RESULT_DEPTH_MAX = 29
 _REASON_CHARACTERS_MAX = 200
+_DELAY_SECONDS_MAX = 86_400
 _STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"(:?)')
 
 
@@ -32,6 +36,7 @@ class End:
     result: bytes | None = None
     error: str | None = None
     retry: Literal[False] | str | None = None
+    is_exact: bool = False
     snooze: str | None = None
     hand_back: str | None = None
     exception: BaseException | None = None
@@ -45,9 +50,25 @@ class Handler:
     payload_type: Any
     result_type: Any = Any
     hooks: Sequence[Hook] = ()
+    retry_on: tuple[type[BaseException], ...] = (BaseException,)
+    by_type: Mapping[str, Handler] | None = None
+    """If it is set, these handlers take the runs instead. The empty name stands for runs without a type."""
+
+    def select(self, context: Context) -> Handler:
+        return self if self.by_type is None else self.by_type.get(context.type or "", UNKNOWN_TYPE)
+
+
+def _fail_unknown_type(_payload: object, context: Context) -> None:
+    # A child of the worker command can have newer code than the parent, which has declared the types.
+    raise Fail(f"this process has no handler for the type {context.type!r}")
+
+
+UNKNOWN_TYPE = Handler(_fail_unknown_type, Any)
 
 
 def call_handler(handler: Handler, context: Context) -> End:
+    hooks, handler = handler.hooks, handler.select(context)
+
     def call() -> Any:
         result = handler.function(convert(context.payload, handler.payload_type, "payload"), context)
         if inspect.iscoroutine(result):
@@ -58,14 +79,16 @@ def call_handler(handler: Handler, context: Context) -> End:
     token = current_context.set(context)
     try:
         context.raise_if_cancelled()
-        return _success(call_through(handler.hooks, context, call), handler.result_type, context)
+        return _success(call_through(hooks, context, call), handler.result_type, context)
     except BaseException as error:
-        return failure(error, context)
+        return failure(error, context, isinstance(error, handler.retry_on))
     finally:
         current_context.reset(token)
 
 
 async def await_handler(handler: Handler, context: Context) -> End:
+    hooks, handler = handler.hooks, handler.select(context)
+
     async def call() -> Any:
         result = handler.function(convert(context.payload, handler.payload_type, "payload"), context)
         return await result if inspect.isawaitable(result) else result
@@ -73,14 +96,14 @@ async def await_handler(handler: Handler, context: Context) -> End:
     token = current_context.set(context)
     try:
         context.raise_if_cancelled()
-        result = await call_through(handler.hooks, context, call)
-        if handler.hooks and inspect.iscoroutine(result):
+        result = await call_through(hooks, context, call)
+        if hooks and inspect.iscoroutine(result):
             # Otherwise the run would succeed although its handler never ran.
             result.close()
             raise TypeError("a middleware returned a coroutine: await call_next()")
         return _success(result, handler.result_type, context)
     except BaseException as error:
-        return failure(error, context)
+        return failure(error, context, isinstance(error, handler.retry_on))
     finally:
         current_context.reset(token)
 
@@ -118,14 +141,15 @@ def check_result(data: bytes, bytes_max: int) -> None:
                 raise ValueError(f"it is nested more than {_RESULT_DEPTH_MAX} levels deep")
 
 
-def failure(error: BaseException, context: Context) -> End:
+def failure(error: BaseException, context: Context, is_retried: bool = True) -> End:
     try:
         if isinstance(error, Snooze):
+            _check_delay("snooze", error._hint, context)
             return End(error="snoozed", snooze=error._hint, exception=error)
         if isinstance(error, Fail):
             if error.__cause__ is not None:
                 context.log(_format(error.__cause__))
-            return End(error=_reason(str(error)) or "failed", retry=error._hint, exception=error)
+            return _requested_failure(error, context)
         if context.cancelled and isinstance(error, Cancelled | asyncio.CancelledError):
             return End(error="cancelled", exception=error)
         context.log(_format(error))
@@ -137,10 +161,30 @@ def failure(error: BaseException, context: Context) -> End:
             context.queue,
             error=error,
         )
-        return End(error=_reason(f"{type(error).__name__}: {error}").removesuffix(":"), exception=error)
+        reason = _reason(f"{type(error).__name__}: {error}").removesuffix(":")
+        # The exception may be the handler's reaction to a shutdown or a timeout.
+        return End(error=reason, retry=None if is_retried or context.cancelled else False, exception=error)
     except BaseException:
         # The exception's own `__str__` can raise.
         return End(error=type(error).__name__, exception=error)
+
+
+def _requested_failure(error: Fail, context: Context) -> End:
+    reason, is_exact = str(error), getattr(error, "exact", False)
+    if is_exact and context.enqueued_at is None:
+        reason, is_exact = f"{upgrade_error('exact')}; the handler failed with: {reason}", False
+        warn_once("exact", str(upgrade_error("exact")))
+    if len(reason) > _REASON_CHARACTERS_MAX:
+        context.log(f"carillon: the reason is shortened to {_REASON_CHARACTERS_MAX} characters; in full: {reason}")
+    if error._hint:
+        _check_delay("retry", error._hint, context)
+    return End(error=_reason(reason) or "failed", retry=error._hint, is_exact=is_exact, exception=error)
+
+
+def _check_delay(kind: str, delay: str, context: Context) -> None:
+    if (seconds := to_seconds(delay)) > _DELAY_SECONDS_MAX:
+        advice = "to wait longer, enqueue a run with a delay"
+        context._warn(kind, f"the {kind} delay of {seconds / 3600:g}h is shortened to its limit of one day; {advice}")
 
 
 def _format(error: BaseException) -> str:

@@ -27,6 +27,8 @@ class Launcher(Protocol):
     def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
         """For a launcher that kills, `grace_seconds` replaces the job's grace period."""
 
+    def resize(self, slots: int) -> None: ...
+
     def close(self) -> None: ...
 
 
@@ -59,6 +61,9 @@ class ThreadLauncher:
 
     def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
         context._cancelled.set()
+
+    def resize(self, slots: int) -> None:
+        """Threads start on demand."""
 
     def close(self) -> None:
         for _ in range(self._threads):
@@ -94,6 +99,9 @@ class TaskLauncher:
             context._cancelled.set()
             with contextlib.suppress(RuntimeError):
                 self._loop.call_soon_threadsafe(self._cancel_task, context)
+
+    def resize(self, slots: int) -> None:
+        pass
 
     def close(self) -> None:
         pass

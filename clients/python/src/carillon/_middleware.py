@@ -39,6 +39,10 @@ class EnqueueRequest:
     payload: Any
     options: dict[str, Any]
 
+    @property
+    def type(self) -> str | None:
+        return self.options.get("type")
+
 
 Hook = Callable[[Any, Callable[[], Any]], Any]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias, TypedDict
 
@@ -14,26 +14,64 @@ Duration: TypeAlias = timedelta | float | str
 """A `timedelta`, a number of seconds, or a string such as `"1h30m"`."""
 
 
-class RunOptions(TypedDict, total=False):
-    """The keyword arguments of `enqueue` and `Item`. None selects the default."""
+class RetryPolicy(TypedDict, total=False):
+    """The option `retry`. Each part that is given replaces that part of the queue's policy."""
 
+    delay: Duration | None
+    factor: float | None
+    max_delay: Duration | None
+    jitter: float | None
+    """From 0 to 1: the largest fraction by which a backoff is shortened at random."""
+    on: Sequence[Literal["failed", "timed-out", "lost"]] | None
+    node: Literal["same", "other", "any"] | None
+
+
+class TypeOptions(TypedDict, total=False):
+    """The options that a type, a run and a schedule have in common. None selects the default."""
+
+    concurrency_key: str | None
+    priority: int | None
+    attempt_timeout: Duration | None
+    retries: int | None
+    retry: RetryPolicy | None
+    start_within: Duration | None
+    headers: Mapping[str, str] | None
+
+
+class _SingleRunOptions(TypedDict, total=False):
     delay: Duration | None
     at: datetime | str | None
     key: str | None
     on_same_key: Literal["keep", "update", "postpone", "replace"] | None
     key_for: Duration | None
-    concurrency_key: str | None
-    priority: int | None
     inputs: Mapping[str, Any] | None
-    attempt_timeout: Duration | None
-    retries: int | None
-    headers: Mapping[str, str] | None
+
+
+class CallOptions(_SingleRunOptions, TypeOptions, total=False):
+    """The keyword arguments of a type's `enqueue`."""
+
+
+class RunOptions(CallOptions, total=False):
+    """The keyword arguments of `enqueue` and `Item`."""
+
+    type: str | None
 
 
 _UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 _PART = re.compile(r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d|w)")
 _SECONDS_MAX = 200 * 365 * 86400
-_DURATION_FIELDS = frozenset({"delay", "key_for", "attempt_timeout", "jitter", "catch_up_within"})
+_DURATION_FIELDS = frozenset({"delay", "key_for", "attempt_timeout", "start_within", "jitter", "catch_up_within"})
+# Advice that applies only to Python. The generated table has the rest.
+_PYTHON_EQUIVALENTS = {
+    "run": {"idempotencykey": "request_id, or key with key_for to deduplicate for longer"},
+    "type": {
+        "bind": "a parameter of the type carillon.Context",
+        "autoretryfor": "retry_on; without it, every exception is retried",
+        "dontautoretryfor": "retry_on, or raise Fail(reason, retry=False)",
+        "ackslate": 'nothing: a run whose worker dies is retried. For only that retry, set retry={"on": ["lost"]}',
+        "queue": "the decorator of that queue",
+    },
+}
 
 
 def to_seconds(duration: Duration) -> float:
@@ -75,19 +113,41 @@ def format_run_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def format_options(options: Mapping[str, Any], known: type, kind: str) -> dict[str, Any]:
-    fields = {}
+    fields: dict[str, Any] = {}
     for name, value in options.items():
         if name not in known.__annotations__:
             hint = equivalent_hint(kind, name) or f"; allowed: {', '.join(known.__annotations__)}"
             raise TypeError(f"unknown {kind} option {name!r}{hint}")
-        if value is not None:
+        if name == "retry" and value is not None:
+            fields[name] = _format_retry(value)
+        elif value is not None:
             fields[name] = format_duration(value) if name in _DURATION_FIELDS else format_fields(value)
     return fields
 
 
+def _format_retry(policy: object) -> dict[str, Any]:
+    if not isinstance(policy, Mapping):
+        raise TypeError(f'retry must be a dict such as {{"delay": "10s"}}, not {policy!r}; retries sets their number')
+    parts = RetryPolicy.__annotations__
+    if unknown := [name for name in policy if name not in parts]:
+        raise TypeError(f"unknown retry option {unknown[0]!r}; allowed: {', '.join(parts)}")
+    given = {name: value for name, value in policy.items() if value is not None}
+    return {name: format_duration(value) if name.endswith("delay") else value for name, value in given.items()}
+
+
+def merge_options(defaults: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+    """`options` take precedence unless they are None. `retry` and `headers` are merged part by part."""
+    merged = dict(defaults)
+    for name, value in options.items():
+        if name in ("retry", "headers") and isinstance(value, Mapping) and merged.get(name):
+            merged[name] = {**merged[name], **{part: one for part, one in value.items() if one is not None}}
+        elif value is not None or name not in merged:
+            merged[name] = value
+    return merged
+
+
 def equivalent_hint(kind: str, name: str) -> str:
     """For a name from Celery or another queue library, returns the end of an error message that gives ours."""
-    if (kind, name) == ("run", "idempotency_key"):
-        return "; use request_id, or key with key_for to deduplicate for longer"
-    ours = EQUIVALENTS.get(kind, {}).get(re.sub("[-_ ]", "", name.lower()))
+    table = {**EQUIVALENTS.get("run" if kind == "type" else kind, {}), **_PYTHON_EQUIVALENTS.get(kind, {})}
+    ours = table.get(re.sub("[-_ ]", "", name.lower()))
     return f"; use {ours}" if ours else ""

@@ -15,6 +15,7 @@ from ._cluster import RESPONSE_SECONDS, Cluster
 from ._codec import dumps
 from ._enqueuer import Call, Enqueuer
 from ._errors import closed_error
+from ._level import new_job_field, new_run_option
 from ._loop import io_loop
 from ._options import format_fields
 from ._requests import Requests
@@ -99,19 +100,32 @@ class RemoteBackend:
         process.loop.call_soon_threadsafe(process.enqueue, queue, call)
 
     def _send(
-        self, method: str, path: str, body: object, deadline: float, timeout: float = RESPONSE_SECONDS
+        self,
+        method: str,
+        path: str,
+        body: object,
+        deadline: float,
+        new_option: str | None = None,
+        timeout: float = RESPONSE_SECONDS,
     ) -> Future[Any]:
         data = b"" if body is None else dumps(format_fields(body))
-        return self._run(lambda requests: requests.send(method, path, data, timeout, deadline))
+        return self._run(lambda requests: requests.send(method, path, data, timeout, deadline, new_option))
 
-    def request(self, method: str, path: str, body: object, deadline: float) -> Future[Any]:
-        return self._send(method, path, body, deadline, _ANY_REQUEST_SECONDS)
+    def request(
+        self, method: str, path: str, body: object, deadline: float, new_option: str | None = None
+    ) -> Future[Any]:
+        return self._send(method, path, body, deadline, new_option, _ANY_REQUEST_SECONDS)
+
+    def require_level(self, option: str, deadline: float) -> Future[None]:
+        return self._run(lambda requests: requests.require_level(option, deadline))
 
     def put_queue(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
-        return self._send("PUT", f"/v1/queues/{quote_name(name)}", {**fields, "name": name}, deadline)
+        return self._send(
+            "PUT", f"/v1/queues/{quote_name(name)}", {**fields, "name": name}, deadline, new_job_field(fields)
+        )
 
     def put_job(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
-        return self._send("POST", "/v1/jobs", {**fields, "name": name}, deadline)
+        return self._send("POST", "/v1/jobs", {**fields, "name": name}, deadline, new_job_field(fields))
 
     def cancel(self, run_id: str, deadline: float) -> Future[Any]:
         return self._send("POST", f"/v1/runs/{quote_name(run_id)}/stop?wait=false", None, deadline)
@@ -119,7 +133,7 @@ class RemoteBackend:
     def schedules(self, method: str, queue: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         path = f"/v1/queues/{quote_name(queue)}/schedules"
         if method == "PUT":
-            return self._send(method, path, fields, deadline)
+            return self._send(method, path, fields, deadline, new_run_option(fields["schedules"]))
         return self._send(method, f"{path}?{urlencode(fields, quote_via=quote)}", None, deadline)
 
     def result(self, run_id: str, timeout: float | None) -> Future[Any]:
@@ -131,7 +145,8 @@ class RemoteBackend:
         self._check_open()
         if not runs:
             return completed([])
-        call = Call([run.data for run in runs], Future(), is_bulk, request_id, deadline)
+        new_option = None if self._settings.level.is_sufficient else new_run_option(run.options for run in runs)
+        call = Call([run.data for run in runs], Future(), is_bulk, request_id, deadline, new_option)
         self._submit(queue, call)
         return call.future
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import json
 import logging
+import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import datetime
@@ -12,6 +14,7 @@ from typing import Any, get_args
 
 from ._codec import convert, dumps, loads
 from ._types import field_types, is_model, is_typed_dict, is_untyped, item_type, members_of, origin_of
+from ._warnings import warn_once
 
 logger = logging.getLogger("carillon")
 
@@ -22,11 +25,33 @@ _SCALARS = (str, int, float, bool)
 # At this many, all are forgotten and so logged again.
 _WARNED_MAX = 1000
 _warned: set[tuple[type, type]] = set()
+# What JSON makes of a key that is not a string, and what Pydantic makes of a secret.
+_CONVERTED_KEY = re.compile(rb'"(?:-?[0-9][0-9.e+-]*|true|false|null)":')
+_MASK = b'"**********"'
 
 
 def check_payload(value: object, data: bytes, kind: Any) -> None:
     """`data` is the JSON of `value`. Raises TypeError if data would be lost, and warns if only its class changes."""
     _check(value, data, kind, "payload", _warn_once)
+    if _MASK in data and _has_masked_secret(value):
+        advice = "add a serializer, or enqueue an ID instead"
+        warn_once("secret", f"payload: Pydantic masks a secret, so the handler gets only asterisks; {advice}")
+    if isinstance(value, _SCALARS) or not _CONVERTED_KEY.search(data):
+        return
+    json.loads(data, object_pairs_hook=_warn_about_equal_keys, parse_int=str)
+
+
+def _has_masked_secret(value: Any) -> bool:
+    if hasattr(value, "get_secret_value"):
+        return True
+    parts = _fields_of(value) or value
+    items = parts.values() if isinstance(parts, Mapping) else parts if isinstance(parts, list | tuple) else ()
+    return any(map(_has_masked_secret, items))
+
+
+def _warn_about_equal_keys(pairs: list[tuple[str, Any]]) -> None:
+    if len(dict(pairs)) < len(pairs):
+        warn_once("keys", 'payload: two keys such as 1 and "1" are equal in JSON, so only the last value arrives')
 
 
 def check_result_type(value: object, data: bytes, kind: Any) -> None:

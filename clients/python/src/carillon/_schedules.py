@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, tzinfo
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypeVar
 
 from ._codec import convert, dumps, loads, parse_datetime
-from ._options import Duration, format_options
+from ._options import Duration, TypeOptions, format_options
 from ._round_trip import check_payload
 
 if TYPE_CHECKING:
@@ -18,8 +18,8 @@ P_co = TypeVar("P_co", covariant=True)
 ScheduleOutcome: TypeAlias = Literal["created", "updated", "unchanged"]
 
 
-class ScheduleOptions(TypedDict, total=False):
-    """The keyword arguments of `schedule` and `Schedule`. None selects the default."""
+class TypeScheduleOptions(TypeOptions, total=False):
+    """The keyword arguments of a type's `schedule`."""
 
     timezone: str | tzinfo | None
     calendars: Sequence[str] | None
@@ -30,12 +30,13 @@ class ScheduleOptions(TypedDict, total=False):
     expires_at: datetime | str | None
     catch_up: Literal["newest", "none", "all"] | None
     catch_up_within: Duration | None
-    priority: int | None
-    concurrency_key: str | None
-    headers: Mapping[str, str] | None
-    attempt_timeout: Duration | None
-    retries: int | None
     inherit: bool | None
+
+
+class ScheduleOptions(TypeScheduleOptions, total=False):
+    """The keyword arguments of `schedule` and `Schedule`. None selects the default."""
+
+    type: str | None
 
 
 class Schedule(Generic[P_co]):
@@ -75,8 +76,8 @@ class StoredSchedule(Generic[P_co]):
         return payload
 
 
-def format_schedule(schedule: Schedule[Any], payload_type: Any) -> bytes:
-    data, fields = dumps(schedule.payload), format_options(schedule.options, ScheduleOptions, "schedule")
+def format_schedule(schedule: Schedule[Any], options: Mapping[str, Any], payload_type: Any) -> bytes:
+    data, fields = dumps(schedule.payload), format_options(options, ScheduleOptions, "schedule")
     check_payload(schedule.payload, data, payload_type)
     if "timezone" in fields:
         fields["timezone"] = str(fields["timezone"])

@@ -24,6 +24,7 @@ class Selector(TypedDict, total=False):
     """The keyword arguments of `runs`. A run must match all of them."""
 
     job: str
+    type: str
     metadata: Mapping[str, str]
     phase: str
     since: datetime | timedelta | str
@@ -44,6 +45,7 @@ class FailureQuery(TypedDict, total=False):
     """The keyword arguments of `failures`."""
 
     group: str
+    type: str
     since: datetime | timedelta | str
     until: datetime | timedelta | str
     key: str
@@ -160,7 +162,8 @@ class _BaseSelection:
 
     def _step(self, method: str, verb: str, query: Mapping[str, str], cursor: str) -> Future[Any]:
         fields = urlencode({**self._selector, **query, **({"cursor": cursor} if cursor else {})}, quote_via=quote)
-        return self._client._request(method, f"/v1/runs/{verb}?{fields}", None, self._request_timeout)
+        new_option = "type" if "type" in self._selector or query.get("by", "").strip().lower() == "type" else None
+        return self._client._request(method, f"/v1/runs/{verb}?{fields}", None, self._request_timeout, new_option)
 
 
 class Selection(_BaseSelection):
@@ -172,7 +175,7 @@ class Selection(_BaseSelection):
             yield from step["items"]
 
     def count(self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None) -> RunCount:
-        """Counts the runs, optionally by a field such as `concurrency_key`, `node` or `header:tenant`."""
+        """Counts the runs, optionally by a field such as `type`, `node` or `header:tenant`."""
         count = _Count(by, on_progress)
         for step in self._scan("GET", "count", count.query):
             count.add(step)
@@ -220,7 +223,7 @@ class AsyncSelection(_BaseSelection):
     async def count(
         self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None
     ) -> RunCount:
-        """Counts the runs, optionally by a field such as `concurrency_key`, `node` or `header:tenant`."""
+        """Counts the runs, optionally by a field such as `type`, `node` or `header:tenant`."""
         count = _Count(by, on_progress)
         async for step in self._scan("GET", "count", count.query):
             count.add(step)

@@ -14,15 +14,18 @@ from concurrent.futures import Future
 from typing import Any
 
 from ._backend import settle
+from ._checkpoints import CheckpointWriter
 from ._cluster import Cluster, backoff_seconds, is_from_server
 from ._context import Context
 from ._errors import CarillonError, UnavailableError
 from ._handler import End, failure
 from ._http import NETWORK_ERRORS
 from ._launchers import Launcher, TaskLauncher, ThreadLauncher
+from ._level import upgrade_error
 from ._spec import WorkerSpec
 from ._state import WorkerState
 from ._variables import warn_about_shared_objects
+from ._warnings import warn_once
 from ._websocket import FALLBACK_SECONDS, UpgradeRefused
 from ._worker_stream import ANSWER_SECONDS, WorkerStream, check_answer
 
@@ -32,6 +35,8 @@ TICK_SECONDS = 0.25
 _IDLE_TICK_SECONDS = 5.0
 HAND_BACK_SECONDS = 5.0
 _SHUTDOWN_GRACE_SECONDS = 1.0
+# How long the end of an attempt waits for its checkpoint. With the grace period, it must fit into the hand-back.
+LAST_SAVE_SECONDS = 3.0
 # For a stream's handshake and first answer. Where streams have not worked so far, trying must not cost any lease.
 _OPEN_SECONDS = 5.0
 _REOPEN_SECONDS = 2.0
@@ -61,7 +66,7 @@ def _warn_about_running_workers() -> None:
 
 
 class Session:
-    """A running worker. Only `stop` and `ended` may be used from other threads."""
+    """A running worker. Only `stop`, `ended`, `slots` and `set_slots` may be used from other threads."""
 
     def __init__(self, cluster: Cluster, spec: WorkerSpec, loop: asyncio.AbstractEventLoop) -> None:
         self._cluster = cluster
@@ -80,6 +85,9 @@ class Session:
         self._state = WorkerState({"worker": os.urandom(16).hex(), **spec.request_fields(), **kills})
         self._contexts: dict[str, Context] = {}
         self._updated: set[Context] = set()
+        self._writers: dict[str, CheckpointWriter] = {}
+        self._last_saves: dict[str, asyncio.Task[None]] = {}
+        self.slots = spec.slots
         self._stream: WorkerStream | None = None
         self._flush_handle: asyncio.Handle | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -115,6 +123,18 @@ class Session:
         if not self.ended.done():
             self._loop.call_soon_threadsafe(self._leave, timeout)
 
+    def set_slots(self, slots: int) -> None:
+        self.slots = slots
+        if not self.ended.done():
+            self._loop.call_soon_threadsafe(self._resize)
+
+    def _resize(self) -> None:
+        self._launcher.resize(self.slots)
+        self._state.set_slots(self.slots)
+        if self._interruptible is not None:
+            self._interruptible.cancel()
+        self._flush_soon()
+
     def start(self) -> None:
         self._task = self._loop.create_task(self._serve())
         self._task.add_done_callback(self._on_served)
@@ -127,6 +147,8 @@ class Session:
         for context in self._contexts.values():
             self._launcher.cancel(context, _SHUTDOWN_GRACE_SECONDS)
         self._launcher.close()
+        for writer in self._writers.copy().values():
+            writer.close()
         error = None if task.cancelled() else task.exception()
         if error is not None:
             logger.error("the worker for %s has stopped: %s", self._queues, error)
@@ -145,7 +167,12 @@ class Session:
     def _hand_back_if_due(self) -> None:
         if self._loop.time() >= self._hand_back_at:
             self._collect_updates()
-            self._cancel(self._state.hand_back_running(when_ended=self._launcher.kills), _SHUTDOWN_GRACE_SECONDS)
+            unsaved = {execution for execution, writer in self._writers.copy().items() if writer.has_unsaved}
+            running = self._state.hand_back_running(when_ended=self._launcher.kills, unsaved=unsaved)
+            self._cancel(running, _SHUTDOWN_GRACE_SECONDS)
+            for execution in () if self._launcher.kills else unsaved & self._contexts.keys():
+                if execution not in self._last_saves:
+                    self._save_and_end(self._contexts[execution], End(error="cancelled"))
             self._flush_soon()
 
     def _tick_soon(self) -> None:
@@ -191,7 +218,7 @@ class Session:
         return not effects.is_stale
 
     def _launch(self, task: Mapping[str, Any]) -> None:
-        context = Context(task, lambda: self._loop.call_soon_threadsafe(self._updated.add, context))
+        context = Context(task, lambda: self._loop.call_soon_threadsafe(self._updated.add, context), self._writer)
         self._contexts[context.execution_id] = context
         try:
             self._launcher.start(context, self._on_end)
@@ -211,15 +238,46 @@ class Session:
         self._loop.call_soon_threadsafe(self._finish, context, end)
 
     def _finish(self, context: Context, end: End) -> None:
+        writer = self._writers.get(context.execution_id)
+        if end.error is not None and writer is not None and writer.has_unsaved:
+            self._save_and_end(context, end)
+        else:
+            self._end(context, end)
         del self._contexts[context.execution_id]
-        self._state.report(context.execution_id, *context._take_update())
+
+    def _writer(self, context: Context) -> CheckpointWriter:
+        """Called on a handler's thread, with the context's lock."""
+        if context.execution_id not in self._writers:
+            self._writers[context.execution_id] = CheckpointWriter(self._cluster, context, self._loop)
+        return self._writers[context.execution_id]
+
+    def _save_and_end(self, context: Context, end: End) -> None:
+        """The next attempt can start as soon as a server has the end, so the checkpoint goes first."""
+        execution = context.execution_id
+        if execution not in self._last_saves:
+            flush = self._writers[execution].flush(LAST_SAVE_SECONDS)
+            self._last_saves[execution] = self._loop.create_task(flush)
+            self._last_saves[execution].add_done_callback(lambda _: self._last_saves.pop(execution))
+        self._last_saves[execution].add_done_callback(lambda _: self._end(context, end))
+
+    def _end(self, context: Context, end: End) -> None:
+        with context._lock:
+            context._open_saver = None
+            writer = self._writers.pop(context.execution_id, None)
+        if writer is not None:
+            writer.close()
+        self._report(context)
         self._state.finish(context.execution_id, end)
         self._flush_soon()
 
     def _collect_updates(self) -> None:
         while self._updated:
-            context = self._updated.pop()
-            self._state.report(context.execution_id, *context._take_update())
+            self._report(self._updated.pop())
+
+    def _report(self, context: Context) -> None:
+        if self._state.report(context.execution_id, *context._take_update()):
+            cause = "because it was written faster than it could be sent"
+            warn_once("output", f"run {context.run_id} of {context.queue}: output was dropped, {cause}")
 
     # Connection
 
@@ -227,6 +285,8 @@ class Session:
         state = self._state
         while not state.has_left:
             try:
+                if self._spec.types and not await self._has_level():
+                    return
                 await (self._poll() if self._loop.time() < self._polling_until else self._run_stream())
             except UpgradeRefused as refusal:
                 # If a server has rejected the worker, the poll gets the same error.
@@ -240,6 +300,16 @@ class Session:
                 if state.is_leaving and (state.is_idle or (is_job_error and not state.is_running)):
                     return
                 await self._back_off(error, is_job_error)
+
+    async def _has_level(self) -> bool:
+        """Returns false if the worker is stopped first. An older cluster would give it runs of every type."""
+        while not self._cluster.settings.level.is_sufficient:
+            if self._state.is_leaving:
+                return False
+            request = asyncio.ensure_future(self._cluster.has_level(keep_trying=lambda _: False))
+            if await self._unless_leaving(request) is False:
+                raise upgrade_error("a worker with types")
+        return True
 
     async def _back_off(self, error: CarillonError, is_job_error: bool) -> None:
         self._failures += 1
@@ -257,7 +327,7 @@ class Session:
         await self._unless_leaving(asyncio.ensure_future(asyncio.sleep(pause)))
 
     async def _unless_leaving(self, future: asyncio.Future[Any]) -> Any:
-        """Returns None if a shutdown interrupts the wait."""
+        """Returns None if a shutdown or a change of slots interrupts the wait."""
         self._interruptible = future
         try:
             await asyncio.wait([future])
@@ -308,7 +378,7 @@ class Session:
 
     @property
     def _is_full(self) -> bool:
-        return self._state.is_running and len(self._contexts) >= self._spec.slots
+        return self._state.is_running and len(self._contexts) >= self.slots
 
     async def _poll(self) -> None:
         state = self._state

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 import ssl
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ._http import Address
+from ._level import KnownLevel
 from ._options import Duration, to_seconds
 
 _DEFAULT_URL = "http://127.0.0.1:8080"
@@ -19,6 +20,7 @@ class Settings:
     headers: Mapping[str, str]
     tls: ssl.SSLContext | None
     retry_seconds: float
+    level: KnownLevel = field(default_factory=KnownLevel)
 
 
 def read_settings(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import functools
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -12,6 +13,7 @@ from ._handler import Handler
 from ._launchers import Launcher
 
 SLOTS_MAX = 1000
+_TYPES_MAX = 1000
 
 
 class WeightedHandler(Handler):
@@ -34,9 +36,18 @@ class WorkerSpec:
 
     def __post_init__(self) -> None:
         check_count("slots", self.slots, SLOTS_MAX)
+        if self.types:
+            check_count("the number of types", sum(map(len, self.types.values())), _TYPES_MAX)
+
+    @functools.cached_property
+    def types(self) -> dict[str, list[str]]:
+        """The types of the queues whose runs the worker does not all take. They are fixed for its life."""
+        return {queue: list(one.by_type) for queue, one in self.handlers.items() if one.by_type is not None}
 
     def request_fields(self) -> dict[str, Any]:
         fields = {"jobs": list(self.handlers), "name": self.name, "slots": self.slots, "tags": dict(self.tags or {})}
+        if self.types:
+            fields["types"] = self.types
         if len(self.handlers) == 1:
             return fields
         fields["partial"] = True

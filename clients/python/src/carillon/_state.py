@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import math
 from collections import OrderedDict, deque
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from ._codec import dumps
-from ._context import Progress, append_output
+from ._context import DROPPED_OUTPUT_MARK, Progress, append_output
 from ._handler import End
 
 LINE_BYTES_MAX = 700_000
@@ -62,7 +62,8 @@ class Effects:
 
 class WorkerState:
     def __init__(self, identity: Mapping[str, Any]) -> None:
-        self._identity = identity
+        self._identity = dict(identity)
+        self._has_new_slots = False
         self._attempts: dict[str, _Attempt] = {}
         self._pending: dict[str, _Attempt] = {}
         self._started: OrderedDict[str, None] = OrderedDict()
@@ -90,7 +91,8 @@ class WorkerState:
 
     @property
     def has_updates(self) -> bool:
-        return (bool(self._pending) and not self._is_window_full) or (self.is_leaving and self._leaving_seq == math.inf)
+        is_leaving_unsent = self.is_leaving and self._leaving_seq == math.inf
+        return (bool(self._pending) and not self._is_window_full) or is_leaving_unsent or self._has_new_slots
 
     @property
     def has_new_place(self) -> bool:
@@ -106,12 +108,19 @@ class WorkerState:
         """A server knows that the worker is leaving, and has acknowledged all of its attempts."""
         return self.is_idle and self._acknowledged_seq >= self._leaving_seq
 
-    def report(self, execution: str, output: str, progress: Progress | None) -> None:
+    def set_slots(self, slots: int) -> None:
+        self._has_new_slots |= slots != self._identity["slots"]
+        self._identity["slots"] = slots
+
+    def report(self, execution: str, output: str, progress: Progress | None) -> bool:
+        """Returns whether output has been dropped."""
         attempt = self._attempts.get(execution)
         if attempt is not None and attempt.end is None and (output or progress):
             attempt.output = append_output(attempt.output, output)
             attempt.progress = progress or attempt.progress
             self._pending[execution] = attempt
+            return attempt.output.startswith(DROPPED_OUTPUT_MARK) or DROPPED_OUTPUT_MARK in output
+        return False
 
     def finish(self, execution: str, end: End) -> None:
         attempt = self._attempts.get(execution)
@@ -125,6 +134,7 @@ class WorkerState:
             "ended": True,
             "error": end.error,
             "retry": end.retry,
+            "exact": end.is_exact or None,
             "snooze": end.snooze,
             "hand_back": end.hand_back,
             "result_omitted": end.is_result_omitted or None,
@@ -149,12 +159,12 @@ class WorkerState:
         self._pending[attempt.execution] = attempt
         return True
 
-    def hand_back_running(self, *, when_ended: bool = False) -> list[str]:
-        """Returns the executions to stop."""
+    def hand_back_running(self, *, when_ended: bool = False, unsaved: Container[str] = ()) -> list[str]:
+        """Returns the executions to stop. The caller must `finish` those in `unsaved` with any failure."""
         running = [attempt for attempt in self._attempts.values() if attempt.end is None]
         for attempt in running:
             attempt.interruption = attempt.interruption or "shutdown"
-            if not when_ended:
+            if not when_ended and attempt.execution not in unsaved:
                 self.finish(attempt.execution, _hand_back("shutdown"))
         return [attempt.execution for attempt in running]
 
@@ -179,10 +189,12 @@ class WorkerState:
 
     def next_line(self, now: float) -> bytes:
         runs = self._take_updates(now, 0)
-        return self._encode({"seq": self.seq, **({"place": self._place} if self.has_new_place else {})}, runs)
+        place = {"place": self._place} if self.has_new_place else {}
+        slots = {"slots": self._identity["slots"]} if self._has_new_slots else {}
+        return self._encode({"seq": self.seq, **place, **slots}, runs)
 
     def _encode(self, fields: dict[str, Any], runs: Mapping[str, bytes]) -> bytes:
-        self._sent_place = self._place
+        self._sent_place, self._has_new_slots = self._place, False
         if self.is_leaving:
             fields["leaving"] = True
             self._leaving_seq = min(self._leaving_seq, self.seq)

@@ -2,29 +2,36 @@
 
 from __future__ import annotations
 
-import inspect
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent import futures
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
 from ._backend import Submission, WorkerHandle, quote_name
-from ._batches import BatchResult, FollowUp, read_batch, read_result
+from ._batches import BatchResult, FollowUp, Named, read_batch, read_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
+from ._context import Context
+from ._declaration import Arguments, Declaration, DeclarationOptions, FunctionDeclaration
 from ._middleware import EnqueueRequest, call_through
-from ._options import Duration, RunOptions, format_options
+from ._options import CallOptions, Duration, RunOptions, format_options
 from ._queue_handler import QueueHandler, by_queue
-from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
+from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule, TypeScheduleOptions
 from ._selection import FailureQuery, Selection, Selector
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
+from ._type_handle import BaseType, decorate
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
 P = TypeVar("P")
 R = TypeVar("R")
+T = TypeVar("T")
+U = TypeVar("U")
+# The parameters of a declared function, and those without the context.
+C = ParamSpec("C")
+A = ParamSpec("A")
 
 
 def _run(workers: Sequence[WorkerHandle], shutdown_timeout: Duration | None) -> None:
@@ -88,15 +95,18 @@ class Client(BaseClient):
 
     def work(
         self,
-        handlers: Iterable[QueueHandler],
+        handlers: Iterable[QueueHandler | Queue[Any, Any]],
         *,
         slots: int = 1,
         tags: Mapping[str, str] | None = None,
         name: str = "python",
     ) -> Worker:
-        """Starts one worker for several queues. They share its slots by weight or, without weights, in order."""
+        """Starts one worker for several queues. They share its slots by weight or, without weights, in order.
+
+        A queue in `handlers` stands for all its declared types.
+        """
         spec = WorkerSpec(by_queue(handlers, self._backend), slots, tags, name)
-        return Worker(self._backend.work(spec))
+        return Worker(self, spec)
 
     def run_workers(self, *, shutdown_timeout: Duration | None = None) -> None:
         """Like `Worker.run`, for all workers of this client. A worker that fails does not stop the others."""
@@ -139,7 +149,7 @@ class Queue(BaseQueue[P, R]):
         self,
         items: Iterable[P | Item[P]],
         *,
-        then: str | FollowUp | None = None,
+        then: str | Named | FollowUp | None = None,
         request_timeout: Duration | None = None,
         **options: Unpack[RunOptions],
     ) -> list[Run[R]]:
@@ -179,7 +189,7 @@ class Queue(BaseQueue[P, R]):
     ) -> list[ScheduleOutcome]:
         """Saves any number of schedules. After an error some may be saved, and the call can safely be repeated."""
         responses = [part.result() for part in self._save_schedules(schedules, request_timeout)]
-        return [saved["outcome"] for response in responses for saved in response["schedules"]]
+        return [saved["outcome"] for response in responses if response for saved in response["schedules"]]
 
     def schedules(self, *, prefix: str = "", request_timeout: Duration | None = None) -> Iterator[StoredSchedule[P]]:
         """Iterates over the schedules in key order. `request_timeout` applies to each page."""
@@ -250,20 +260,57 @@ class Queue(BaseQueue[P, R]):
 
     def work(
         self,
-        handler: HandlerFunction[P, R],
+        handler: HandlerFunction[P, R] | None = None,
         *,
+        types: Iterable[str | Named] | None = None,
+        untyped: HandlerFunction[P, R] | None = None,
         slots: int = 1,
         tags: Mapping[str, str] | None = None,
         name: str = "python",
     ) -> Worker:
-        """Starts a worker in the background, which calls `handler` on up to `slots` threads."""
-        return Worker(self._backend.work(WorkerSpec({self.name: self.handler(handler)}, slots, tags, name)))
+        """Starts a worker in the background, which calls handlers on up to `slots` threads.
 
-    def handler(self, function: HandlerFunction[P, R], *, weight: int | None = None) -> QueueHandler:
-        """Pairs this queue with a handler, for `Client.work` or the worker command. Starts nothing."""
-        if inspect.iscoroutinefunction(function):
-            raise TypeError("use AsyncClient for an async handler")
-        return QueueHandler(self, function, weight, is_async=False)
+        Without `handler`, it takes the runs of the queue's declared types. `types` selects the types to take, and
+        `untyped` handles the runs without a type.
+        """
+        handlers = by_queue([self.handler(handler, types=types, untyped=untyped)], self._backend)
+        return Worker(self._client, WorkerSpec(handlers, slots, tags, name))
+
+    def handler(
+        self,
+        function: HandlerFunction[P, R] | None = None,
+        *,
+        types: Iterable[str | Named] | None = None,
+        untyped: HandlerFunction[P, R] | None = None,
+        weight: int | None = None,
+    ) -> QueueHandler:
+        """Takes handlers as `work` does, for `Client.work` or the worker command. Starts nothing."""
+        return QueueHandler(self, function, weight, types, untyped)
+
+    @overload
+    def type(self, name: Callable[[T, Context], U], /) -> RunType[[T, Context], T, U]: ...
+    @overload
+    def type(self, name: Callable[[T], U], /) -> RunType[[T], T, U]: ...
+    @overload
+    def type(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _TypeDecorator: ...
+    def type(self, name: Any = None, **options: Any) -> Any:
+        """A decorator that declares a type of work, without a request. `name` defaults to the function's name.
+
+        The function takes a payload, whose annotation is the payload type, and optionally the context.
+        """
+        return decorate(self, Declaration, RunType, name, options)
+
+    @overload
+    def function(
+        self, name: Callable[Concatenate[Context, A], U], /
+    ) -> FunctionType[Concatenate[Context, A], A, U]: ...
+    @overload
+    def function(self, name: Callable[A, U], /) -> FunctionType[A, A, U]: ...
+    @overload
+    def function(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _FunctionDecorator: ...
+    def function(self, name: Any = None, **options: Any) -> Any:
+        """Like `type`, for a function with any number of parameters. The first one may be the context."""
+        return decorate(self, FunctionDeclaration, FunctionType, name, options)
 
 
 class Run(BaseRun[R]):
@@ -285,6 +332,11 @@ class Worker(BaseWorker):
         """Blocks until the worker has ended. On the main thread, SIGINT and SIGTERM call `close(shutdown_timeout)`."""
         _run([self._handle], shutdown_timeout)
 
+    def set_slots(self, slots: int, *, request_timeout: Duration | None = None) -> None:
+        """After a decrease, running attempts finish, and no new one starts until there is room."""
+        self._check_slots(slots, request_timeout).result()
+        self._handle.set_slots(slots)
+
     def wait(self) -> None:
         """Blocks until the worker has ended, without handling signals. Raises the error if a server rejected it."""
         self._handle.ended.result()
@@ -299,3 +351,97 @@ class Worker(BaseWorker):
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+class _Type(BaseType, Generic[C, P, R]):
+    def __call__(self, /, *args: C.args, **kwargs: C.kwargs) -> R:
+        """Calls the function here, without a run."""
+        result: R = self._declaration.function(*args, **kwargs)
+        return result
+
+    def enqueue_many(
+        self,
+        items: Iterable[P | Item[P]],
+        *,
+        then: str | Named | FollowUp | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[CallOptions],
+    ) -> list[Run[R]]:
+        """Like `Queue.enqueue_many`."""
+        given = self._merge({"then": then, "request_timeout": request_timeout, **options})
+        runs: list[Run[R]] = self._queue.enqueue_many(self._items(items), **given)
+        return runs
+
+    def schedule(
+        self,
+        key: str,
+        schedule: str,
+        *,
+        payload: P | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[TypeScheduleOptions],
+    ) -> ScheduleOutcome:
+        """Like `Queue.schedule`. The key is unique among all schedules of the queue."""
+        given = self._merge({"request_timeout": request_timeout, **options})
+        outcome: ScheduleOutcome = self._queue.schedule(key, schedule, payload=self._payload(payload), **given)
+        return outcome
+
+    def get_run(self, run_id: str) -> Run[R]:
+        """Returns a handle for a run, without sending a request."""
+        return Run(self._queue, run_id)
+
+
+class RunType(_Type[C, P, R]):
+    """A type with payloads of type `P` and results of type `R`. `Queue.type` creates it."""
+
+    def enqueue(
+        self,
+        payload: P,
+        *,
+        request_id: str | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[CallOptions],
+    ) -> Run[R]:
+        """Like `Queue.enqueue`. The options take precedence over the type's."""
+        given = self._merge({"request_id": request_id, "request_timeout": request_timeout, **options})
+        run: Run[R] = self._queue.enqueue(payload, **given)
+        return run
+
+    def run(self, payload: P, *, timeout: Duration | None = None, **options: Unpack[CallOptions]) -> R:
+        """Enqueues a run, and waits for its result for up to `timeout`."""
+        run = self.enqueue(payload, **options)
+        return run.result(timeout)
+
+
+class FunctionType(_Type[C, Arguments, R], Generic[C, A, R]):
+    """A type whose payload is the arguments of a call. `Queue.function` creates it; `using` sets options."""
+
+    def enqueue(self, /, *args: A.args, **kwargs: A.kwargs) -> Run[R]:
+        """Enqueues a call with these arguments."""
+        run: Run[R] = self._queue.enqueue(self._arguments(*args, **kwargs), **self._merge({}))
+        return run
+
+    def run(self, /, *args: A.args, **kwargs: A.kwargs) -> R:
+        """Enqueues a call, and waits for its result."""
+        run = self.enqueue(*args, **kwargs)
+        return run.result()
+
+    def arguments(self, /, *args: A.args, **kwargs: A.kwargs) -> Arguments:
+        """Returns the payload of a call, for `enqueue_many`, `schedule`, `FollowUp` or `enqueue_on_commit`."""
+        return self._arguments(*args, **kwargs)
+
+
+class _TypeDecorator(Protocol):
+    @overload
+    def __call__(self, function: Callable[[P, Context], R], /) -> RunType[[P, Context], P, R]: ...
+    @overload
+    def __call__(self, function: Callable[[P], R], /) -> RunType[[P], P, R]: ...
+
+
+class _FunctionDecorator(Protocol):
+    @overload
+    def __call__(
+        self, function: Callable[Concatenate[Context, A], R], /
+    ) -> FunctionType[Concatenate[Context, A], A, R]: ...
+    @overload
+    def __call__(self, function: Callable[A, R], /) -> FunctionType[A, A, R]: ...

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._codec import dumps, loads
 from ._errors import CarillonError
-from ._limits import LIMITS
+from ._limits import LIMITS, RETRY_PARTS
 from ._options import equivalent_hint, format_run_options
 
 
@@ -39,6 +39,18 @@ def check_fields(kind: str, fields: Mapping[str, Any]) -> None:
             problem = _problem(rule, value)
         if problem:
             raise CarillonError(f"{name}: {problem}; allowed: {rule['allowed']}", "invalid", 400)
+    if isinstance(fields.get("retry"), dict):
+        _check_retry(fields["retry"])
+
+
+def _check_retry(policy: Mapping[str, Any]) -> None:
+    for name, value in policy.items():
+        rule = RETRY_PARTS.get(name)
+        if rule is None:
+            raise CarillonError(f"retry.{name}: is not known; allowed: {', '.join(RETRY_PARTS)}", "invalid", 400)
+        for item in value if isinstance(value, list) else [value]:
+            if item not in (None, "") and (problem := _problem(rule, item)):
+                raise CarillonError(f"retry.{name}: {problem}; allowed: {rule['allowed']}", "invalid", 400)
 
 
 def _problem(rule: Mapping[str, Any], value: Any) -> str | None:

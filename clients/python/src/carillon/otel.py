@@ -45,7 +45,7 @@ class OpenTelemetry(Middleware):
 
     @contextlib.contextmanager
     def _sending(self, request: EnqueueRequest) -> Iterator[None]:
-        with self._span("send", request.queue, trace.SpanKind.PRODUCER, {}):
+        with self._span("send", request.queue, request.type, trace.SpanKind.PRODUCER, {}):
             headers = request.options["headers"]
             injected: dict[str, str] = {}
             self._propagator.inject(injected)
@@ -60,17 +60,20 @@ class OpenTelemetry(Middleware):
         # Attached rather than passed as the parent, so that the handler also has the baggage.
         token = otel_context.attach(self._propagator.extract(carrier, otel_context.Context()))
         try:
-            with self._span("process", context.queue, trace.SpanKind.CONSUMER, attributes):
+            with self._span("process", context.queue, context.type, trace.SpanKind.CONSUMER, attributes):
                 yield
         finally:
             otel_context.detach(token)
 
     @contextlib.contextmanager
-    def _span(self, operation: str, queue: str, kind: trace.SpanKind, attributes: dict[str, Any]) -> Iterator[None]:
+    def _span(
+        self, operation: str, queue: str, run_type: str | None, kind: trace.SpanKind, attributes: dict[str, Any]
+    ) -> Iterator[None]:
         attributes = {
             "messaging.system": "carillon",
             "messaging.destination.name": queue,
             "messaging.operation.type": operation,
+            **({"carillon.run.type": run_type} if run_type else {}),
             **attributes,
         }
         span = self._tracer.start_span(f"{operation} {queue}", kind=kind, attributes=attributes)

@@ -20,8 +20,9 @@ from .._options import to_seconds
 from .._spec import SLOTS_MAX, WorkerSpec
 from .._sync import Worker
 from .crashes import CrashReporter
+from .log_level import parse_log_level, set_log_level
 from .pool import ProcessPool
-from .signals import ShutdownSignals
+from .signals import ShutdownSignals, SlotSignals
 from .target import UsageError, load_handlers
 
 __all__ = ["UsageError", "add_worker_arguments", "run_worker"]
@@ -38,20 +39,22 @@ def run_worker(target: str, options: Mapping[str, Any], arguments: Sequence[Any]
     signals = ShutdownSignals(options["shutdown_timeout"])
     with contextlib.suppress(KeyboardInterrupt), contextlib.closing(asyncio.new_event_loop()) as loop:
         handlers = load_handlers(target, arguments, loop)
-        startup = {"target": target, "arguments": list(arguments), "queues": list(handlers)}
+        set_log_level(log_level := options["log_level"])
+        startup = {"target": target, "arguments": list(arguments), "queues": list(handlers), "log_level": log_level}
         crashes = None if options["on_crash"] is None else CrashReporter(options["on_crash"])
         pool = ProcessPool(startup, slots, options["max_runs"], options["max_memory"], crashes)
         spec = WorkerSpec(handlers, slots, dict(options["tag"]), options["name"], launcher=pool)
         served = asyncio.run_coroutine_threadsafe(pool.serve(), io_loop())
         try:
             pool.ready.result()
-            worker = Worker(next(iter(handlers.values())).queue._backend.work(spec))
+            worker = Worker(next(iter(handlers.values())).queue._client, spec)
+            slot_signals = SlotSignals(worker)
             signals.direct_to(worker)
             pool.failed.add_done_callback(lambda _: worker.stop(options["shutdown_timeout"]))
             print(f"carillon: worker started (queues: {', '.join(handlers)}; processes: {slots})", file=sys.stderr)
             # Wakes regularly, because a signal that another thread receives does not interrupt the wait.
             while futures.wait([worker._handle.ended], timeout=0.25).not_done:
-                pass
+                slot_signals.apply()
             worker.wait()
         finally:
             io_loop().call_soon_threadsafe(pool.close)
@@ -81,6 +84,12 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
         help="how long attempts may continue after SIGTERM or SIGINT (default: 25s)",
     )
     add("--on-crash", metavar="MODULE:NAME", help="a function to call when a handler's process crashes or is killed")
+    add(
+        "--log-level",
+        type=parse_log_level,
+        metavar="LEVEL",
+        help="the root logger's level in every process: debug, info, warning, error or critical (default: unchanged)",
+    )
     add("--name", default="python", help="the worker's display name (default: python)")
     add(
         "--tag", type=_tag, action="append", default=[], metavar="KEY=VALUE", help="a tag for jobs to match; repeatable"

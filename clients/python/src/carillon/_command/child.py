@@ -1,6 +1,7 @@
 """A child of the worker command. Handlers run on its main thread, while another thread listens to the parent.
 
-The parent sends `start`, `cancel` and `exit`. The child sends `ready`, `update` and `end`.
+The parent sends `start`, `cancel`, `confirmed` and `exit`. The child sends `ready`, `update`, `save`, `confirm` and
+`end`.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import contextvars
 import faulthandler
 import fcntl
 import io
+import itertools
 import json
 import os
 import resource
@@ -19,12 +21,16 @@ import socket
 import sys
 import threading
 from collections.abc import Callable, Mapping
+from concurrent.futures import Future
 from types import TracebackType
 from typing import Any
 
-from .._context import Context, Progress, append_output
+from .._backend import settle
+from .._context import Context, Progress, append_output, attempt_ended_error
+from .._errors import CarillonError, UnavailableError
 from .._handler import End
 from .._launchers import Launcher, TaskLauncher, ThreadLauncher
+from .log_level import set_log_level
 from .target import load_handlers
 
 
@@ -37,6 +43,7 @@ def main(startup: Mapping[str, Any]) -> None:
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     handlers = load_handlers(startup["target"], startup["arguments"], loop)
+    set_log_level(startup["log_level"])
     if missing := [queue for queue in startup["queues"] if queue not in handlers]:
         sys.stderr.write(f"carillon: {startup['target']} no longer has a handler for {', '.join(missing)}\n")
         sys.exit(1)
@@ -93,6 +100,8 @@ class _Parent:
         self._reports_memory = reports_memory
         self._lock = threading.RLock()
         self._pid = os.getpid()
+        self._confirmations: dict[int, Future[None]] = {}
+        self._numbers = itertools.count()
 
     def listen(self, launcher: Launcher, stop: Callable[[], object]) -> None:
         threading.Thread(target=self._listen, args=(launcher, stop), name="carillon-parent", daemon=True).start()
@@ -107,6 +116,11 @@ class _Parent:
                         launcher.start(context, self._on_end)
                     case ["cancel"]:
                         launcher.cancel(context)
+                    case ["confirmed", number]:
+                        settle(self._confirmations.pop(number))
+                    case ["confirmed", number, is_unavailable, *details]:
+                        kind = UnavailableError if is_unavailable else CarillonError
+                        settle(self._confirmations.pop(number), error=kind(*details))
                     case ["exit"]:
                         stop()
         finally:
@@ -121,6 +135,14 @@ class _Parent:
         resident_bytes = _resident_bytes() if self._reports_memory else 0
         self.send("end", result, {**vars(end), "result": None, "exception": None}, resident_bytes)
 
+    def confirm(self, execution: str) -> Future[None]:
+        if os.getpid() != self._pid:
+            raise attempt_ended_error()
+        number = next(self._numbers)
+        future = self._confirmations[number] = Future()
+        self.send("confirm", execution, number)
+        return future
+
     def send(self, *message: object) -> None:
         if os.getpid() == self._pid:
             with self._lock:
@@ -131,11 +153,25 @@ class _ForwardingContext(Context):
     """Buffers nothing, so that the last lines before a crash or a kill arrive."""
 
     def __init__(self, task: Mapping[str, Any], parent: _Parent) -> None:
-        super().__init__(task)
+        super().__init__(task, open_saver=lambda _: _ForwardingSaver(task["execution"], parent))
         self._parent = parent
 
     def _update(self, output: str, progress: Progress | None) -> None:
         self._parent.send("update", self.execution_id, append_output("", output), progress)
+
+
+class _ForwardingSaver:
+    """The parent coalesces the checkpoints, so that the last one survives a crash of this process."""
+
+    def __init__(self, execution: str, parent: _Parent) -> None:
+        self._execution = execution
+        self._parent = parent
+
+    def save(self, data: bytes) -> None:
+        self._parent.send("save", self._execution, data.decode())
+
+    def confirm(self) -> Future[None]:
+        return self._parent.confirm(self._execution)
 
 
 def _resident_bytes() -> int:

@@ -13,8 +13,8 @@ from functools import partial
 from typing import Any
 
 from .._backend import settle
-from .._context import Context, Progress
-from .._errors import CarillonError
+from .._context import Context, Progress, attempt_ended_error
+from .._errors import CarillonError, UnavailableError
 from .._handler import End
 from .._launchers import OnEnd
 from .crashes import CrashReporter
@@ -79,12 +79,22 @@ class ProcessPool:
         self._waiting: list[_Attempt] = []
         self._starting = asyncio.Semaphore(_STARTING_MAX)
         self._closed = asyncio.Event()
+        self._keepers: set[asyncio.Task[Any]] = set()
         self.ready: Future[None] = Future()
         self.failed: Future[None] = Future()
 
     async def serve(self) -> None:
         """Returns after `close`, when all processes are dead."""
-        await asyncio.gather(*(self._keep_one_child() for _ in range(self._slots + _SPARES)))
+        self.resize(self._slots)
+        await self._closed.wait()
+        await asyncio.gather(*self._keepers)
+
+    def resize(self, slots: int) -> None:
+        """A surplus process exits as soon as it is idle."""
+        self._slots = slots
+        while len(self._keepers) < slots + _SPARES and not self._closed.is_set():
+            self._keepers.add(asyncio.get_running_loop().create_task(self._keep_one_child()))
+        self._dispatch()
 
     def start(self, context: Context, on_end: OnEnd) -> None:
         attempt = self._attempts[context] = _Attempt(context, on_end)
@@ -121,7 +131,8 @@ class ProcessPool:
         failures = 0
         while True:
             await self._starting.acquire()
-            if self._closed.is_set():
+            if self._closed.is_set() or len(self._keepers) > self._slots + _SPARES:
+                self._keepers.discard(asyncio.current_task())
                 self._starting.release()
                 return
             child = _Child()
@@ -153,6 +164,13 @@ class ProcessPool:
                 child.process.send("start", attempt.context._task)
         while self._waiting and self.failed.done():
             self.cancel(self._waiting[0].context)
+        while self._idle and self._has_surplus:
+            self._retire(self._idle.pop(0))
+
+    @property
+    def _has_surplus(self) -> bool:
+        wanted = self._slots + _SPARES
+        return len(self._children) > wanted and sum(not child.is_retired for child in self._children) > wanted
 
     def _receive(self, child: _Child, message: list[Any]) -> None:
         attempt = child.attempt
@@ -167,6 +185,13 @@ class ProcessPool:
             # A thread of an earlier attempt can still log.
             case ["update", execution, output, progress] if attempt and attempt.context.execution_id == execution:
                 attempt.context._update(output, progress and Progress(*progress))
+            case ["save", execution, text] if attempt and attempt.context.execution_id == execution:
+                attempt.context._saver().save(text.encode())
+            case ["confirm", execution, number] if attempt and attempt.context.execution_id == execution:
+                confirmed = attempt.context._saver().confirm()
+                confirmed.add_done_callback(lambda _: _answer_confirm(child, number, confirmed.exception()))
+            case ["confirm", _, number]:
+                _answer_confirm(child, number, attempt_ended_error())
             case ["end", result, fields, resident_bytes] if attempt:
                 attempt.end = replace(End(**fields), result=result and result.encode())
                 if attempt.context.cancelled:
@@ -216,6 +241,16 @@ class ProcessPool:
         if attempt.timer is not None:
             attempt.timer.cancel()
         attempt.on_end(attempt.context, end)
+
+
+def _answer_confirm(child: _Child, number: int, error: BaseException | None) -> None:
+    if child.process.has_exited:
+        return
+    if isinstance(error, CarillonError):
+        is_unavailable = isinstance(error, UnavailableError)
+        child.process.send("confirmed", number, is_unavailable, str(error), error.code, error.status)
+    else:
+        child.process.send("confirmed", number)
 
 
 def _report_death(context: Context, how: str) -> End:

@@ -1,17 +1,25 @@
-"""SIGINT and SIGTERM in the command's parent process."""
+"""The signals of the command's parent process."""
 
 from __future__ import annotations
 
 import atexit
+import logging
 import os
 import signal
+import sys
 import time
+from collections import deque
 
+from .._errors import CarillonError
+from .._spec import SLOTS_MAX
 from .._sync import Worker
+
+logger = logging.getLogger("carillon")
 
 # Wrappers forward a signal that the terminal or the service manager has sent to the command too.
 REPEAT_SECONDS = 1.0
 _SIGNALS = (signal.SIGINT, signal.SIGTERM)
+_LEVEL_SECONDS = 5.0
 
 
 class ShutdownSignals:
@@ -45,3 +53,24 @@ class ShutdownSignals:
         if self._worker is None:
             raise KeyboardInterrupt
         self._worker.stop(timeout)
+
+
+class SlotSignals:
+    """As in Gunicorn, SIGTTIN adds a process and SIGTTOU removes one."""
+
+    def __init__(self, worker: Worker) -> None:
+        self._worker = worker
+        self._changes: deque[int] = deque(maxlen=SLOTS_MAX)
+        signal.signal(signal.SIGTTIN, lambda *_: self._changes.append(1))
+        signal.signal(signal.SIGTTOU, lambda *_: self._changes.append(-1))
+
+    def apply(self) -> None:
+        """Call it regularly. It can send a request, which a signal handler should not."""
+        while self._changes:
+            slots = min(SLOTS_MAX, max(1, self._worker.slots + self._changes.popleft()))
+            try:
+                self._worker.set_slots(slots, request_timeout=_LEVEL_SECONDS)
+                print(f"carillon: processes: {slots}", file=sys.stderr)
+            except CarillonError as error:
+                self._changes.clear()
+                logger.warning("the number of processes has not changed: %s", error)

@@ -10,7 +10,9 @@ import re
 from collections.abc import Awaitable, Sequence
 from typing import Any
 
+from .._common import BaseQueue
 from .._queue_handler import QueueHandler, by_queue
+from .._type_handle import BaseType
 
 
 class UsageError(Exception):
@@ -22,9 +24,11 @@ def load_handlers(target: str, arguments: Sequence[Any], loop: asyncio.AbstractE
     if inspect.isawaitable(value):
         value = _await_keeping_variables(value, loop)
     handlers = value if isinstance(value, list | tuple) else [value]
-    if not handlers or not all(isinstance(handler, QueueHandler) for handler in handlers):
-        raise UsageError(f"{target} must be or return queue.handler(function) or a list of them, not {value!r}")
-    backend = handlers[0].queue._backend
+    if not handlers or not all(isinstance(handler, QueueHandler | BaseQueue) for handler in handlers):
+        raise UsageError(
+            f"{target} must be or return queue.handler(function), a queue with types, or a list of them, not {value!r}"
+        )
+    backend = (handlers[0] if isinstance(handlers[0], BaseQueue) else handlers[0].queue)._backend
     if backend.workers():
         raise UsageError(f"{target} starts a worker of its own, which would run in every process: remove work()")
     try:
@@ -47,7 +51,7 @@ def _await_keeping_variables(awaitable: Awaitable[Any], loop: asyncio.AbstractEv
 
 def resolve(target: str, arguments: Sequence[Any]) -> Any:
     value = import_name(target)
-    return value(*arguments) if accepts(value, arguments) else value
+    return value(*arguments) if not isinstance(value, BaseType) and accepts(value, arguments) else value
 
 
 def import_name(target: str) -> Any:

@@ -13,7 +13,7 @@ from django.utils.module_loading import import_string
 
 from .._common import check_request_id, optional_seconds
 from .._options import Duration, RunOptions
-from .._sync import Client, Queue
+from .._sync import Client, Queue, _Type
 from .._validation import check_name, check_run
 from ._commit import on_commit
 from ._connections import DatabaseCleanup
@@ -45,7 +45,7 @@ def get_client() -> Client:
 
 
 def enqueue_on_commit(
-    queue: Queue[P, Any],
+    queue: Queue[P, Any] | _Type[..., P, Any],
     payload: P,
     *,
     using: str | None = None,
@@ -59,20 +59,26 @@ def enqueue_on_commit(
     The run is checked and copied now. `using` and `robust` are those of `transaction.on_commit`, but an error after
     the commit is raised only once the other hooks have run.
     """
+    if isinstance(queue, _Type):
+        given = queue._merge({"request_id": request_id, "request_timeout": request_timeout, **options})
+        enqueue_on_commit(queue._queue, queue._payload(payload), using=using, robust=robust, **given)
+        return
     if not isinstance(queue, Queue):
-        raise TypeError(f"enqueue_on_commit takes a queue of the blocking client, not {queue!r}")
+        raise TypeError(f"enqueue_on_commit takes a queue or a type of the blocking client, not {queue!r}")
     queue._submission(queue._request(payload, {**options}))
     # With `robust`, a refused run must not undo the transaction. A fake that is not strict only warns.
     if not robust and getattr(queue._backend, "is_strict", True):
         check_name(queue.name)
         # The application's middleware runs after the commit, and may compress a large payload or hash a long key.
         if all(hook.__module__.startswith("carillon.") for hook in queue._hooks):
-            check_run(payload, options)
+            check_run(payload, queue._with_type_options(options))
     check_request_id(request_id)
     optional_seconds(request_timeout)
     snapshot = copy.deepcopy(payload)
     if headers := options.get("headers"):
         options["headers"] = dict(headers)
+    if retry := options.get("retry"):
+        options["retry"] = copy.deepcopy(retry)
 
     def enqueue() -> None:
         queue.enqueue(snapshot, request_id=request_id, request_timeout=request_timeout, **options)

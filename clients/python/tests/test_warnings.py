@@ -1,0 +1,92 @@
+"""Calls that are accepted although something is shortened or lost."""
+
+import unittest
+from unittest import mock
+
+import carillon
+from carillon.testing import FakeCluster, run_handler
+
+from .server import ServerTest, task
+
+try:
+    import pydantic
+except ImportError:
+    pydantic = None
+
+
+def throw(error):
+    raise error
+
+
+class WarningTest(ServerTest):
+    def setUp(self):
+        super().setUp()
+        forgetting = mock.patch("carillon._warnings._warned", set())
+        forgetting.start()
+        self.addCleanup(forgetting.stop)
+        self.fake = FakeCluster().client().queue("mail")
+
+    def test_each_attempt_has_the_warning_in_its_output_and_the_log_has_it_once(self):
+        for text, handler in [
+            ("snooze delay of 48h is shortened", lambda _: throw(carillon.Snooze("2d"))),
+            ("retry delay of 25h is shortened", lambda _: throw(carillon.Fail("busy", retry="25h"))),
+            ("progress of the type dict", lambda _, context: [context.progress({"done": 1}) for _ in "ab"] and None),
+            ("progress text is shortened", lambda _, context: context.progress(1, "a" * 201)),
+        ]:
+            with self.subTest(text), self.assertLogs("carillon", "WARNING") as logs:
+                outputs = [run_handler(handler, None).output for _ in range(2)]
+
+            self.assertEqual([output.count(text) for output in (*outputs, *logs.output)], [1, 1, 1])
+
+    def test_values_at_their_limits_cause_no_warning(self):
+        def handler(_, context):
+            context.progress(1, "a" * 200)
+            raise carillon.Fail("a" * 200, retry="1d")
+
+        self.assertEqual(run_handler(handler, None).output, "")
+
+    def test_a_long_reason_is_kept_in_the_output(self):
+        self.assertIn("a" * 201, run_handler(lambda _: throw(carillon.Fail("a" * 201)), None).output)
+
+    def test_a_capital_m_is_refused_because_it_could_mean_months(self):
+        self.assertRaisesRegex(ValueError, "not a duration", carillon.Snooze, "1M")
+        self.assertRaisesRegex(ValueError, "not a duration", self.fake.enqueue, 1, retry={"delay": "1M"})
+
+    def test_dropped_output_is_marked_and_logged(self):
+        self.addCleanup(self.mail.work(lambda _, context: context.log("a" * 600_000)).stop, 0)
+        stream = self.server.take_stream()
+
+        with self.assertLogs("carillon", "WARNING") as logs:
+            stream.write_line(start=[task("a")])
+            [run] = stream.read_until(lambda line: line["runs"])["runs"]
+
+        self.assertTrue(run["output"].startswith("carillon: earlier output was dropped"))
+        self.assertIn("run run-a of mail: output was dropped", logs.output[0])
+
+    def test_keys_that_are_equal_in_json(self):
+        with self.assertNoLogs("carillon"):
+            self.fake.enqueue({1: "a", "2": {1: "b"}})
+        with self.assertLogs("carillon", "WARNING") as logs:
+            self.fake.enqueue([{1: "a", "1": "b"}])
+
+        self.assertIn("only the last value arrives", logs.output[0])
+
+    @unittest.skipUnless(pydantic, "needs Pydantic")
+    def test_a_masked_secret_on_a_queue_without_a_payload_type(self):
+        class Login(pydantic.BaseModel):
+            password: pydantic.SecretStr
+
+        with self.assertNoLogs("carillon"):
+            self.fake.enqueue({"password": "*" * 10})
+        with self.assertLogs("carillon", "WARNING") as logs:
+            self.fake.enqueue({"logins": [Login(password="hunter2")]})
+
+        self.assertIn("masks a secret", logs.output[0])
+
+    def test_a_follow_up_cannot_have_the_options_of_its_type(self):
+        report = self.fake.function("report", retries=1)(lambda: None)
+
+        with self.assertLogs("carillon", "WARNING") as logs:
+            self.fake.enqueue_many([1], then=report)
+
+        self.assertIn("instead of the options retries of the type report", logs.output[0])
