@@ -13,16 +13,17 @@ class Report(BaseModel):
 
 # Neither line sends a request, so the application starts even while the cluster is down.
 client = carillon.AsyncClient(request_timeout="5s")
-reports = client.get_queue("reports", Report, str)
+reports = client.get_queue("reports")
 
 
+@reports.type(retries=3, retry={"jitter": 0.5})
 async def render(report: Report, context: carillon.Context) -> str:
     return f"report for customer {report.customer}"
 
 
 async def handlers() -> list[carillon.QueueHandler]:
-    await client.queue("reports", retries=3)
-    return [reports.handler(render)]
+    await client.queue("reports")
+    return [reports.handler()]
 
 
 @asynccontextmanager
@@ -36,14 +37,14 @@ app = FastAPI(lifespan=lifespan)
 
 @app.post("/reports", status_code=202)
 async def create_report(report: Report):
-    run = await reports.enqueue(report)
+    run = await render.enqueue(report)
     return {"id": run.id}
 
 
 @app.get("/reports/{run_id}")
 async def show_report(run_id: str):
     try:
-        return {"text": await reports.get_run(run_id).result(timeout=2)}
+        return {"text": await render.get_run(run_id).result(timeout=2)}
     except carillon.ResultTimeoutError:
         return JSONResponse({}, status_code=202)
 
@@ -51,7 +52,7 @@ async def show_report(run_id: str):
 @app.put("/customers/{customer}/schedule")
 async def schedule_reports(customer: int, timezone: str):
     report = Report(customer=customer)
-    return {"outcome": await reports.schedule(f"customer-{customer}", "0 8 * * *", timezone=timezone, payload=report)}
+    return {"outcome": await render.schedule(f"customer-{customer}", "0 8 * * *", timezone=timezone, payload=report)}
 
 
 @app.exception_handler(carillon.CarillonError)

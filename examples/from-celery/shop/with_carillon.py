@@ -1,23 +1,46 @@
 import carillon
 from carillon.django import enqueue_on_commit, get_client
 
-from .tasks import TASKS
+from . import tasks
 
-queue = get_client().queue("shop", retries=3, retry={"delay": "100ms"})
+queue = get_client().queue("shop")
 
 Failure = carillon.RunFailedError
 
 
-def run_task(payload, context):
-    return TASKS[payload["name"]](*payload["args"])
+@queue.function
+def round_price(price: str) -> str:
+    return tasks.round_price(price)
 
 
-handlers = [queue.handler(run_task)]
+@queue.function
+def link() -> str:
+    return tasks.link()
+
+
+@queue.function
+def cache_connection() -> int:
+    return tasks.cache_connection()
+
+
+@queue.function
+def confirm(order_id: int) -> None:
+    tasks.confirm(order_id)
+
+
+@queue.function(retries=3, retry={"delay": "100ms"}, retry_on=ConnectionError)
+def charge(context: carillon.Context, order_id: int, declines: int) -> str:
+    context.log("retries used:", context.retries_used)
+    return tasks.charge(order_id, declines)
+
+
+# The command try_tasks calls both systems by name. An application would write `charge.enqueue(7, declines=2)`.
+TYPES = {one.name: one for one in (round_price, link, cache_connection, confirm, charge)}
 
 
 def call(name, *args):
-    return queue.enqueue({"name": name, "args": args}).result(timeout=60)
+    return TYPES[name].enqueue(*args).result(timeout=60)
 
 
 def call_on_commit(name, *args):
-    enqueue_on_commit(queue, {"name": name, "args": args})
+    enqueue_on_commit(TYPES[name], TYPES[name].arguments(*args))
