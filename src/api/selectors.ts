@@ -35,7 +35,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'workflow-retry-many': ['preview', 'state'],
   'runs-cancel': RUNS,
   'runs-retry': [...RUNS, 'as_scheduled'],
-  'run-retry': ['as_scheduled'],
+  'run-retry': ['as_scheduled', 'from_start'],
   'runs-now': RUNS,
   'runs-discard': RUNS,
   run: ['missing'],

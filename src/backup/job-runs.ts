@@ -14,9 +14,10 @@ import type { StateSource } from '../scheduler/state/model/reader.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { listingsOfRun } from '../scheduler/state/model/run-index.ts';
-import { findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
+import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
 import { reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
+import { hasSameInput } from '../scheduler/state/runs/checkpoints.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Loss } from './archive/lost-runs.ts';
 import { pagesOf, putRows } from './verify/scratch.ts';
@@ -87,7 +88,8 @@ function lostRun(
   if (purge && (hasEnded(run) || run.phase === 'running' || (purge.only ?? run.phase) !== run.phase)) return undefined;
   const isUpdated = isUpdatedSince(outdated, run);
   if (!isUpdated && restored.some((other) => findRun(other, run.id) !== undefined)) return undefined;
-  const found = restoredRun(state, fates?.latest(run) ?? run);
+  const latest = fates?.latest(run) ?? run;
+  const found = restoredRun(state, latest);
   if (found === undefined) return undefined;
   const fate = fates?.of(run.id);
   if (fate === 'settled' && canSkip)
@@ -96,7 +98,10 @@ function lostRun(
   const mayBeRepaired = purge !== undefined && (run.scheduledAtMs !== null || run.workflow !== undefined);
   const mayRetryRestored = restored.length > 0 && (run.isRepair ?? run.retriesFailure) === true;
   const isUncertain = fate !== undefined || isUpdated || mayBeRepaired || mayRetryRestored;
-  return { ...found, ...(isUncertain && INTERRUPTED), ...(canSkip && !isRollback && { original: run.id }) };
+  // The backup has the checkpoint from before any later edit.
+  const isResumed = latest.checkpoints && run.targets <= 1 && hasSameInput(run.change, latest.change);
+  const saved = definedFields({ checkpoint: isResumed ? checkpointOf(state, run, 0) : undefined });
+  return { ...found, ...saved, ...(isUncertain && INTERRUPTED), ...(canSkip && !isRollback && { original: run.id }) };
 }
 
 function isUpdatedSince(earlier: BackupState | undefined, run: RunRow): boolean {

@@ -34,6 +34,7 @@ export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: 
   ['bulk-actions', 'run now --job mail --all', /0 runs made due/],
   ['bulk-actions', 'run discard --job mail --all', /0 runs discarded/],
   ['bulk-actions', 'queue purge mail --dry-run', /0 runs would be cancelled/],
+  ['checkpoints', 'run retry 0-1-s1 --from-start', /there is no run/],
   ['freeing-space', 'queue purge mail --delete-payloads --yes', /cancelled 0 runs/],
   [
     'incident-reports',
@@ -75,6 +76,14 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ['agent-fleets', call('join-token-create', { ephemeral: true })],
   ['anchored-intervals', call('queue-schedule', { schedules: [{ key: 'anchored', schedule: ANCHORED }] }, 'mail')],
   ['checkpoints', call('work-checkpoint', { execution: 'none', fence: 1, seq: 1, checkpoint: 1 })],
+  [
+    'checkpoints',
+    {
+      operation: 'job-restore',
+      name: 'mail',
+      body: JSON.stringify({ restore: restoreStep('1-0', { runs: [restoredRun({ checkpoint: '1' })] }) }),
+    },
+  ],
   ['day-cycles', call('queue-schedule', { schedules: [{ key: 'fortnightly', schedule: FORTNIGHTLY }] }, 'mail')],
   [
     'kept-intervals',

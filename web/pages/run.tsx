@@ -118,9 +118,15 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
         <Steps run={run} zone={zone} shown={execution?.id} onShow={show} />
         {run.scheduled_at !== null && <Explanation job={job} time={run.scheduled_at} zone={zone} />}
       </Card>
-      {(payload !== undefined || run.stored_payload !== undefined || result !== undefined) && (
+      {[payload, run.stored_payload, run.checkpoint, result].some((value) => value !== undefined) && (
         <section className="card">
-          <RunData payload={payload} stored={run.stored_payload} result={result} error={errorOf(run)} />
+          <RunData
+            payload={payload}
+            stored={run.stored_payload}
+            checkpoint={run.checkpoint}
+            result={result}
+            error={errorOf(run)}
+          />
         </section>
       )}
       {execution !== undefined && (

@@ -49,6 +49,7 @@ export function RunDetails({ job, id, isKept, onDone }: RunDetailsProps): ReactN
       <RunData
         payload={run.payload}
         stored={run.stored_payload}
+        checkpoint={run.checkpoint}
         result={run.executions.at(-1)?.result ?? undefined}
         error={errorOf(run)}
       />

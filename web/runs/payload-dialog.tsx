@@ -62,6 +62,8 @@ export function PayloadDialog({ title, verb, job, original, request, onSend, onN
           {isInPlace
             ? 'This changes the run itself, and ends its backoff.'
             : 'The retry is a new run with the same keys and options.'}
+          {original.checkpoint !== undefined &&
+            ' It resumes from the checkpoint, unless you change the payload or inputs.'}
         </p>
       )}
       {error && <pre className="definition">{error}</pre>}

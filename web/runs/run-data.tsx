@@ -1,4 +1,4 @@
-/** Shows a run's payload beside its result. Both are users' data, and are only ever rendered as text. */
+/** Shows a run's payload, result and checkpoint. They are users' data, and are only ever rendered as text. */
 import type { ReactNode } from 'react';
 import type { WholeRun } from '../../src/api/runs/schemas.ts';
 import { describeEnding } from '../../src/jobs/runs/describe-outcome.ts';
@@ -16,12 +16,13 @@ export async function fetchRun(path: string, request?: Request): Promise<Reply<W
 interface RunDataProps {
   readonly payload: unknown;
   readonly stored?: WholeRun['stored_payload'];
+  readonly checkpoint?: unknown;
   readonly result: unknown;
   /** Shown in place of a missing result. */
   readonly error?: string | undefined;
 }
 
-export function RunData({ payload, stored, result, error }: RunDataProps): ReactNode {
+export function RunData({ payload, stored, checkpoint, result, error }: RunDataProps): ReactNode {
   return (
     <div className="run-data">
       <Value title="Payload" text={stored === undefined ? JSON.stringify(payload, null, 2) : storedText(stored)} />
@@ -30,6 +31,7 @@ export function RunData({ payload, stored, result, error }: RunDataProps): React
       ) : (
         <Value title="Result" text={JSON.stringify(result, null, 2)} />
       )}
+      {checkpoint !== undefined && <Value title="Checkpoint" text={JSON.stringify(checkpoint, null, 2)} />}
     </div>
   );
 }

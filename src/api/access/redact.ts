@@ -59,7 +59,7 @@ function redactIn(value: JsonOut): JsonOut {
 }
 
 function redactField(name: string, value: JsonOut): JsonOut {
-  if (name === 'payload' && value instanceof RawJson) return redactRaw(name, value);
+  if ((name === 'payload' || name === 'checkpoint') && value instanceof RawJson) return redactRaw('payload', value);
   return SENSITIVE_FIELDS.has(name) ? redactOptions(name, value) : redactIn(value);
 }
 

@@ -30,6 +30,8 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
   const { knownRetries, runs, isLast, backupMs } = step.restore;
   if (knownRetries !== undefined || runs.some(({ original, isSettled }) => (original ?? isSettled) !== undefined))
     await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
+  if (runs.some(({ checkpoint }) => checkpoint !== undefined))
+    await requireFeatureLevel(context, 'restoring checkpoints', levelOf('checkpoints'));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
   const { job } = expectResult(result, 'job');
   const undoesDeletion = isLast === true && backupMs < job.createdMs;

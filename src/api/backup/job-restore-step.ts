@@ -15,9 +15,11 @@ import {
   text,
   word,
 } from '../../base/json/shape.ts';
+import { keepRawResult } from '../../executors/result-limits.ts';
 import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import { CAUSE, RUN_STATE_NAMES, type RunOverrides } from '../../jobs/run.ts';
+import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { PRIORITY_MAX, type RunOptions } from '../../jobs/runs/enqueue-options.ts';
 import type { StreamCursor } from '../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger, StreamSource } from '../../jobs/runs/stream-ledger.ts';
@@ -46,10 +48,12 @@ function whyOutOfRange(step: JobRestoreStep): string | undefined {
   const { source, position, runs, startedRuns = 0 } = step.restore;
   if (source.length > SOURCE_LENGTH_MAX || position < 0 || startedRuns < 0) return 'the source or a count is invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
-  for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, attempt } of runs) {
+  for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, checkpoint, attempt } of runs) {
     const times = [dueMs, reservedMs, scheduledAtMs, attempt?.assignedMs, attempt?.startedMs, attempt?.finishedMs];
     if (times.some((ms) => ms && (ms < 0 || ms > TIME_MS_MAX))) return 'a time is out of range';
     if (priority < 0 || priority > PRIORITY_MAX) return 'a priority is out of range';
+    if (checkpoint !== undefined && keepRawResult(checkpoint, CHECKPOINT_BYTES_MAX).result !== checkpoint)
+      return `a checkpoint must be compact JSON of at most ${CHECKPOINT_BYTES_MAX} bytes`;
     if (change?.storedPayload?.upload && (runs.length > 1 || !PAYLOAD_ID.test(change.storedPayload.id)))
       return 'a run with an upload needs its own step and a valid payload ID';
   }
@@ -134,6 +138,7 @@ const RUN = shapeOf<RestoredRun>({
   parents: optional(listOf(PARENT)),
   afterBatch: optional(BATCH),
   reason: optional(word(['', ...MISS_REASONS, ...SKIP_REASONS])),
+  checkpoint: optional(TEXT),
   attempt: optional(ATTEMPT),
 });
 

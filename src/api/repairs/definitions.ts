@@ -50,7 +50,10 @@ export const REPAIR_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/runs/:id/retry'],
     nats: 'run.retry',
-    query: RETRY_PARAMS,
+    query: {
+      ...RETRY_PARAMS,
+      from_start: param(yesOrNo, "`true`: do not resume from the run's checkpoint"),
+    },
     fields: {
       payload: param(plain, 'replaces the payload: a string or any JSON'),
       inputs: { isMap: true, meaning: 'replaces these inputs, and keeps the others' },

@@ -1,5 +1,6 @@
 /** Retries one run by its ID. An edited payload or inputs pass the same checks as those of a new run. */
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
@@ -10,10 +11,10 @@ import type { RunView } from '../../scheduler/state/model/views.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { startReview } from '../failures/start-review.ts';
 import { parseJson, shorten } from '../json.ts';
-import { RETRY_PARAMS } from '../operation-definition.ts';
 import { COMMON_QUERY } from '../operation-table.ts';
 import { RefusalError, unknownJob } from '../problem.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
+import { readFields } from '../query.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { repeatWarnings, stillOwedWarnings } from '../runs/repair-warnings.ts';
@@ -23,25 +24,28 @@ import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { REPAIR_OPERATIONS } from './definitions.ts';
 import { runToRepair } from './run-to-repair.ts';
 
+const QUERY = REPAIR_OPERATIONS['run-retry'].query;
 const FIELDS = Object.keys(REPAIR_OPERATIONS['run-retry'].fields);
 
 export async function retryRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { id } = request;
   const wanted = readEdit(request);
+  const isFromStart = readFields(QUERY, request.query).from_start === 'true';
+  if (isFromStart) await requireFeatureLevel(context, 'from_start', levelOf('checkpoints'));
   const { name, run } = await runToRepair(context, id);
   const view = (await context.backend.jobs.get(name))?.job;
   if (view === undefined) throw unknownJob(name);
   const refusal = run && missingParentsError(run, view);
   if (refusal !== undefined) throw refusal;
   const edit = run && wanted ? await admitEdit(context, request, { job: fullJob(view.job), run }, wanted) : {};
-  const edited = Object.keys(edit).length === 0 ? {} : { edit };
+  const edited = { ...(Object.keys(edit).length > 0 && { edit }), ...(isFromStart && { isFromStart }) };
   // An edit also applies to a retrying run, which may have succeeded by the time that the request is repeated.
-  if (run !== undefined && !('edit' in edited)) requireFailure(run);
+  if (run !== undefined && Object.keys(edited).length === 0) requireFailure(run);
   const review = await startReview(context, request);
   if (run !== undefined) await review.add([id], 'by-id');
   const intent = { type: 'settle-failures', name, action: 'replay', runs: [id], ...edited, ...review.options } as const;
   const own = { by: request.by, requestId: sha256Hex(JSON.stringify([requestIdOf(context, request), id])) };
-  const body = JSON.stringify([payloadText(request), wanted?.['inputs']]);
+  const body = JSON.stringify([payloadText(request), wanted?.['inputs'], ...(isFromStart ? [isFromStart] : [])]);
   const [outcome] = expectResult(await submit(context, own, intent, { body }), 'settled').outcomes;
   if (outcome?.type === 'refused') throw new RefusalError(outcome.code, outcome.message);
   if (outcome?.type !== 'retried') throw await unknownRun(context, id);
@@ -61,7 +65,7 @@ function readEdit(request: ApiRequest): RequestFields | null {
   // Over NATS, the body also holds the ID and the query fields.
   const isKnown = (field: string): boolean =>
     Object.hasOwn(COMMON_QUERY, field) ||
-    (Object.hasOwn(RETRY_PARAMS, field) && Object.hasOwn(request.query, field)) ||
+    (Object.hasOwn(QUERY, field) && Object.hasOwn(request.query, field)) ||
     (field === 'id' ? fields[field] === request.id : FIELDS.includes(field) && Object.hasOwn(fields, field));
   const given = [...Object.keys(fields), ...Object.keys(request.query).map((field) => field.replace(/\[.*$/s, ''))];
   const unknown = given.find((field) => !isKnown(field));

@@ -6,7 +6,7 @@ import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
-import type { JsonOut } from '../json.ts';
+import { type JsonOut, RawJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { readExecutionsQuery, readFields, readMetadata, readPeriod } from '../query.ts';
@@ -61,6 +61,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
       ...writeRunOptions(found.run),
       ...explanation,
       ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
+      checkpoint: stored?.checkpoint === undefined ? undefined : new RawJson(stored.checkpoint),
       next_try_at,
       executions,
     },

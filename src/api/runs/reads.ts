@@ -11,6 +11,7 @@ import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { checkpointOf } from '../../scheduler/state/model/run-lookup.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
 import type { Indexed, StoredState } from '../state/stored-state.ts';
@@ -26,6 +27,8 @@ import type { WaitingRuns } from './waiting-runs.ts';
 export interface FoundRun extends FinishedRun, Indexed {
   /** Between attempts, the earliest time of the retry. */
   readonly nextTryMs?: number | null;
+  /** JSON text. Absent for a run on several nodes, which may have one for each. */
+  readonly checkpoint?: string | undefined;
 }
 
 interface RunSources {
@@ -52,6 +55,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
       if (row === undefined || found === undefined || found.job === null) return undefined;
       return {
         ...found,
+        checkpoint: row.targets > 1 ? undefined : checkpointOf(reader, row, 0),
         run: await waiting.withRun(withRepair(reader, row)),
         nextTryMs: await nextTryMs(reader, found.run),
         index,

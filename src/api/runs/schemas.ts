@@ -159,6 +159,9 @@ export const WHOLE_RUN = object(
     ),
     ...OPTION_FIELDS,
     given: optional(mapOf(anything(), 'the per-run overrides')),
+    checkpoint: optional(
+      anything('what its handler has saved for the next attempt; absent for a run on several workers'),
+    ),
     next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
     executions: listOf(EXECUTION, 'its attempts'),
   },

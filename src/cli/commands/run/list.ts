@@ -124,7 +124,7 @@ function nodesText(nodes: readonly string[]): string {
 export function addRunShow(run: Command): void {
   const show = run
     .command('show')
-    .description('show a run with its payload, attempts, progress and result')
+    .description('show a run with its payload, checkpoint, attempts, progress and result')
     .argument('<run>', 'run ID, as shown by carillon run list');
   sessionAction(show, async (session, _flags, id = '') => {
     const reply = await session.ask({ operation: 'run-get', id });
@@ -147,8 +147,12 @@ export function runText(run: WholeRun, nowMs: number): string {
   const repair = run.repair && (run.repair.run ?? run.repair.backfill) ? `${describeRepair(run.repair)}\n` : '';
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
   const workflow = run.workflow === undefined ? '' : `workflow run ${run.workflow}, logical time ${run.logical_time}\n`;
-  const payload = run.payload === undefined ? '' : `payload ${oneLine(writeJson(run.payload as JsonOut))}\n`;
+  const payload = jsonLine('payload', run.payload) + jsonLine('checkpoint', run.checkpoint);
   return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${retried}${repair}${workflow}${updated}${eventLines(run)}${optionLines(run)}${payload}${attempts}${results.join('')}`;
+}
+
+function jsonLine(label: string, value: unknown): string {
+  return value === undefined ? '' : `${label} ${oneLine(writeJson(value as JsonOut))}\n`;
 }
 
 /** A run stays `running` between attempts, such as after a snooze or a worker's shutdown. */

@@ -29,6 +29,7 @@ import { problemOf } from './wait.ts';
 
 interface RetryFlags extends BulkFlags, PayloadFlags {
   readonly limit?: string;
+  readonly fromStart?: boolean;
 }
 
 const LIMIT = '100';
@@ -44,11 +45,13 @@ export function addRunRetry(run: Command): void {
     .argument('[run...]', 'IDs of failed, missed or cancelled runs; default: the runs that match the filters');
   addBulkFlags(addPayloadFlags(retry))
     .option(...AS_SCHEDULED)
+    .option('--from-start', 'with run IDs: do not resume from the checkpoint')
     .option('--limit <n>', `maximum number of runs, newest first (default: ${LIMIT})`)
     .addHelpText(
       'after',
       `
 A retry keeps the run's keys and options, and whatever --payload and --input do not replace.
+It resumes from the run's checkpoint, unless the payload or inputs change or you pass --from-start.
 A run that is still retrying is edited in place, and its backoff ends.
 With filters, exits with status 1 if a run was refused, or if retention has dropped failed runs of the period.
 --limit applies to --job, --label, --node and --since. With another filter or --all, every matching run is retried.
@@ -61,6 +64,7 @@ Examples:
   sessionAction<RetryFlags>(retry, async (session, flags, ...ids) => {
     if (ids.length !== 1 && (flags.payload ?? flags.payloadFile ?? flags.input) !== undefined)
       throw new CodedError('invalid', '--payload, --payload-file and --input require exactly one run ID');
+    if (ids.length === 0 && flags.fromStart) throw new CodedError('invalid', '--from-start requires run IDs');
     if (ids.length === 0) {
       const exitCode = await retryMatching(session, flags);
       await noteCancelledRepairs(session, flags);
@@ -77,7 +81,7 @@ async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags
   const reply = await ask({
     operation: 'run-retry',
     id,
-    query: retryQuery(flags),
+    query: { ...retryQuery(flags), ...(flags.fromStart && { from_start: 'true' }) },
     ...overridesOf({ ...flags, payload }),
   });
   print(isJson ? `${reply.text}\n` : outcomeText(answerOf(reply)));

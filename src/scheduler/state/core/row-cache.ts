@@ -18,6 +18,8 @@ const CAPACITY = {
   page: 1_000,
   /** Queue schedules that were read and not changed, with payloads of up to 64 KiB. */
   schedule: 400,
+  /** Checkpoints, which have up to 16 KiB each. */
+  checkpoint: 500,
   other: 10_000,
 } as const;
 
@@ -99,6 +101,7 @@ const [[SCHEDULE], [PAGE], [PAYLOAD]] = [rangeOf('schedule'), rangeOf('page'), r
 function kindOf({ key, row }: Cell): Kind {
   if (isLive(row)) return 'live';
   if (row?.type === 'run' && isRequestedCause(row.cause)) return 'enqueued';
+  if (row?.type === 'checkpoint') return 'checkpoint';
   if (key.startsWith(SCHEDULE)) return 'schedule';
   if (key.startsWith(PAGE)) return 'page';
   return key.startsWith(PAYLOAD) ? 'payload' : 'other';

@@ -266,6 +266,8 @@ export interface SettleFailures {
   readonly isBulk?: true;
   /** See `retry-timing.ts`. From feature level 14. */
   readonly isAsScheduled?: true;
+  /** The retry of a single run does not resume from its checkpoint. From feature level 17. */
+  readonly isFromStart?: true;
 }
 
 export type SettleOutcome =

@@ -66,6 +66,8 @@ export interface RestoredRun
   /** The end of its key's reservation. */
   readonly reservedMs?: number;
   readonly reason?: FireReason;
+  /** JSON text. From feature level 17. */
+  readonly checkpoint?: string;
   /** The attempt that has a failure's error. */
   readonly attempt?: Pick<
     ExecutionRow,

@@ -51,6 +51,7 @@ export function findAttempt(
 
 /** Returns a target's checkpoint as JSON text. Reads no row for a run that has saved nothing. */
 export function checkpointOf(source: RowLookup, run: Run, ordinal: number): string | undefined {
-  const data = run.checkpoints && source.get(keys.checkpoint(...partsOfRun(run.id), ordinal))?.data;
-  return data && data !== 'null' ? data : undefined;
+  const row = run.checkpoints ? source.get(keys.checkpoint(...partsOfRun(run.id), ordinal)) : undefined;
+  // An inherited checkpoint belongs to none of several targets.
+  return row === undefined || row.data === 'null' || (row.attempt === 0 && run.targets > 1) ? undefined : row.data;
 }

@@ -3,19 +3,21 @@
  * change between the end of an attempt and the order for the next.
  */
 
+import { isSameJson } from '../../../base/json/same-json.ts';
 import { type ExecutionIdParts, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import type { RunOverrides } from '../../../jobs/run.ts';
 import { type Applied, type ApplyContext, jobRow, refused } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import type { CheckpointRow, SaveCheckpoint } from '../model/checkpoint-rows.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
-import { findAttempt } from '../model/run-lookup.ts';
-import type { Run } from '../model/run-row.ts';
+import { checkpointOf, findAttempt, findRun } from '../model/run-lookup.ts';
+import type { Run, RunRow } from '../model/run-row.ts';
 import { isOnWorker } from './redelivery.ts';
 
-/** Its share of an entry's budget for retention, in ordinary rows. */
-const ROWS_PER_CHECKPOINT = 10;
+/** What copying or deleting a checkpoint takes of an entry's budget, in ordinary rows. */
+const ROWS_PER_CHECKPOINT = 40;
 const SAVED: Applied = { result: { type: 'noted' }, answer: { type: 'noted' } };
 
 export function saveCheckpoint({ state }: ApplyContext, { execution, fence, seq, data }: SaveCheckpoint): Applied {
@@ -35,6 +37,39 @@ function store(state: State, run: Run, ordinal: number, saved: Omit<CheckpointRo
   const [uid, key] = partsOfRun(run.id);
   if (state.replace(keys.checkpoint(uid, key, ordinal), { type: 'checkpoint', ...saved }) === undefined)
     patchRun(state, uid, key, { checkpoints: (run.checkpoints ?? 0) + 1 });
+}
+
+/** Copies a run's checkpoint to its retry. The targets of a run on several nodes are not those of its retry. */
+export function inheritCheckpoint({ state, work }: ApplyContext, from: Run, retry: string): void {
+  const data = from.targets > 1 ? undefined : checkpointOf(state, from, 0);
+  const run = data === undefined ? undefined : findRun(state, retry);
+  if (data === undefined || run === undefined) return;
+  work.retentionRows = (work.retentionRows ?? 0) + ROWS_PER_CHECKPOINT;
+  store(state, run, 0, { data, attempt: 0, seq: 0 });
+}
+
+/** For a run from a backup, which the caller must store as it is returned. */
+export function withCheckpoint(state: State, run: Run, data: string | undefined): Run {
+  if (data === undefined || !hasFeature(state, 'checkpoints')) return run;
+  state.put(keys.checkpoint(...partsOfRun(run.id), 0), { type: 'checkpoint', data, attempt: 0, seq: 0 });
+  return { ...run, checkpoints: 1 };
+}
+
+/** A checkpoint records progress through one payload and its inputs, and would make a handler skip parts of another. */
+export function hasSameInput(one: RunOverrides = {}, other: RunOverrides = {}): boolean {
+  const inputOf = ({ payload, storedPayload, inputValues }: RunOverrides) => [
+    payload ?? null,
+    storedPayload === undefined ? null : [storedPayload.id, storedPayload.bytes],
+    inputValues ?? null,
+  ];
+  return isSameJson(inputOf(one), inputOf(other));
+}
+
+/** Deletes a target's checkpoint, and stores the run without it. */
+export function dropCheckpoint(state: State, run: RunRow, ordinal = 0): RunRow {
+  const rest = withoutCheckpoint(state, run, ordinal);
+  if (rest !== run) state.put(keys.runById(run.id), rest);
+  return rest;
 }
 
 /** Deletes a target's checkpoint. Returns the run without it, which the caller must store. */

@@ -15,6 +15,7 @@ import { leaveKey, reviewKey } from '../queue/key-turns.ts';
 import { baseLaneOf } from '../queue/lanes.ts';
 import { updateWorkflowInputs } from '../workflows/membership.ts';
 import { overtakeLongWaits } from './apply-ends.ts';
+import { dropCheckpoint, hasSameInput } from './checkpoints.ts';
 
 export interface Duplicate extends Pick<RunRow, 'delayFromMs' | 'pendingJump'> {
   readonly onSameKey: EnqueueOptions['onSameKey'];
@@ -63,6 +64,7 @@ export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, requ
   const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, request);
   const options = runOptionsOf(request.terms, run.options);
   if (!isPostponed && (merged ?? priority ?? options.options) === undefined) return runView(run);
+  if (run.checkpoints && kept && !hasSameInput(run.change, kept)) dropCheckpoint(state, runRow(state, run.id));
   const ranked = priority === undefined ? {} : { priority };
   // The reason why no node took the run may not apply to its new tags.
   const { lack: _lack, ...placeable } = runRow(state, run.id);

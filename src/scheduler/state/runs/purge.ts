@@ -36,7 +36,7 @@ import { endStepOfRun } from '../workflows/end-steps.ts';
 import { purgeJoin } from '../workflows/matching.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
-import { deleteCheckpoints, withoutCheckpoint } from './checkpoints.ts';
+import { deleteCheckpoints, dropCheckpoint } from './checkpoints.ts';
 import { deleteResult } from './stored-results.ts';
 
 /** Approximate number of rows that one entry removes. */
@@ -193,8 +193,7 @@ function shrinkLargeRun(applying: ApplyContext, run: RunRow): number {
   const attempts = attemptsOfTarget(state, run, ordinal);
   const left = Math.max(0, attempts - ATTEMPTS_PER_ENTRY_MAX);
   endTargetWait(applying, run, ordinal);
-  const rest = withoutCheckpoint(state, run, ordinal);
-  if (rest !== run) state.put(keys.run(uid, key), rest);
+  dropCheckpoint(state, run, ordinal);
   for (let attempt = attempts; attempt > left; attempt -= 1) state.delete(keyOf(attempt));
   if (left === 0) patchRun(state, uid, key, { targets: ordinal });
   else if (ordinal === 0) patchRun(state, uid, key, { attempt: state.replace(keyOf(left), null) as ExecutionRow });

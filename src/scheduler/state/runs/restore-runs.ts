@@ -39,6 +39,7 @@ import { setPause } from '../queue/pauses.ts';
 import { acquireKey } from '../queue/run-keys.ts';
 import { unpurgedRunWithKey } from './apply-enqueue.ts';
 import { followAdmission, requestOf } from './apply-runs.ts';
+import { withCheckpoint } from './checkpoints.ts';
 import { markSettled } from './record-repairs.ts';
 import { retainRun } from './retention.ts';
 
@@ -132,16 +133,17 @@ function deletionTime({ state, loggedMs }: ApplyContext, { job }: JobRow, backup
 
 function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, reachesDeletion: boolean): RunRow {
   const { state, loggedMs } = applying;
-  const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, ...request } = given;
+  const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, checkpoint, ...request } = given;
   const { cause, change, key } = request;
   const order = nextRunOrder(applying, row.uid);
-  const run: Run = {
+  const requested: Run = {
     type: 'run',
     ...{ id: orderedRunIdOf(row.uid, cause, order), job: row.job.name, group: groupOf(order), targets: 0, attempts: 0 },
     ...requestOf(applying, row, cause),
     ...request,
     ...(change && { change: completePayload(applying, row.uid, change) }),
   };
+  const run = withCheckpoint(state, requested, checkpoint);
   holdPayload(state, run);
   if (phase !== 'waiting' && phase !== 'delayed')
     return keepFailure(applying, row, withAttempt(run, attempt), phase, reason);

@@ -3,6 +3,7 @@
 import { noSuch } from '../../../base/errors.ts';
 import { hashKey, parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
+import { CHECKPOINT_BYTES_MAX } from '../../../jobs/runs/checkpoint.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { repeatKey, unescapeKey } from '../../../jobs/runs/repeat-key.ts';
@@ -26,6 +27,7 @@ import { linkRetry } from '../stores/schedule-history.ts';
 import { type Lineage, updateWorkflowInputs } from '../workflows/membership.ts';
 import { retryStepRun } from '../workflows/retry-step.ts';
 import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
+import { hasSameInput, inheritCheckpoint } from './checkpoints.ts';
 import { editRetrying } from './edit-retrying.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { markRetried, markSettled } from './record-repairs.ts';
@@ -43,8 +45,9 @@ export function runsPerEntry(action: FailureAction | BulkAction): number {
 }
 
 /** Estimates the fraction of a log entry that the run takes. */
-export function shareOfEntry(action: BulkAction, { change }: RunRow): number {
-  return Math.max(1 / runsPerEntry(action), JSON.stringify(change ?? '').length / PAYLOAD_BYTES_MAX);
+export function shareOfEntry(action: BulkAction, { change, checkpoints }: RunRow): number {
+  const bytes = JSON.stringify(change ?? '').length + (checkpoints ? CHECKPOINT_BYTES_MAX : 0);
+  return Math.max(1 / runsPerEntry(action), bytes / PAYLOAD_BYTES_MAX);
 }
 
 export function isEntryFull(applying: ApplyContext, payloadBytes: number): boolean {
@@ -80,7 +83,7 @@ export function settleFailures(applying: ApplyContext, request: SettleFailures &
   return { result, answer: result };
 }
 
-type RetryRequest = Pick<SettleFailures, 'isAsScheduled'> & RetryPlaces;
+type RetryRequest = Pick<SettleFailures, 'isAsScheduled' | 'isFromStart'> & RetryPlaces;
 
 const GONE: SettleOutcome = { type: 'gone' };
 
@@ -92,7 +95,8 @@ export function settle(
 ): SettleOutcome {
   const { action, edit, isBulk } = request;
   const { state } = applying;
-  if (edit && (!hasEnded(run) || run.phase === 'succeeded')) return editRetrying(applying, row, run, edit);
+  const isEdit = edit !== undefined || (request.isFromStart && hasFeature(state, 'checkpoints'));
+  if (isEdit && (!hasEnded(run) || run.phase === 'succeeded')) return editRetrying(applying, row, run, request);
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
   if (action === 'replay' ? !hasEnded(run) : !isKept) return GONE;
   if (action === 'discard') {
@@ -141,7 +145,8 @@ function retryEdited(
   });
   const change = mergeRunOverrides(run.change ?? {}, edit);
   if (typeof change === 'string') return refuse(change);
-  const outcome = retry(applying, row, { ...run, change }, request);
+  const resuming = hasSameInput(run.change, change) ? request : ({ ...request, isFromStart: true } as const);
+  const outcome = retry(applying, row, { ...run, change }, resuming);
   if (outcome.type !== 'retried') return outcome;
   if (outcome.isRepeated === true) return refuse(`it was already retried as ${outcome.run}`);
   updateWorkflowInputs(applying, row, runRow(applying.state, outcome.run));
@@ -170,7 +175,7 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow, request: RetryR
 /** The run to retry, or what is known of it once it has left the history. */
 export type Retried = RunRow | (Pick<RunRow, 'scheduledAtMs' | 'parents'> & { readonly type?: never });
 
-/** Creates a run with the overrides, keys, scheduled time and parents of an earlier one. */
+/** Creates a run with the overrides, keys, scheduled time, parents and checkpoint of an earlier one. */
 export function submitRetry(
   applying: ApplyContext,
   row: JobRow,
@@ -212,6 +217,8 @@ export function submitRetry(
   );
   if (outcome.type === 'refused') return outcome;
   if (run.type === 'run') linkRetry(applying, row.uid, run, outcome.run.id);
+  if (run.type === 'run' && !outcome.isRepeated && !request.isFromStart)
+    inheritCheckpoint(applying, run, outcome.run.id);
   if (outcome.isRepeated !== true) return { type: 'retried', run: outcome.run.id, state: outcome.run.state };
   // The other run may have another payload, so the failure stays.
   const { id, key = '' } = outcome.run;
