@@ -60,7 +60,7 @@ export type { KeyedSchedule, ListedSchedule, ScheduleOptions, ScheduleOutcome } 
 export type { TypeHandle } from './type-handle.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { RunType, RunTypes, TypedQueue, TypedRun, TypeHandlers } from './typed-queue.ts';
-export type { Work, WorkContext } from './work/handler.ts';
+export type { Handler, HandlerContext, PendingSave, Work, WorkContext } from './work/handler.ts';
 export type { QueueHandler } from './work/pool.ts';
 export type { CloseOptions, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failed request; its `code` identifies the failure. */

@@ -57,7 +57,7 @@ import {
 } from './typed-call.ts';
 import { oncePerKind, type Warn, warnOfLostContent } from './warnings.ts';
 import { workerPort } from './work/client-port.ts';
-import type { Work } from './work/handler.ts';
+import type { Handler } from './work/handler.ts';
 import { type PoolQueues, poolOf, type QueueHandler, queuesOf } from './work/pool.ts';
 import { type CloseOptions, POOL_OPTIONS, Worker, type WorkOptions } from './worker.ts';
 import { fetchWorkflow, pollWorkflow } from './workflows.ts';
@@ -302,10 +302,10 @@ export class Connection {
    */
   work<Payload = unknown, Result = unknown>(
     job: string,
-    work: Work<Payload, Result>,
+    work: Handler<Payload, Result>,
     options: WorkOptions = {},
   ): Worker {
-    return this.#startWorker(queuesOf(job, options.types), work as Work, options);
+    return this.#startWorker(queuesOf(job, options.types), work as Handler, options);
   }
 
   /** Starts one worker whose slots are shared by several queues: by weight, or else in strict priority order. */
@@ -315,7 +315,7 @@ export class Connection {
     return this.#startWorker(queues, work, options);
   }
 
-  #startWorker(queues: PoolQueues, work: Work, options: WorkOptions): Worker {
+  #startWorker(queues: PoolQueues, work: Handler, options: WorkOptions): Worker {
     const port = {
       ...workerPort(this.#client, this.#note, this.#warn),
       requireLevel: (option: string) => this.#requireLevel(option),

@@ -12,7 +12,7 @@ import { type RequestKind, refusalOf } from './fake-validation.ts';
 import { wrapHandler } from './middleware.ts';
 import type { EnqueueOptions } from './options.ts';
 import { type HandlerOutcome, runHandler } from './run-handler.ts';
-import type { Work } from './work/handler.ts';
+import type { Handler } from './work/handler.ts';
 import { type PoolQueues, poolOf } from './work/pool.ts';
 import { checkSlots, type Worker } from './worker.ts';
 
@@ -52,7 +52,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Records every run. It does not apply delays, keys, priorities, limits or retries, and any queue exists. */
 export class FakeCluster {
   readonly #runs = new Map<string, StoredRun>();
-  readonly #workers = new Set<PoolQueues & { readonly work: Work }>();
+  readonly #workers = new Set<PoolQueues & { readonly work: Handler }>();
   /** Only those with `then`. */
   readonly #batches = new Map<string, FakeBatch>();
   readonly #schedules = new FakeSchedules();
@@ -116,7 +116,7 @@ export class FakeCluster {
     return outcomes;
   }
 
-  #addWorker(queues: PoolQueues, work: Work): Worker {
+  #addWorker(queues: PoolQueues, work: Handler): Worker {
     const entry = { ...queues, work };
     this.#workers.add(entry);
     let end = (): void => {};
@@ -138,7 +138,8 @@ export class FakeCluster {
     const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
     const batch = run.batch && { batch: run.batch };
     const headers = run.options.headers && { headers: run.options.headers };
-    const origin = { enqueuedAt: run.enqueuedAt, ...(run.type && { type: run.type }) };
+    const { checkpoint } = run.outcomes.at(-1) ?? {};
+    const origin = { checkpoint, enqueuedAt: run.enqueuedAt, ...(run.type && { type: run.type }) };
     const attempt = runHandler(worker.work, run.payload, { ...facts, ...origin, ...batch, ...headers }).then(
       (outcome) => {
         run.outcomes.push(outcome);

@@ -1,7 +1,7 @@
 /** Middleware wraps enqueue calls and handlers. The first in a connection's list is the outermost. */
 
 import type { EnqueueOptions } from './options.ts';
-import type { Work, WorkContext } from './work/handler.ts';
+import type { Handler, HandlerContext, WorkContext } from './work/handler.ts';
 
 export interface Middleware {
   /** Called for each run, also of `enqueueMany`. `next` sends the request and returns the run's ID. */
@@ -25,10 +25,10 @@ export interface HandledRun extends WorkContext {
 }
 
 /** Returns `work` itself if no middleware has `handle`. */
-export function wrapHandler(middleware: readonly Middleware[], work: Work): Work {
+export function wrapHandler(middleware: readonly Middleware[], work: Handler): Handler {
   const layers = middleware.flatMap((one) => one.handle?.bind(one) ?? []);
   if (layers.length === 0) return work;
-  const handle = chain<HandledRun, unknown>(layers, (run) => work(run.payload, run));
+  const handle = chain<HandledRun, unknown>(layers, (run) => work(run.payload, run as HandledRun & HandlerContext));
   return (payload, context) => handle(Object.assign(context, { payload }));
 }
 

@@ -29,7 +29,7 @@ import {
 import type { AnswerOf, BodyOf, CallOf, FlatCallOf, ItemOf, ListName, OperationCaller } from './typed-call.ts';
 import { type KnownOptions, type RunTypes, type TypedQueue, typedQueue } from './typed-queue.ts';
 import type { Warn } from './warnings.ts';
-import type { Work } from './work/handler.ts';
+import type { Handler } from './work/handler.ts';
 import { WORK_OPTIONS, type Worker, type WorkOptions } from './worker.ts';
 
 /** The methods of `Connection` that a queue delegates to. */
@@ -38,7 +38,7 @@ interface QueueConnection extends OperationCaller {
   start(job: string, given: BodyOf<'run'>, options: RequestOptions): Promise<string>;
   run(job: string, given: BodyOf<'run'>, options: RequestOptions): Promise<EndedRun>;
   wait(run: string, timeoutMs: number, options: CallOptions): Promise<WholeRun>;
-  work<Payload, Result>(job: string, work: Work<Payload, Result>, options: WorkOptions): Worker;
+  work<Payload, Result>(job: string, work: Handler<Payload, Result>, options: WorkOptions): Worker;
   failures(job: string, query: CallOf<'queue-failures'>['query'], options?: CallOptions): Promise<KeptFailures>;
   retryFailures(job: string, filter: FailureFilter, options?: OrIndex<CallOptions>): Promise<RetriedFailures>;
   discardFailures(job: string, filter: FailureFilter, options?: OrIndex<CallOptions>): Promise<DiscardedFailures>;
@@ -137,7 +137,7 @@ export class Queue<Payload = unknown, Result = unknown> {
   }
 
   /** Starts a worker that calls `work` with the payload of each run; see `Connection.work`. */
-  work(work: Work<Payload, Result>, options: WorkOptions = {}): Worker {
+  work(work: Handler<Payload, Result>, options: WorkOptions = {}): Worker {
     if (typeof work !== 'function') throw new TypeError('work(handler, options): the handler must be a function');
     checkOptions('work(handler, options)', options, WORK_OPTIONS, 'worker');
     return this.#connection.work(this.name, work, options);

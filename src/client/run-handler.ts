@@ -1,12 +1,14 @@
+import { SystemClock } from '../base/system-clock.ts';
 import { isAttemptFailure } from '../executors/attempt-failure.ts';
 import { RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
 import { Attempt } from './work/attempt.ts';
-import type { Work, WorkContext } from './work/handler.ts';
+import { CheckpointWriter, type OpenCheckpoints } from './work/checkpoints.ts';
+import type { Handler, WorkContext } from './work/handler.ts';
 import type { Task } from './work/port.ts';
 
 /** Overrides members of the handler's context, such as `attempt` or `signal`. */
-export type AttemptOptions = Partial<Omit<WorkContext, 'log' | 'progress' | 'fail' | 'snooze'>>;
+export type AttemptOptions = Partial<Omit<WorkContext, 'log' | 'progress' | 'save' | 'fail' | 'snooze'>>;
 
 export interface HandlerOutcome<Result = unknown> {
   readonly state: 'succeeded' | 'failed' | 'snoozed';
@@ -22,6 +24,8 @@ export interface HandlerOutcome<Result = unknown> {
   readonly delayMs?: number;
   /** True if the handler passed `exact` to `fail`. */
   readonly exact?: true;
+  /** Unless it succeeded: the checkpoint that the next attempt would get, if there is one. */
+  readonly checkpoint?: unknown;
   /** The lines passed to `log`, warnings, and the stack trace of what the handler threw. */
   readonly output: string;
   /** All progress reports, in order. */
@@ -30,12 +34,13 @@ export interface HandlerOutcome<Result = unknown> {
 
 /** Runs one attempt of a handler inline. The payload and the result pass through JSON, as they do in production. */
 export async function runHandler<Payload, Result>(
-  work: Work<Payload, Result>,
+  work: Handler<Payload, Result>,
   payload: NoInfer<Payload>,
   options: AttemptOptions = {},
 ): Promise<HandlerOutcome<Result>> {
   const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...others } = options;
-  const { retriesUsed, enqueuedAt = new Date(), ...facts } = others;
+  const { retriesUsed, enqueuedAt = new Date(), checkpoint = null, ...facts } = others;
+  let saved: unknown = JSON.parse(JSON.stringify(checkpoint));
   const task: Task = {
     job: 'test',
     run,
@@ -51,9 +56,14 @@ export async function runHandler<Payload, Result>(
     retries_used: retriesUsed ?? 0,
     ...(enqueuedAt !== null && { enqueued_ms: enqueuedAt.getTime() }),
     ...facts,
+    ...(saved !== null && { checkpoint: JSON.parse(JSON.stringify(saved)) }),
     input: JSON.parse(JSON.stringify(payload) ?? 'null'),
   };
-  const attempt = new Attempt(task, () => {});
+  const send = async (body: string): Promise<void> => {
+    saved = (JSON.parse(body) as { readonly checkpoint: unknown }).checkpoint;
+  };
+  const open: OpenCheckpoints = (own, warn) => new CheckpointWriter(own, send, new SystemClock(), warn);
+  const attempt = new Attempt(task, () => {}, undefined, open);
   const progress: WorkProgress[] = [];
   let thrown: unknown;
   await attempt.run(async (input, context) => {
@@ -75,7 +85,8 @@ export async function runHandler<Payload, Result>(
   } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string; exact?: true };
   const end =
     error === undefined ? ({ state: 'succeeded', result: result as Result } as const) : failureOf(error, thrown);
-  return { ...end, ...(exact && { exact }), output: attempt.output, progress };
+  const kept = error !== undefined && saved !== null && { checkpoint: saved };
+  return { ...end, ...(exact && { exact }), ...kept, output: attempt.output, progress };
 }
 
 function failureOf(error: string, thrown: unknown): Omit<HandlerOutcome<never>, 'output' | 'progress'> {

@@ -4,7 +4,7 @@ import { checkOptions } from './check-options.ts';
 import type { CallOptions, Duration, EnqueueOptions, QueueRun, RunOptions } from './options.ts';
 import type { ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 import type { Warn } from './warnings.ts';
-import type { Work } from './work/handler.ts';
+import type { Handler } from './work/handler.ts';
 import type { Worker, WorkOptions } from './worker.ts';
 
 type ResultOptions = CallOptions & { readonly timeout?: Duration | undefined };
@@ -18,7 +18,7 @@ export interface QueueParts {
     run(payload: unknown, options: EnqueueOptions): Promise<unknown>;
     result(run: string, options?: ResultOptions): Promise<unknown>;
     schedule(key: string, options: ScheduleOptions & CallOptions): Promise<ScheduleOutcome>;
-    work(work: Work, options: WorkOptions): Worker;
+    work(work: Handler, options: WorkOptions): Worker;
   };
   readonly warn: Warn;
 }

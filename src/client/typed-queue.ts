@@ -5,13 +5,13 @@ import type { BatchOptions } from './batches.ts';
 import { checkOptions } from './check-options.ts';
 import type { QueueRun, RunOptions } from './options.ts';
 import { type QueueParts, SCHEDULE_OPTIONS, TypeHandle, withDefaults } from './type-handle.ts';
-import type { Work } from './work/handler.ts';
+import type { Handler } from './work/handler.ts';
 import type { QueueHandler } from './work/pool.ts';
 import { WORK_OPTIONS, type Worker, type WorkOptions } from './worker.ts';
 
 /** The declaration of a type: its handler, and the default options of its runs. */
 export interface RunType<Payload = unknown, Result = unknown> extends Omit<RunOptions, 'type' | 'at'> {
-  readonly handler?: Work<Payload, Result> | undefined;
+  readonly handler?: Handler<Payload, Result> | undefined;
 }
 
 /** Declares a type by its payload and result, so that producers need not import its handler. */
@@ -26,7 +26,7 @@ export type RunTypes = Readonly<Record<string, RunType<never>>>;
 
 type NameOf<Types> = keyof Types & string;
 /** A handler that does not annotate its payload accepts any. */
-type PayloadOf<Type> = Type extends { readonly handler?: Work<infer Payload> | undefined }
+type PayloadOf<Type> = Type extends { readonly handler?: Handler<infer Payload> | undefined }
   ? [Payload] extends [never]
     ? unknown
     : Payload
@@ -56,9 +56,9 @@ export interface TypeHandlers<Types extends RunTypes> {
   /** Default: all declared types. Each needs a handler. */
   readonly types?: readonly NameOf<Types>[] | undefined;
   /** These take precedence over the handlers in the declarations. */
-  readonly handlers?: { readonly [Name in keyof Types]?: Work<PayloadOf<Types[Name]>, ResultOf<Types[Name]>> };
+  readonly handlers?: { readonly [Name in keyof Types]?: Handler<PayloadOf<Types[Name]>, ResultOf<Types[Name]>> };
   /** Handles the runs that have no type. Without it, the worker does not receive them. */
-  readonly untyped?: Work<never> | undefined;
+  readonly untyped?: Handler<never> | undefined;
 }
 
 const TYPE_OPTIONS = ['handler', ...SCHEDULE_OPTIONS, 'delay', 'key', 'on_same_key', 'key_for', 'inputs'];
@@ -114,7 +114,7 @@ export class QueueOfTypes<Types extends RunTypes> {
     checkOptions('work(options)', options, [...WORK_OPTIONS, ...HANDLER_OPTIONS], 'worker');
     const { types, handlers = {}, untyped, ...others } = options;
     const served = this.queueHandler({ types, handlers, untyped });
-    return this.#queue.work(served.handler as Work, { ...others, types: served.types });
+    return this.#queue.work(served.handler as Handler, { ...others, types: served.types });
   }
 
   /** Returns an entry for `workMany`, or for the `queues` of the worker command. */
@@ -133,9 +133,9 @@ export class QueueOfTypes<Types extends RunTypes> {
             ? `queue ${this.name}: untyped must be a function`
             : `type ${name} has no handler: add one to its declaration or to handlers, or list the other types in types`,
         );
-    const handler: Work = (payload, context) => {
+    const handler: Handler = (payload, context) => {
       const { type = '' } = context;
-      const work = (handlers.get(type) ?? context.fail(`the worker has no handler for the type '${type}'`)) as Work;
+      const work = (handlers.get(type) ?? context.fail(`the worker has no handler for the type '${type}'`)) as Handler;
       return work(payload, context);
     };
     return { queue: this.name, handler, types: [...handlers.keys()], weight };

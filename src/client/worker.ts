@@ -17,8 +17,9 @@ import { ForeignResponseError } from './client.ts';
 import { oncePerKind } from './warnings.ts';
 import type { Launcher } from './work/attempt.ts';
 import { Attempts } from './work/attempts.ts';
+import { CheckpointWriter } from './work/checkpoints.ts';
 import { ExceptionLog } from './work/exception-log.ts';
-import type { Work } from './work/handler.ts';
+import type { Handler } from './work/handler.ts';
 import { Polling } from './work/polling.ts';
 import type { PoolQueues } from './work/pool.ts';
 import type { WorkerPort } from './work/port.ts';
@@ -79,7 +80,7 @@ export class Worker {
   /** Resolves after `close`; rejects if a server permanently rejects the worker. It need not be handled. */
   readonly ended: Promise<void>;
 
-  constructor(port: WorkerPort, queues: string | PoolQueues, work: Work | Launcher, options: WorkOptions) {
+  constructor(port: WorkerPort, queues: string | PoolQueues, work: Handler | Launcher, options: WorkOptions) {
     const { name = 'worker', slots = 1, tags = {}, onError } = options;
     const clock = port.clock ?? new SystemClock();
     const identity = {
@@ -98,6 +99,9 @@ export class Worker {
     this.#attempts = attempts;
     attempts.onUnserved = (reason) =>
       this.#report(new CodedError('not-found', reason), `the worker for ${job} serves only its other queues`);
+    const { sendCheckpoint } = port;
+    if (sendCheckpoint)
+      attempts.openCheckpoints = (task, warn) => new CheckpointWriter(task, sendCheckpoint, clock, warn);
     const exceptions = new ExceptionLog(job, clock, (text) => port.logError?.(text));
     if (port.logError && options.logErrors !== false) attempts.onException = (text) => exceptions.add(text);
     attempts.onWarning = oncePerKind(port.warn ?? port.note);

@@ -9,6 +9,7 @@ import { type LoadedWorker, readDefinition } from './definition.ts';
 import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
 import { findLoader, LOADER_ADVICE, mayNeedLoader } from './development.ts';
 import { type FromChild, PULSE_MS, type ToChild } from './messages.ts';
+import { RelayedCheckpoints } from './relayed-checkpoints.ts';
 
 /** A full standard error must not keep an orphan alive. */
 const LAST_LINE_MS = 250;
@@ -58,6 +59,7 @@ class Child {
   readonly #running = new Map<string, Attempt>();
   /** While the channel is congested, updates wait in their attempts, whose buffers are bounded. */
   readonly #changed = new Set<Attempt>();
+  readonly #checkpoints = new RelayedCheckpoints((message) => this.#send(message));
   #isCongested = false;
   #unwritten = 0;
 
@@ -78,12 +80,16 @@ class Child {
   #receive(message: ToChild): void {
     switch (message.carillon) {
       case 'start': {
-        const attempt = new Attempt(message.task, this.#onChange, this.#onWarning);
+        const attempt: Attempt = new Attempt(message.task, this.#onChange, this.#onWarning, ({ execution }) =>
+          this.#checkpoints.open(execution, () => this.#onStaged(attempt)),
+        );
         this.#running.set(attempt.execution, attempt);
         return void attempt.run(this.#worker.work, message.task, this.#onException);
       }
       case 'abort':
         return this.#running.get(message.execution)?.abort();
+      case 'flushed':
+        return this.#checkpoints.onFlushed(message);
       case 'exit':
         return void this.#exit().catch(exitWith);
     }
@@ -101,6 +107,11 @@ class Child {
     this.#flush();
   };
 
+  #onStaged(attempt: Attempt): void {
+    if (attempt.end === null) this.#onChange(attempt);
+    else this.#checkpoints.takeUnsent(attempt.execution);
+  }
+
   #flush(): void {
     for (const attempt of this.#changed) {
       if (this.#isCongested) return;
@@ -110,7 +121,8 @@ class Child {
       attempt.progress = null;
       if (end !== null) this.#running.delete(execution);
       const memoryBytes = end === null ? 0 : process.memoryUsage.rss();
-      this.#send({ carillon: 'update', execution, output, progress, end, memoryBytes });
+      const checkpoint = this.#checkpoints.takeUnsent(execution);
+      this.#send({ carillon: 'update', execution, output, progress, checkpoint, end, memoryBytes });
     }
   }
 

@@ -4,7 +4,7 @@ import { checkOptions } from '../check-options.ts';
 import { type Address, withDefaults } from '../client-options.ts';
 import type { ConnectOptions } from '../connect-options.ts';
 import { type HandledRun, type Middleware, wrapHandler } from '../middleware.ts';
-import type { Work } from '../work/handler.ts';
+import type { Handler } from '../work/handler.ts';
 import { type PoolQueues, poolOf, type QueueHandler } from '../work/pool.ts';
 import { durationMs, type WorkOptions } from '../worker.ts';
 
@@ -48,7 +48,7 @@ export interface WorkerSettings {
 
 export interface LoadedWorker {
   readonly settings: WorkerSettings;
-  readonly work: Work;
+  readonly work: Handler;
   readonly logErrors: boolean;
   readonly onExit: WorkerDefinition['onExit'];
 }

@@ -2,8 +2,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import type { Timer } from '../../base/clock.ts';
+import type { CodedError } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { type Attempt, endWith, handBack, type StopReason } from '../work/attempt.ts';
+import { attemptEnded } from '../work/checkpoints.ts';
 import type { Task } from '../work/port.ts';
 import type { CrashError, WorkerSettings } from './definition.ts';
 import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
@@ -149,6 +151,7 @@ export class HandlerProcess {
 
   #receive(message: FromChild | null): void {
     if (message?.carillon === 'update') return this.#onUpdate(message);
+    if (message?.carillon === 'flush') return this.#onFlush(message);
     if (message?.carillon === 'needs-loader') this.neededLoader = message.loader;
     if (message?.carillon === 'ready' && this.state === 'loading') {
       this.state = 'ready';
@@ -171,6 +174,16 @@ export class HandlerProcess {
     this.memoryBytes = Math.max(this.memoryBytes, update.memoryBytes);
     this.#end(running, update.end);
     this.#options.onChange();
+  }
+
+  #onFlush({ execution, request, checkpoint }: Extract<FromChild, { readonly carillon: 'flush' }>): void {
+    const checkpoints = this.#running.get(execution)?.attempt.checkpoints;
+    if (checkpoint !== undefined) checkpoints?.stage(checkpoint);
+    (checkpoints?.flush() ?? Promise.reject(attemptEnded())).then(
+      () => this.#send({ carillon: 'flushed', request }),
+      ({ code, message, reason }: CodedError) =>
+        this.#send({ carillon: 'flushed', request, error: { code, message, reason } }),
+    );
   }
 
   #onClose(how: string): void {

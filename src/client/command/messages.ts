@@ -1,4 +1,5 @@
 /** What the supervisor and its children exchange. The tag is not `type`, since applications may call `process.send`. */
+import type { CodedError } from '../../base/errors.ts';
 import type { AttemptUpdate } from '../work/attempt.ts';
 import type { Task } from '../work/port.ts';
 import type { WorkerSettings } from './definition.ts';
@@ -10,6 +11,12 @@ export const PULSE_MS = 500;
 export type ToChild =
   | { readonly carillon: 'start'; readonly task: Task }
   | { readonly carillon: 'abort'; readonly execution: string }
+  /** The response to `flush`. */
+  | {
+      readonly carillon: 'flushed';
+      readonly request: number;
+      readonly error?: Pick<CodedError, 'code' | 'message' | 'reason'>;
+    }
   | { readonly carillon: 'exit' };
 
 export type FromChild =
@@ -18,5 +25,10 @@ export type FromChild =
   | { readonly carillon: 'needs-loader'; readonly loader: string }
   /** Shows that its event loop is running. */
   | { readonly carillon: 'pulse' }
+  /** A handler awaits its save. `checkpoint` is absent if an update has carried it. */
+  | ({ readonly carillon: 'flush'; readonly execution: string; readonly request: number } & Pick<
+      AttemptUpdate,
+      'checkpoint'
+    >)
   /** `memoryBytes` is measured only when the attempt has ended. */
   | ({ readonly carillon: 'update'; readonly execution: string; readonly memoryBytes: number } & AttemptUpdate);

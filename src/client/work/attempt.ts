@@ -8,9 +8,10 @@ import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '.
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { oncePerKind, type Warn, type Warning, warnOfLostContent } from '../warnings.ts';
+import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { warnOfDelay, warnOfProgress } from './context-warnings.ts';
 import { describeError } from './describe-error.ts';
-import type { Work, WorkContext } from './handler.ts';
+import type { Handler, HandlerContext } from './handler.ts';
 import type { Task } from './port.ts';
 
 /** Runs attempts in other processes. It sets their `onStop`, and calls their `update`. */
@@ -19,7 +20,10 @@ export interface Launcher {
 }
 
 export type StopReason = HandBack | 'stop';
-export type AttemptUpdate = Partial<Pick<Attempt, 'output' | 'progress' | 'end'>>;
+export type AttemptUpdate = Partial<Pick<Attempt, 'output' | 'progress' | 'end'>> & {
+  /** JSON text. */
+  readonly checkpoint?: string | undefined;
+};
 
 /** Servers keep no more output than this. */
 const OUTPUT_CHARACTERS_MAX = 256_000;
@@ -30,6 +34,9 @@ const DROPPED: Warning = {
 const SUCCEEDED = '"ended":true';
 const WITH_RESULT = `${SUCCEEDED},"result":`;
 const RESULT_OMITTED = `${SUCCEEDED},"result_omitted":true`;
+/** How long an unsuccessful attempt waits for its last save. A closing worker has five seconds to hand it back. */
+const LAST_SAVE_MS = 10_000;
+const HAND_BACK_SAVE_MS = 3_000;
 const OWNER = Symbol('attempt');
 
 export class Attempt {
@@ -49,17 +56,27 @@ export class Attempt {
   onStop: ((why: StopReason) => void) | undefined;
   readonly #onChange: (attempt: Attempt) => void;
   readonly #job: string;
+  readonly #fence: number;
+  readonly #openCheckpoints: OpenCheckpoints | undefined;
+  /** Created on first use. */
+  #checkpoints: Checkpoints | undefined;
+  /** Its end is decided, but `end` may still wait for its last save. */
+  #isOver = false;
+  #lastSaveMs = LAST_SAVE_MS;
   readonly #onWarning: Warn | undefined;
   #printWarning: Warn | undefined;
   /** Created on first use, since it costs more than the rest of an attempt. */
   #controller: AbortController | undefined;
 
   constructor(
-    { execution, job, again, lease_ms: leaseMs }: Task,
+    { execution, job, fence, again, lease_ms: leaseMs }: Task,
     onChange: (attempt: Attempt) => void,
     onWarning?: Warn,
+    openCheckpoints?: OpenCheckpoints,
   ) {
     this.#job = job;
+    this.#fence = fence;
+    this.#openCheckpoints = openCheckpoints;
     this.#onWarning = onWarning;
     this.execution = execution;
     this.isRetriedIfLost = again;
@@ -68,7 +85,8 @@ export class Attempt {
   }
 
   /** Never rejects. `onException` gets a report of what the handler throws, unless it was deliberate or follows an abort. */
-  async run(work: Work, task: Task, onException?: (text: string) => void): Promise<void> {
+  async run(work: Handler, task: Task, onException?: (text: string) => void): Promise<void> {
+    let end: string;
     try {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
       const bytesMax = task.max_result_bytes ?? INLINE_RESULT_BYTES_MAX;
@@ -76,26 +94,37 @@ export class Attempt {
         returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned), bytesMax);
       this.#print(note);
       if (result !== null) warnOfLostContent(returned, result, 'result', this.#warn);
-      this.end ??= result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
+      end = result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
     } catch (error) {
-      this.end ??= this.#failureOf(error, (description) => {
+      // After a hand-back, the error is no news.
+      if (this.#isOver) return;
+      end = this.#failureOf(error, (description) => {
         if (this.#controller?.signal.aborted !== true)
           onException?.(`attempt ${task.attempt} of run ${task.run} of ${task.job} failed: ${description}`);
       });
     }
-    this.#onChange(this);
+    return this.#finish(end);
   }
 
-  update({ output = '', progress = null, end = null }: AttemptUpdate): void {
+  update({ output = '', progress = null, end = null, checkpoint }: AttemptUpdate): void {
     this.#print(output);
     this.progress = progress ?? this.progress;
-    this.end ??= end;
-    this.#onChange(this);
+    if (checkpoint !== undefined) this.checkpoints.stage(checkpoint);
+    if (end === null) this.#onChange(this);
+    else void this.#finish(end);
+  }
+
+  get checkpoints(): Checkpoints {
+    if (this.#checkpoints !== undefined) return this.#checkpoints;
+    if (this.#openCheckpoints === undefined) throw new Error('this worker cannot save checkpoints');
+    this.#checkpoints = this.#openCheckpoints({ execution: this.execution, fence: this.#fence }, this.#warn);
+    if (this.#isOver || this.hasExpired) this.#checkpoints.close(0);
+    return this.#checkpoints;
   }
 
   /** Does nothing once it has ended. */
   abort(): void {
-    if (this.end !== null) return;
+    if (this.#isOver) return;
     if (this.onStop === undefined) this.#control().abort();
     else this.onStop(this.hasExpired ? 'lease-expired' : 'stop');
   }
@@ -103,14 +132,23 @@ export class Attempt {
   expire(): void {
     this.hasExpired = true;
     this.abort();
+    // A handler that awaits a save must not wait for the cluster to return.
+    void this.#checkpoints?.close(HAND_BACK_SAVE_MS);
+  }
+
+  /** For when its worker has ended, so that nothing more is reported. */
+  abandon(): void {
+    this.abort();
+    this.#isOver = true;
+    void this.#checkpoints?.close(0);
   }
 
   handBack(why: HandBack): void {
-    if (this.end !== null) return;
+    this.#lastSaveMs = HAND_BACK_SAVE_MS;
+    if (this.#isOver) return void this.#checkpoints?.close(HAND_BACK_SAVE_MS);
     if (this.onStop !== undefined) return this.onStop(why);
     this.abort();
-    this.end = handBack(why);
-    this.#onChange(this);
+    void this.#finish(handBack(why));
   }
 
   /** For a result that a server or proxy has refused. */
@@ -119,6 +157,19 @@ export class Attempt {
     this.#print(omittedResult('result refused', why).note);
     this.end = RESULT_OMITTED;
     this.#onChange(this);
+  }
+
+  /** The first end counts. Unless it is a success, it follows the last save, which the cluster would refuse afterwards. */
+  #finish(end: string): Promise<void> | undefined {
+    if (this.#isOver) return void this.#onChange(this);
+    this.#isOver = true;
+    const report = (): void => {
+      this.end = end;
+      this.#onChange(this);
+    };
+    if (this.#checkpoints !== undefined && isSuccess(end)) this.#checkpoints.drop();
+    const saving = this.#checkpoints?.close(this.#lastSaveMs);
+    return saving === undefined ? void report() : saving.then(report);
   }
 
   #control(): AbortController {
@@ -135,10 +186,10 @@ export class Attempt {
     },
   };
 
-  #contextOf(task: Task): WorkContext {
+  #contextOf(task: Task): HandlerContext {
     const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = task;
     const enqueuedMs = task.enqueued_ms;
-    const context: { -readonly [Name in keyof WorkContext]?: WorkContext[Name] } = {
+    const context: { -readonly [Name in keyof HandlerContext]?: HandlerContext[Name] } = {
       execution,
       run,
       job,
@@ -159,6 +210,7 @@ export class Attempt {
         this.progress = progressOf(percent, text);
         this.#onChange(this);
       },
+      save: (value) => saveCheckpoint(task, value, () => this.checkpoints, this.#warn),
       fail: (reason, options) => {
         if (Object(options).exact && enqueuedMs === undefined)
           throw new CodedError('conflict', "cannot use fail()'s exact: upgrade the cluster to 0.17", {
@@ -173,6 +225,7 @@ export class Attempt {
       },
     };
     if (task.type !== undefined) context.type = task.type;
+    if (task.checkpoint !== undefined) context.checkpoint = task.checkpoint;
     if (event !== undefined) context.event = event;
     if (workflow !== undefined) context.workflow = workflow;
     if (batch !== undefined) context.batch = batch;
@@ -182,7 +235,7 @@ export class Attempt {
     const traceparent = task.traceparent ?? headers?.['traceparent'];
     if (traceparent !== undefined) context.traceparent = traceparent;
     Object.defineProperty(context, OWNER, { value: this });
-    return Object.defineProperty(context, 'signal', Attempt.#signal) as WorkContext;
+    return Object.defineProperty(context, 'signal', Attempt.#signal) as HandlerContext;
   }
 
   /** Drops the oldest output if it is produced faster than it can be sent. */
@@ -223,6 +276,10 @@ export class Attempt {
       return endWith({ error: 'the handler threw a value that cannot be printed' });
     }
   }
+}
+
+function isSuccess(end: string): boolean {
+  return end === SUCCEEDED || end === RESULT_OMITTED || end.startsWith(WITH_RESULT);
 }
 
 function deliberateFailure({ reason, how, retryInMs }: AttemptFailure): string {

@@ -4,7 +4,8 @@ import type { WrittenWorkerAnswer } from '../../api/workers/definitions.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Warn } from '../warnings.ts';
 import { Attempt, type Launcher } from './attempt.ts';
-import type { Work } from './handler.ts';
+import type { OpenCheckpoints } from './checkpoints.ts';
+import type { Handler } from './handler.ts';
 import type { Heartbeat, Identity, Task } from './port.ts';
 import { Reports } from './reports.ts';
 
@@ -25,8 +26,9 @@ export class Attempts {
   onUnserved: (reason: string) => void = () => {};
   onException: ((text: string) => void) | undefined;
   onWarning: Warn | undefined;
+  openCheckpoints: OpenCheckpoints | undefined;
   #unserved: readonly string[] = [];
-  readonly #work: Work | Launcher;
+  readonly #work: Handler | Launcher;
   readonly #clock: Clock;
   readonly #heartbeat: Heartbeat | undefined;
   /** Started or handed back, and not yet acknowledged. */
@@ -44,7 +46,7 @@ export class Attempts {
   #leaseTimer: Timer | undefined;
   #leaseTimerMs = Number.POSITIVE_INFINITY;
 
-  constructor(identity: Identity, work: Work | Launcher, clock: Clock, heartbeat: Heartbeat | undefined) {
+  constructor(identity: Identity, work: Handler | Launcher, clock: Clock, heartbeat: Heartbeat | undefined) {
     this.identity = identity;
     this.#work = work;
     this.#clock = clock;
@@ -133,7 +135,7 @@ export class Attempts {
     const attempts = [...this.#active.values()];
     this.#active.clear();
     this.#changed.clear();
-    for (const attempt of attempts) attempt.abort();
+    for (const attempt of attempts) attempt.abandon();
     this.onChange('end');
   }
 
@@ -157,7 +159,7 @@ export class Attempts {
   }
 
   #add(task: Task): Attempt {
-    const attempt = new Attempt(task, this.#onAttemptChange, this.onWarning);
+    const attempt = new Attempt(task, this.#onAttemptChange, this.onWarning, this.openCheckpoints);
     this.#active.set(task.execution, attempt);
     return attempt;
   }

@@ -4,7 +4,7 @@ import { CodedError } from '../../base/errors.ts';
 import { type Client, throwIfError } from '../client.ts';
 import { requireLevel } from '../level-check.ts';
 import { ThreadHeartbeat } from './heartbeat-thread.ts';
-import type { WorkerPort } from './port.ts';
+import type { SendCheckpoint, WorkerPort } from './port.ts';
 import { SocketStreams } from './socket-streams.ts';
 
 const streamsOf = new WeakMap<Client, SocketStreams>();
@@ -29,14 +29,24 @@ export function workerPort(client: Client, note: (text: string) => void, warn: (
     } catch {
       // Reported below.
     }
-    // Such as a proxy's maintenance page.
-    throw new CodedError('outcome-unknown', `the response is not from a Carillon server (status ${reply.status})`);
+    throw foreignResponse(reply.status);
   };
+  const sendCheckpoint: SendCheckpoint = async (body, timeoutMs) => {
+    const reply = await client.call({ operation: 'work-checkpoint', body, timeoutMs });
+    if (reply.status === 408) throw new CodedError('deadline', 'the request arrived too late (status 408)');
+    if (throwIfError(reply, client).text.trim() !== '{}') throw foreignResponse(reply.status);
+  };
+  const port = { call, sendCheckpoint, note, warn, logError };
   const { endpoints } = client;
-  if (endpoints === undefined) return { call, note, warn, logError };
+  if (endpoints === undefined) return port;
   const streams = streamsOf.get(client) ?? new SocketStreams(endpoints, warn);
   streamsOf.set(client, streams);
-  return { call, note, warn, logError, streams, heartbeat: new ThreadHeartbeat(endpoints, warn) };
+  return { ...port, streams, heartbeat: new ThreadHeartbeat(endpoints, warn) };
+}
+
+/** Such as a proxy's maintenance page. */
+function foreignResponse(status: number): CodedError {
+  return new CodedError('outcome-unknown', `the response is not from a Carillon server (status ${status})`);
 }
 
 function logError(text: string): void {

@@ -9,6 +9,26 @@ export type Work<Payload = unknown, Result = unknown> = (
   context: WorkContext,
 ) => Result | PromiseLike<Result>;
 
+/** Like `Work`, with a context that always has `save`. Every function that takes a handler accepts both. */
+export type Handler<Payload = unknown, Result = unknown, Checkpoint = Undeclared> = (
+  input: Payload,
+  context: HandlerContext<Checkpoint>,
+) => Result | PromiseLike<Result>;
+
+/** Annotate a handler's context with this to declare the type of its checkpoint. */
+export interface HandlerContext<Checkpoint = Undeclared> extends Omit<WorkContext, 'checkpoint' | 'save'> {
+  /** What an earlier attempt of the run saved last. */
+  readonly checkpoint?: Checkpoint;
+  /** Saves up to 16 KiB of JSON for the run's next attempt. Null deletes the checkpoint. */
+  readonly save: (checkpoint: Checkpoint | null) => PendingSave;
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: with `unknown`, a handler that declares the type would fit no parameter.
+type Undeclared = any;
+
+/** Await it to write the checkpoint now, and to wait until it is durable. Otherwise it is written within five seconds. */
+export type PendingSave = Pick<Promise<void>, 'then' | 'catch' | 'finally'>;
+
 /** The second argument of a worker's handler. */
 export interface WorkContext
   extends Omit<
@@ -39,6 +59,8 @@ export interface WorkContext
   readonly log: (...values: readonly unknown[]) => void;
   /** Reports progress from 0 to 100, with an optional description. */
   readonly progress: (percent: number, text?: string) => void;
+  /** Optional, so that a test can build a context without it; see `HandlerContext`. */
+  readonly save?: (checkpoint: unknown) => PendingSave;
   /** Fails the attempt with the given reason. */
   readonly fail: (reason: string, options?: FailOptions) => never;
   /** Ends the attempt without using up a retry. The run starts again after `delay`, such as `5m` or milliseconds. */

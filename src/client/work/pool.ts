@@ -2,14 +2,14 @@
 
 import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX } from '../../jobs/placement/queue-shares.ts';
 import { isRunType, RUN_TYPE_SYNTAX } from '../../jobs/runs/run-type.ts';
-import type { Work } from './handler.ts';
+import type { Handler } from './handler.ts';
 import type { Identity } from './port.ts';
 
 export interface QueueHandler {
   /** The queue's name, or its handle. */
   readonly queue: string | { readonly name: string };
   /** Annotate its payload, which cannot be inferred. */
-  readonly handler: Work<never>;
+  readonly handler: Handler<never>;
   /** The handler receives only runs of these types; `''` stands for runs without one. Default: all runs. */
   readonly types?: readonly string[] | undefined;
   /** Its share of the free slots, from 1 (the default) to 1,000. If no queue has one, earlier queues go first. */
@@ -22,11 +22,11 @@ export type PoolQueues = Pick<Identity, 'jobs' | 'ordered' | 'weights' | 'types'
 const EVERY_TYPE = '*';
 
 /** Throws a `TypeError` if the list is invalid. A queue can be listed several times, with different types. */
-export function poolOf(list: readonly QueueHandler[]): { readonly queues: PoolQueues; readonly work: Work } {
+export function poolOf(list: readonly QueueHandler[]): { readonly queues: PoolQueues; readonly work: Handler } {
   const limit = `a worker needs a list of 1 to ${WORKER_QUEUES_MAX} queues, each as { queue, handler }`;
   if (!Array.isArray(list as unknown) || list.length === 0) throw new TypeError(limit);
   /** By queue, and then by type. */
-  const handlers = new Map<string, Map<string, Work>>();
+  const handlers = new Map<string, Map<string, Handler>>();
   const weights = new Map<string, number>();
   for (const { queue, handler, weight, types, ...others } of list) {
     const name = typeof queue === 'string' ? queue : queue?.name;
@@ -37,7 +37,7 @@ export function poolOf(list: readonly QueueHandler[]): { readonly queues: PoolQu
       );
     if (unknown !== undefined)
       throw new TypeError(`queue ${name}: unknown option ${unknown}; allowed: handler, weight, types`);
-    const byType = handlers.get(name) ?? new Map<string, Work>();
+    const byType = handlers.get(name) ?? new Map<string, Handler>();
     if (byType.has(EVERY_TYPE) || (byType.size > 0 && types === undefined))
       throw new TypeError(`queue ${name} is listed twice`);
     if (typeof handler !== 'function') throw new TypeError(`queue ${name}: the handler must be a function`);
@@ -47,7 +47,7 @@ export function poolOf(list: readonly QueueHandler[]): { readonly queues: PoolQu
       throw new TypeError(`queue ${name} is listed with two weights`);
     for (const type of types === undefined ? [EVERY_TYPE] : checkedTypes(name, types)) {
       if (byType.has(type)) throw new TypeError(`queue ${name}: the type '${type}' has two handlers`);
-      byType.set(type, handler as Work);
+      byType.set(type, handler as Handler);
     }
     handlers.set(name, byType);
     if (weight !== undefined) weights.set(name, weight);

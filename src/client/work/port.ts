@@ -10,11 +10,16 @@ export type Identity = Pick<
   'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills' | 'partial'
 > & { readonly types?: Readonly<Record<string, readonly string[]>> };
 
+/** `body` is that of `work-checkpoint`. Throws a `CodedError`. */
+export type SendCheckpoint = (body: string, timeoutMs: number) => Promise<void>;
+
 export interface WorkerPort {
   /** Throws a `CodedError`. */
   readonly call: (body: WrittenWorkerCall, timeoutMs: number) => Promise<WrittenWorkerAnswer>;
   /** Throws if the cluster is too old for the option. */
   readonly requireLevel?: (option: string) => Promise<void>;
+  /** Without it, saving a checkpoint fails. */
+  readonly sendCheckpoint?: SendCheckpoint;
   readonly note: (text: string) => void;
   /** For what the user should always see. Default: `note`. */
   readonly warn?: (text: string) => void;
