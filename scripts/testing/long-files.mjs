@@ -5,6 +5,7 @@ export const LONG = {
   cluster: [
     'integration/clock-was-ahead',
     'integration/cluster-audit',
+    'integration/cluster-checkpoints',
     'integration/cluster-forming',
     'integration/cluster-full-disk',
     'integration/cluster-full-disk-results',

@@ -2,7 +2,7 @@
  * Response schemas shared by several resources. The web UI's and the client's types, the OpenAPI document and the
  * reference are derived from the schemas, and tests validate real responses against them.
  */
-import { ERROR_REASONS } from '../base/errors.ts';
+import { ERROR_REASONS, type ErrorReason } from '../base/errors.ts';
 import {
   anything,
   bool,
@@ -48,6 +48,11 @@ export const PROBLEM = object(
   'Problem',
 );
 export type Problem = ValueOf<typeof PROBLEM>;
+
+/** Why a job was rejected. Its type omits the reason that only workers get, so that released programs still compile. */
+export const JOB_PROBLEM = PROBLEM as Shape<
+  Omit<Problem, 'reason'> & { readonly reason?: Exclude<ErrorReason, 'attempt-ended'> }
+>;
 
 export const PAUSE = object(
   {

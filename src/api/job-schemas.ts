@@ -19,7 +19,7 @@ import {
 } from '../base/json/shape.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../jobs/job-fields.ts';
-import { CHANGE, PAUSE, PROBLEM, QUARANTINE, TAKEN } from './common-schemas.ts';
+import { CHANGE, PAUSE, JOB_PROBLEM, QUARANTINE, TAKEN } from './common-schemas.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './runs/schemas.ts';
 
 export const JOB_CONTENTS = object(
@@ -203,7 +203,7 @@ export const PUT_OUTCOME = object(
     outcome: word(['created', 'changed', 'unchanged', 'refused'], 'the outcome for this job'),
     job: optional(as(JOB, 'the stored job')),
     warnings: optional(listOf(text(), 'warnings about the job')),
-    problem: optional(as(PROBLEM, 'why the job was rejected')),
+    problem: optional(as(JOB_PROBLEM, 'why the job was rejected')),
   },
   'PutOutcome',
 );
@@ -352,7 +352,7 @@ export const PLANNED = object(
     next_after: optional(listOf(time(), 'the next scheduled times after the change')),
     zone: optional(text('the time zone of the schedule after the change')),
     warnings: optional(listOf(text(), 'the warnings that saving the job would return')),
-    problem: optional(as(PROBLEM, 'why the job would be rejected')),
+    problem: optional(as(JOB_PROBLEM, 'why the job would be rejected')),
   },
   'PlannedJob',
 );

@@ -50,6 +50,7 @@ export class RequestDraws {
   readonly #joinTokens: string[] = [];
   /** From the last response to a worker. */
   #workerState = { place: null as unknown, executions: [] as unknown[] };
+  readonly #fences = new Map<unknown, unknown>();
   readonly #tokens: string[] = [];
   readonly #sent: ApiRequest[] = [];
   /** Each sequence uses a subset of the features, so that they interact often. */
@@ -106,6 +107,7 @@ export class RequestDraws {
     if (at(response, 'wait_workflow') !== undefined) this.#backfills.push(String(at(response, 'id')));
     if (at(response, 'max_uses') !== undefined) this.#joinTokens.push(String(at(response, 'id')));
     if (!Array.isArray(start)) return;
+    for (const task of start) this.#fences.set(at(task, 'execution'), at(task, 'fence'));
     this.#workerState = {
       place,
       executions: [...this.#workerState.executions, ...start.map((task) => at(task, 'execution'))].slice(-3),
@@ -120,6 +122,7 @@ export class RequestDraws {
       [2, () => this.#read()],
       ['executor' in this.#jobFields ? 12 : 0, () => this.#workerCall()],
       ['executor' in this.#jobFields ? 1 : 0, () => this.#workerHeartbeat()],
+      ['executor' in this.#jobFields ? 4 : 0, () => this.#checkpoint()],
     ];
   }
 
@@ -309,6 +312,12 @@ export class RequestDraws {
       wait: this.#one('0s', '200ms'),
       leaving: chance(this.#random, 0.05),
     });
+  }
+
+  #checkpoint(): ApiRequest {
+    const execution = this.#one(...this.#workerState.executions, `${this.#runId()}-0-1`);
+    const [fence = 1, seq] = [this.#fences.get(execution), this.#one(1, 2, 3, 0)];
+    return post('/v1/work/checkpoint', { execution, fence, seq, checkpoint: this.#one({ row: seq }, null, '') });
   }
 
   #workerHeartbeat(): ApiRequest {

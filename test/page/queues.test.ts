@@ -123,6 +123,25 @@ test('the queue list shows the backlog size, the queue page shows its cause, and
   await untilQueue('backlog', { waiting: 0, delayed: 1 });
 });
 
+test("a run's page shows its checkpoint as text, without rounding its numbers", async () => {
+  await createQueueWithRuns('resumable', [{ payload: 1 }]);
+  const failed = new Promise<string>((resolve) => {
+    const worker = carillon.work('resumable', async (_payload, { run, execution, fence, fail }) => {
+      const checkpoint = `{"row":12345678901234567890,"note":${JSON.stringify(HTML)}}`;
+      const body = `{"execution":"${execution}","fence":${fence},"seq":1,"checkpoint":${checkpoint}}`;
+      await call('POST', '/v1/work/checkpoint', body);
+      resolve(run);
+      fail('down', { retry: false });
+    });
+    workers.push(worker);
+  });
+
+  const tab = await openTab(`jobs/resumable/runs/${await failed}`);
+
+  const figure = tab.getByRole('figure', { name: 'Checkpoint' });
+  await figure.getByText(/"row": 12345678901234567890,\s+"note": "<img src=x/).waitFor();
+});
+
 test('failed runs are grouped by cause, and a group can be retried or discarded after a confirmation', async () => {
   const retried = await failRuns('charge', ['card declined', 'gateway timeout', 'gateway timeout', 'card expired']);
   const tab = await openTab('queues/charge');

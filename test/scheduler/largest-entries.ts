@@ -31,6 +31,7 @@ import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settin
 import { openingIntent } from '../helpers/incidents.ts';
 import { restoredRun, restoreStep } from '../helpers/job-restore.ts';
 import { backfillChange, largestBackfill } from './largest-backfill.ts';
+import { largestSave } from './largest-checkpoint.ts';
 import { fullLedger } from './largest-ledger.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL } from './machine.ts';
 import { settle } from './workflow-graph.ts';
@@ -165,14 +166,7 @@ export const LARGEST: Entries = {
     machine.put({ name: 'job' });
     return commandFor(machine, { type: 'stage-payload', name: 'job', id: 'a', index: 0, data: 'A'.repeat(196_608) });
   },
-  'save-checkpoint': (machine) => {
-    const worker = machine.node('worker', { via: 'n1', tags: { role: 'worker' }, executors: ['worker'] });
-    const uid = machine.put({ executor: 'worker', executorConfig: {}, tags: { role: 'worker' }, targets: 1 });
-    machine.submit({ type: 'run-job', name: 'job' });
-    const run = machine.openRuns(uid)[0]?.id ?? '';
-    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [worker] }] });
-    return commandFor(machine, machine.saveOf(`${run}-0-1`, `"${'A'.repeat(16_382)}"`));
-  },
+  'save-checkpoint': (machine) => commandFor(machine, largestSave(machine)),
   'discard-upload': (machine) => {
     machine.put({ name: 'job' });
     for (let index = 0; index < 28; index += 1)

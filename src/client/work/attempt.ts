@@ -118,7 +118,7 @@ export class Attempt {
     if (this.#checkpoints !== undefined) return this.#checkpoints;
     if (this.#openCheckpoints === undefined) throw new Error('this worker cannot save checkpoints');
     this.#checkpoints = this.#openCheckpoints({ execution: this.execution, fence: this.#fence }, this.#warn);
-    if (this.#isOver || this.hasExpired) this.#checkpoints.close(0);
+    if (this.#isOver || this.hasExpired) void this.#checkpoints.close(0);
     return this.#checkpoints;
   }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
-import { checkpointFixture } from './checkpoint-fixture.ts';
+import { checkpointFixture, DirectWorker } from './checkpoint-fixture.ts';
 
 const SLOW = { slow: true };
 const CURSOR = '{"row":12345678901234567890}';
@@ -140,4 +140,24 @@ test('a checkpoint is deleted with its run, and the attempt of a deleted job can
 
   assert.equal(at((await save(running, 2, '3')).json, 'reason'), 'attempt-ended');
   assert.deepEqual(rows(), []);
+});
+
+test('a checkpoint follows a scheduled run that a clock reset renames', SLOW, async () => {
+  const { take, save, end, ok, call, cluster } = await checkpointFixture({ schedule: '@daily' });
+  const nodes = [cluster.agent, cluster.server];
+  cluster.jump(86_400_000);
+  const early = await take();
+  await save(early, 1, CURSOR);
+  await end(early, { error: 'down' });
+
+  for (const node of nodes) cluster.crash(node);
+  for (const node of nodes) node.skewMs -= 86_400_000;
+  await cluster.resetClock();
+  await cluster.start();
+  await cluster.runFor(20_000);
+
+  const [{ id } = assert.fail()] = (await ok('GET', '/v1/jobs/imports/runs')) as { id: string }[];
+  assert.notEqual(id, early.run);
+  await ok('POST', `/v1/runs/${id}/retry`);
+  assert.equal((await new DirectWorker(call, 'imports', 'b').take()).checkpoint, CURSOR);
 });

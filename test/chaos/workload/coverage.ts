@@ -20,7 +20,8 @@ export const EXEMPT_OPERATIONS: Readonly<Partial<Record<OperationName, string>>>
   'work-socket': LIBRARIES,
   'work-stream': LIBRARIES,
   'work-heartbeat': LIBRARIES,
-  'work-checkpoint': 'the long suite `checkpoints` saves under deploys, kills and failovers',
+  'work-checkpoint':
+    '`integration/cluster-checkpoints` saves under deploys, kills and failovers, as does the simulator',
   restore: 'sent by `carillon restore` for every backup',
   'server-replace': 'sent by the fault `disk-lost`',
   'server-add': MEMBERSHIP,

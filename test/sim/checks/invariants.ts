@@ -37,6 +37,7 @@ import { KeyOrderChecks } from './key-order-checks.ts';
 import { Ledger } from './ledger.ts';
 import type { LostCluster } from './lost-cluster.ts';
 import { OrderChecks } from './order-checks.ts';
+import { CheckpointChecks } from './checkpoint-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
 import { takeWrites } from './row-writes.ts';
@@ -95,6 +96,7 @@ export class Invariants {
   readonly voters = new Voters();
   readonly events = new EventChecks();
   readonly payloads = new PayloadChecks();
+  readonly checkpoints = new CheckpointChecks();
   readonly workflows = new WorkflowChecks();
   /** Null unless this cluster was restored. */
   lost: LostCluster | null = null;

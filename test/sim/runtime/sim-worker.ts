@@ -9,14 +9,16 @@ import type {
   WrittenWorkerCall,
 } from '../../../src/api/workers/definitions.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from '../../../src/api/workers/handlers.ts';
+import { saveCheckpoint } from '../../../src/api/workers/save-checkpoint.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { CodedError } from '../../../src/base/errors.ts';
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
-import type { WorkContext } from '../../../src/client/work/handler.ts';
+import type { HandlerContext } from '../../../src/client/work/handler.ts';
 import type { Heartbeat, LineStream, StreamListener, WorkerPort } from '../../../src/client/work/port.ts';
 import { Worker } from '../../../src/client/worker.ts';
 import { workerNodeId } from '../../../src/node/workers/worker-registry.ts';
+import type { SavedStep } from '../checks/checkpoint-checks.ts';
 import { check } from '../checks/violation.ts';
 import { between, chance, pick } from '../draw.ts';
 import { Thread } from './incarnation.ts';
@@ -45,6 +47,7 @@ const EXPIRY_MS = 90_000;
 /** The probability that a response is lost, in seeds that lose frames. */
 const LOST_SHARE = 0.05;
 const SNOOZED_SHARE = 0.1;
+const SAVING_SHARE = 0.4;
 const STREAMING_SHARE = 0.75;
 /** The fraction of streaming workers that have a heartbeat thread. */
 const HEARTBEAT_SHARE = 0.6;
@@ -95,7 +98,7 @@ export class SimWorker {
       random,
     };
     const port: WorkerPort = {
-      ...{ call: this.#call.bind(this), note: () => {}, clock: this.#clock, id },
+      ...{ call: this.#call.bind(this), sendCheckpoint: this.#save.bind(this), note: () => {}, clock: this.#clock, id },
       ...(hasStreams ? { streams } : {}),
       ...(hasStreams && chance(random, HEARTBEAT_SHARE) ? { heartbeat: this.#startHeartbeat() } : {}),
     };
@@ -211,6 +214,27 @@ export class SimWorker {
     });
   }
 
+  #save(body: string, timeoutMs: number): Promise<void> {
+    const world = this.#world;
+    const { clock, plan, servers } = world;
+    const server = pick(this.#random, servers);
+    return new Promise((resolve, reject) => {
+      this.#clock.after(timeoutMs, () => reject(new CodedError('deadline', 'no response')));
+      const respond = (response: object): void => {
+        if (!(response instanceof CodedError))
+          world.guard(() => world.invariants.checkpoints.acknowledged(JSON.parse(body).checkpoint));
+        if (plan.lossShare > 0 && chance(this.#random, LOST_SHARE)) return;
+        const delayMs = between(this.#random, 0, plan.delayMsMax);
+        this.#clock.after(delayMs, () => (response instanceof CodedError ? reject(response) : resolve()));
+      };
+      clock.after(between(this.#random, 0, plan.delayMsMax), () => {
+        const endpoint = server.workerEndpoint();
+        if (endpoint === undefined) return respond(new CodedError('no-leader', 'connection refused'));
+        endpoint.clock.after(0, () => endpoint.handle(saveCheckpoint, { body: Buffer.from(body) }, respond));
+      });
+    });
+  }
+
   #openStream(listener: StreamListener, followsLeader: boolean): LineStream {
     const world = this.#world;
     const server = (followsLeader ? world.leader : undefined) ?? pick(this.#random, world.servers);
@@ -282,17 +306,28 @@ export class SimWorker {
     };
   }
 
-  async #work(input: unknown, context: WorkContext): Promise<void> {
+  async #work(input: unknown, context: HandlerContext<SavedStep>): Promise<void> {
     const { clock, invariants, plan, trace } = this.#world;
-    const { execution, run, signal } = context;
+    const { execution, run, fence, signal, checkpoint } = context;
+    const own = { execution, fence, input: JSON.stringify(input ?? null).slice(0, 100) };
     trace.add(this.options.name, `starts ${execution}`);
     this.#world.guard(() => {
       invariants.started({ name: this.node, incarnations: 1 }, context, clock.monotonic());
       invariants.payloads.received(run, typeof input === 'string' ? input : '');
+      invariants.checkpoints.started({ ...own, checkpoint });
     });
     const isFailing = chance(this.#random, plan.failedShare);
     const runMs = between(this.#random, 0, randomInteger(this.#random, 1, Math.ceil(plan.runMsMax) + 1));
     const isSnoozing = chance(this.#random, SNOOZED_SHARE);
+    const steps = context.enqueuedAt && chance(this.#random, SAVING_SHARE) ? randomInteger(this.#random, 1, 3) : 0;
+    for (let step = 1; step <= steps; step += 1) {
+      const isAwaited = chance(this.#random, 0.5);
+      // The handler does not wait, so that its duration stays within the plan.
+      this.#clock.after((runMs * (step - 1)) / steps, () => {
+        const saving = context.save({ ...own, step });
+        if (isAwaited) void saving.catch(() => {});
+      });
+    }
     await new Promise<void>((resolve, reject) => {
       // Not an `Error`, whose stack would put the paths of this checkout into the trace's sizes.
       signal.addEventListener('abort', () => reject('aborted'));

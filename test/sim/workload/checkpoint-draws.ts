@@ -1,4 +1,4 @@
-/** Saves from outside the workers: for any running attempt, and with a fence that is never its own. */
+/** Saves with a wrong fence, which no attempt may receive. Valid ones come from `runtime/sim-worker.ts`. */
 import { levelOf } from '../../../src/base/features.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { openRunsOf } from '../checks/active-runs.ts';
@@ -7,7 +7,7 @@ import { drawName } from './job-draws.ts';
 
 export const CHECKPOINT_DRAWS: Pick<IntentDraws, 'save-checkpoint'> = {
   'save-checkpoint': {
-    weight: 0,
+    weight: 1,
     level: levelOf('checkpoints'),
     draw: ({ random, state }) => {
       const uid = state.get(keys.name(drawName(random)))?.uid;
