@@ -60,9 +60,8 @@ export class FakeBackend implements Backend {
   busyItems: ExecutionView[] = [];
   /** If set, submissions return this instead of being applied. */
   answer: Result | Failed | undefined;
-  /** Field overrides for the attempts of manual runs. */
+  /** Field overrides for the attempts of manual runs, and their number of targets. */
   shape: Partial<ExecutionView> = {};
-  /** The number of targets of a manual run. */
   targets = 1;
   /** If set, a wait ends with this failure instead of the finished run. */
   waitAnswer: Failed | 'gone' | undefined;

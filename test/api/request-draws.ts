@@ -10,6 +10,7 @@ import { type FieldGenerators, jobFields, MINUTE_MS, NODES, type Pools, runOptio
 import { at } from './http-transport.ts';
 import { drawScheduleRequest } from './schedule-draws.ts';
 import { AGENT_ID, type ApiRequest, type VirtualCluster } from './virtual-cluster.ts';
+import { WORKER_ID, WorkerDraws } from './worker-draws.ts';
 
 type WeightedGenerator = readonly [weight: number, draw: () => ApiRequest];
 
@@ -37,7 +38,6 @@ const CLOSED_PERIODS = [
   ['mon-sun'],
   [],
 ];
-const WORKER_ID = 'f'.repeat(32);
 const SECRET = 'webhook-secret';
 
 export class RequestDraws {
@@ -48,9 +48,7 @@ export class RequestDraws {
   readonly #batches = ['m1'];
   readonly #backfills = ['0-1-f'];
   readonly #joinTokens: string[] = [];
-  /** From the last response to a worker. */
-  #workerState = { place: null as unknown, executions: [] as unknown[] };
-  readonly #fences = new Map<unknown, unknown>();
+  readonly #worker = new WorkerDraws();
   readonly #tokens: string[] = [];
   readonly #sent: ApiRequest[] = [];
   /** Each sequence uses a subset of the features, so that they interact often. */
@@ -106,12 +104,7 @@ export class RequestDraws {
     if (typeof batch === 'string') this.#batches.push(batch);
     if (at(response, 'wait_workflow') !== undefined) this.#backfills.push(String(at(response, 'id')));
     if (at(response, 'max_uses') !== undefined) this.#joinTokens.push(String(at(response, 'id')));
-    if (!Array.isArray(start)) return;
-    for (const task of start) this.#fences.set(at(task, 'execution'), at(task, 'fence'));
-    this.#workerState = {
-      place,
-      executions: [...this.#workerState.executions, ...start.map((task) => at(task, 'execution'))].slice(-3),
-    };
+    if (Array.isArray(start)) this.#worker.learn(place, start);
   }
 
   #commonDraws(): WeightedGenerator[] {
@@ -121,8 +114,8 @@ export class RequestDraws {
       [5, () => this.#runMany(this.#name(), this.#one(1, 2, 5, 5, 40))],
       [2, () => this.#read()],
       ['executor' in this.#jobFields ? 12 : 0, () => this.#workerCall()],
-      ['executor' in this.#jobFields ? 1 : 0, () => this.#workerHeartbeat()],
-      ['executor' in this.#jobFields ? 4 : 0, () => this.#checkpoint()],
+      ['executor' in this.#jobFields ? 1 : 0, () => this.#worker.heartbeat(this.#random, this.#name())],
+      ['executor' in this.#jobFields ? 4 : 0, () => this.#worker.checkpoint(this.#random, this.#runId())],
     ];
   }
 
@@ -291,7 +284,7 @@ export class RequestDraws {
   }
 
   #workerCall(): ApiRequest {
-    const { place, executions } = this.#workerState;
+    const { place, executions } = this.#worker;
     const reportedAttempts =
       place === null ? [] : [...executions, `${this.#runId()}-0-1`].filter(() => chance(this.#random, 0.6));
     const job = this.#name();
@@ -311,22 +304,6 @@ export class RequestDraws {
       })),
       wait: this.#one('0s', '200ms'),
       leaving: chance(this.#random, 0.05),
-    });
-  }
-
-  #checkpoint(): ApiRequest {
-    const execution = this.#one(...this.#workerState.executions, `${this.#runId()}-0-1`);
-    const [fence = 1, seq] = [this.#fences.get(execution), this.#one(1, 2, 3, 0)];
-    return post('/v1/work/checkpoint', { execution, fence, seq, checkpoint: this.#one({ row: seq }, null, '') });
-  }
-
-  #workerHeartbeat(): ApiRequest {
-    const stall = this.#someFields({ stall: () => '1-0', fence: () => this.#one(0, 1e9), hand_back: () => true });
-    return post('/v1/work/heartbeat', {
-      worker: WORKER_ID,
-      jobs: [this.#name()],
-      place: this.#workerState.place,
-      ...stall,
     });
   }
 

@@ -161,3 +161,17 @@ test('a checkpoint follows a scheduled run that a clock reset renames', SLOW, as
   await ok('POST', `/v1/runs/${id}/retry`);
   assert.equal((await new DirectWorker(call, 'imports', 'b').take()).checkpoint, CURSOR);
 });
+
+test('a request that is repeated to run its failed run again resumes', SLOW, async () => {
+  const { call, take, save, end } = await checkpointFixture();
+  const send = (query: string) =>
+    call('POST', `/v1/jobs/imports/run?wait=false${query}`, { payload: 1 }, { 'Idempotency-Key': 'once' });
+  await send('');
+  const failed = await take();
+  await save(failed, 1, CURSOR);
+  await end(failed, { error: 'down' });
+
+  await send(`&again=${failed.run}`);
+
+  assert.equal((await take()).checkpoint, CURSOR);
+});

@@ -54,6 +54,7 @@ import type { Lineage } from '../workflows/membership.ts';
 import { type Admission, admit, isDeferred } from './admission.ts';
 import { cancelIfPurged } from './apply-queue-purge.ts';
 import { createRun, requestOf } from './apply-runs.ts';
+import { hasSameInput, inheritCheckpoint } from './checkpoints.ts';
 import { deduplicate } from './deduplicate.ts';
 import { ListOrder } from './list-order.ts';
 import { countPurgedRetry, isOpenFailure, markRetried } from './record-repairs.ts';
@@ -118,6 +119,9 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
   if (repeats === 'yes' && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
   const isGone = answer?.type === 'run' && answer.run === again && (work === undefined || hasUnknownRetry(state, work));
   const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats !== 'no' || isGone });
+  const latest = failed && (findRun(state, work?.run ?? failed.id) ?? failed);
+  if (outcome.type === 'run' && !outcome.isRepeated && latest && hasSameInput(latest.change, outcome.run.change))
+    inheritCheckpoint(applying, latest, outcome.run.id);
   if (outcome.type === 'run' && !outcome.isRepeated && isGone) countPurgedRetry(state, row.uid);
   if (outcome.type === 'run' && !outcome.isRepeated && work?.run !== undefined && isOpenFailure(state, work.run)) {
     markRetried(applying, work.run, outcome.run.id, 'supersededBy');
