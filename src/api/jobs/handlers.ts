@@ -3,7 +3,7 @@
 import { levelOf } from '../../base/features.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { hasPauseEnded, PAUSE_REASON_MAX, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
+import { hasPauseEnded, PAUSE_REASON_MAX, readUntil, UNTIL_SYNTAX, type Pause } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
@@ -215,10 +215,19 @@ async function setPause(context: ApiContext, request: ApiRequest, change: PauseC
     { type: 'set-pause', ...change },
     { body: JSON.stringify(request.query) },
   );
-  if (result.type === 'job') return changed(context, request, result.job);
-  const { pauses } = expectResult(result, 'pauses');
+  if (result.type === 'job') return withWarnings(changed(context, request, result.job), shortenedWarnings(result));
+  const { pauses, ...rest } = expectResult(result, 'pauses');
   const nowMs = clusterNow(context);
-  return { status: 200, headers: {}, body: pauses.filter((pause) => !hasPauseEnded(pause, nowMs)).map(writePause) };
+  const body = pauses.filter((pause) => !hasPauseEnded(pause, nowMs)).map(writePause);
+  return withWarnings({ status: 200, headers: {}, body }, shortenedWarnings(rest));
+}
+
+function shortenedWarnings({ shortened }: { readonly shortened?: Pause }): readonly string[] {
+  if (shortened === undefined) return [];
+  const reason = shortened.reason === '' ? '' : ` (${shortened.reason})`;
+  return [
+    `this pause replaces one without an end${reason}, so runs will start when it is over: to prevent that, pause again without until`,
+  ];
 }
 
 /** Requires exactly one of a job name, a label and `all=true`. */

@@ -102,3 +102,17 @@ test('`idle_scheduled=false` lists a scheduled job with `on_pause: hold` only wh
 
   assert.equal(await total('idle_scheduled=false'), 2);
 });
+
+test('a timed pause warns if it replaces an open-ended one of the same job, label or cluster', async () => {
+  const { call } = await setup();
+
+  for (const url of ['/v1/jobs/sync/pause?', '/v1/pause?metadata[team]=a&', '/v1/pause?all=true&']) {
+    const warnings: unknown[] = [];
+    for (const query of ['reason=first', 'reason=bad%20data', 'until=2m', 'until=1m', 'reason=again'])
+      warnings.push((await call('POST', url + query)).headers['carillon-warning']);
+
+    assert.match(String(warnings[2]), /replaces one without an end \(bad data\).*pause again without until/);
+    assert.deepEqual(warnings.toSpliced(2, 1), Array(4).fill(undefined), url);
+    assert.equal(at((await call('GET', '/v1/jobs/sync?consistent=true')).json, 'paused.until'), null);
+  }
+});

@@ -400,7 +400,8 @@ export interface Refusal {
 
 /** The result of a submission, remembered under its request id for ten minutes of cluster time. */
 export type Result =
-  | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean }
+  /** `shortened`: the open-ended pause to which the request has given an end. A repeated request does not get it. */
+  | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean; readonly shortened?: Pause }
   /** In request order. */
   | { readonly type: 'jobs'; readonly jobs: readonly JobResult[] }
   /** `isRepeated`: an earlier request with the same request id or key created the run. */
@@ -409,7 +410,7 @@ export type Result =
   | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }
   | { readonly type: 'node'; readonly node: string; readonly name: string }
-  | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[] }
+  | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[]; readonly shortened?: Pause }
   | { readonly type: 'limits'; readonly limits: readonly SharedLimit[] }
   | BackfillChange
   | { readonly type: 'record' }

@@ -76,19 +76,29 @@ export function setPause(applying: ApplyContext, command: PauseChange): Applied 
   const others = state.pauses.filter(
     (shared) => !isTarget(shared) && !hasPauseEnded(shared, loggedMs - ENDED_RETENTION_MS),
   );
-  const changed = updatedPause(applying, state.pauses.find(isTarget) ?? null, pause);
+  const before = state.pauses.find(isTarget) ?? null;
+  const changed = updatedPause(applying, before, pause);
   if (changed !== null && others.length >= SHARED_MAX)
     return refused('overloaded', `there are ${SHARED_MAX} pauses by label already: end one first`);
   state.meta = { ...state.meta, pauses: changed === null ? others : [...others, { ...changed, label }] };
-  return { result: { type: 'pauses', pauses: state.pauses }, answer: { type: 'pauses' } };
+  return {
+    result: { type: 'pauses', pauses: state.pauses, ...shortenedBy(pause, before) },
+    answer: { type: 'pauses' },
+  };
 }
 
 function pauseJob(applying: ApplyContext, name: string, pause: PauseChange['pause']): Applied {
   const { state } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
-  patchStatus(state, row.uid, { paused: updatedPause(applying, statusRow(state, row.uid).paused, pause) });
-  return appliedToJob(state, row);
+  const { paused: before } = statusRow(state, row.uid);
+  patchStatus(state, row.uid, { paused: updatedPause(applying, before, pause) });
+  const applied = appliedToJob(state, row);
+  return { ...applied, result: { ...applied.result, ...shortenedBy(pause, before) } };
+}
+
+function shortenedBy(wanted: PauseChange['pause'], before: Pause | null): { readonly shortened?: Pause } {
+  return before?.untilMs === null && wanted !== null && wanted.untilMs !== null ? { shortened: before } : {};
 }
 
 /** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
