@@ -13,6 +13,7 @@ import { RESTORED } from '../scheduler/state/model/meta-fields.ts';
 import type { StateSource } from '../scheduler/state/model/reader.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
+import { expiryStartOf } from '../scheduler/state/model/run-expiry.ts';
 import { listingsOfRun } from '../scheduler/state/model/run-index.ts';
 import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
@@ -133,7 +134,15 @@ function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
   if (!isRequested || waitsOn(run, 'overlap')) return { ...request, ...INTERRUPTED };
   const holder = key === undefined ? undefined : state.get(keys.key(uid, hashKey(key)));
   const reservedMs = holder?.run === own ? reservedUntilMs(holder, state.meta.loggedMs) : 0;
-  return { ...request, phase: run.phase === 'delayed' ? 'delayed' : 'waiting', ...(reservedMs > 0 && { reservedMs }) };
+  const phase = run.phase === 'delayed' ? 'delayed' : 'waiting';
+  return { ...request, ...expiryFields(run), phase, ...(reservedMs > 0 && { reservedMs }) };
+}
+
+/** The restored run has no attempts and is new, but it expires when the original would have, or not at all. */
+function expiryFields(run: RunRow): Pick<RestoredRun, 'options' | 'expiryFromMs'> {
+  const { startWithinMs, ...options } = run.options ?? {};
+  if (startWithinMs === undefined) return {};
+  return run.hasStarted === true ? { options } : { expiryFromMs: expiryStartOf(run) };
 }
 
 function lastAttempt(state: BackupState, run: RunRow): Pick<RestoredRun, 'attempt'> {

@@ -16,7 +16,8 @@ export const LIMITS = {
     "retries": {"allowed":"a whole number from 0 to 1000","pattern":"[0-9]+","range":[0,1000]},
     "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096},
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
-    "retry": {"allowed":"an object"}
+    "retry": {"allowed":"an object"},
+    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[1,316224000000]}
   },
   "job": {
     "id": {},
@@ -144,6 +145,7 @@ export const LIMITS = {
     "retries": {"allowed":"a whole number from 0 to 1000","pattern":"[0-9]+","range":[0,1000]},
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
+    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[1,316224000000]},
     "inherit": {},
     "next": {},
     "zone": {}

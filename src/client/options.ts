@@ -34,6 +34,8 @@ export interface RunOptions {
   readonly retries?: number | undefined;
   /** Each part replaces that part of the job's `retry`. */
   readonly retry?: RetryOptions | undefined;
+  /** The run expires if its first attempt has not started this long after it fell due. */
+  readonly start_within?: Duration | undefined;
   /** Metadata for the handler, such as a tenant or trace ID. */
   readonly headers?: Labels;
   /** The type of work, such as `thumbnail`. A worker that declares types gets only runs of those types. */

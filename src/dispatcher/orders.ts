@@ -26,6 +26,7 @@ import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
+import { expiryOf } from '../scheduler/state/model/run-expiry.ts';
 import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
@@ -46,6 +47,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const stored = change && orderedPayload(wanted, change);
   const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const config = wanted.executor === 'http' ? httpConfigFor(knownLevelOf(state, row.node), options) : options;
+  const expiryMs = expiryOf(run);
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
   const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
@@ -89,7 +91,8 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
     session: row.session,
     notBeforeMs: 0,
-    startByMs: startByMsOf(row),
+    startByMs: startByMsOf(row, expiryMs),
+    ...(expiryMs === undefined ? {} : { expires: true }),
   };
 }
 
@@ -118,8 +121,8 @@ function httpConfigFor(knownLevel: number, config: ExecutorConfig): ExecutorConf
   return { ...config, expectCode: expandStatusClasses(expectCode) };
 }
 
-export function startByMsOf({ startByMs, assignedMs }: ExecutionRow): number {
-  return Math.max(startByMs, assignedMs + START_WINDOW_MS_MIN);
+export function startByMsOf({ startByMs, assignedMs }: ExecutionRow, expiryMs = startByMs): number {
+  return Math.max(Math.min(startByMs, expiryMs), assignedMs + START_WINDOW_MS_MIN);
 }
 
 export function itemWithPayload(state: State, execution: string): ExecuteItem | undefined {

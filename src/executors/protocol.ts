@@ -31,6 +31,8 @@ export interface ExecuteItem
   readonly notBeforeMs: number;
   /** Cluster time after which the attempt must not start. */
   readonly startByMs: number;
+  /** The run has its own `start_within`, so the attempt must also have reached its worker by then. */
+  readonly expires?: true;
   /** Further orders that are otherwise like this one. Sent only to workers whose server supports feature level 12. */
   readonly alike?: readonly AlikeOrder[];
 }

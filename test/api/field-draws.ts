@@ -77,6 +77,7 @@ export function runOptions({ random, id, duration, time }: Pools): FieldGenerato
     payload: () => one('a', 'b'),
     attempt_timeout: () => duration(),
     retries: () => one(0, 2),
+    start_within: () => duration(),
     retry: () => one({ on: ['lost'] }, { delay: duration(), jitter: 1 }, {}),
     type: () => one('x', 'x', id()),
     headers: () => ({ [pick(random, ['tenant', 'constructor', 'traceparent'])]: id() }),

@@ -191,6 +191,20 @@ test('version history too large for one Raft log entry survives backup and resto
   await roundTrip(cluster, ['job', 'version', 'record', 'audit']);
 });
 
+test('the policies of a job, a run and a queue schedule survive backup and restore', async () => {
+  const { cluster, callOk } = await startCluster();
+  const policies = { retry: { on: ['lost'], jitter: 0 }, start_within: '1h' };
+  await callOk('PUT', 'queues/q', { ...QUEUE, retry: { jitter: 0.5 } });
+  await callOk('PUT', 'queues/q/schedules', { schedules: [{ key: 'k', schedule: '@yearly', ...policies }] });
+  await callOk('POST', 'jobs/q/run?wait=false', policies);
+
+  const rows = [...(await roundTrip(cluster, ['job', 'run', 'schedule'])).values()];
+
+  const options = { retry: { on: ['lost'], jitter: 0 }, startWithinMs: 3_600_000 };
+  assert.deepEqual(rows.find((row) => row.type === 'run')?.options, options);
+  assert.deepEqual(rows.find((row) => row.type === 'schedule')?.terms, options);
+});
+
 test('a stored payload with a __proto__ key survives backup and restore as plain data', async () => {
   const { cluster, callOk } = await startCluster();
   const input = '{"__proto__":{"isAdmin":true}}';

@@ -51,6 +51,8 @@ export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: 
   ['queue-schedules', 'queue schedule mail plain --schedule @yearly', /is created/],
   ['run-policies', 'queue enqueue mail --retry on=lost --delay 1h', /^\S+\n$/],
   ['run-policies', 'queue schedule mail spread --schedule @yearly --retry jitter=0.5', /is created/],
+  ['run-policies', 'queue enqueue mail --start-within 1m --delay 1h', /^\S+\n$/],
+  ['run-policies', 'queue schedule mail fresh --schedule @yearly --start-within 1m', /is created/],
   ['run-repairs', 'run now --job mail --delayed', /no matching delayed/],
   ['run-search', 'run count --job mail', /^0\n/],
   ['run-types', 'queue schedule mail typed --schedule @yearly --type digest', /is created/],
@@ -105,6 +107,16 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
       operation: 'job-restore',
       name: 'mail',
       body: JSON.stringify({ restore: restoreStep('1-0', { runs: [restoredRun({ isSettled: true })] }) }),
+    },
+  ],
+  [
+    'run-policies',
+    {
+      operation: 'work',
+      body: JSON.stringify({
+        ...{ worker: 'e'.repeat(32), jobs: ['mail'], place: 'none', wait: '0s', leaving: true },
+        runs: [{ execution: '0-1-s1-0-1', ended: true, error: 'busy', retry: '1m', exact: true }],
+      }),
     },
   ],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],

@@ -3,7 +3,8 @@ import { CodedError } from '../../base/errors.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
 import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
-import type { JobView } from '../../scheduler/state/model/views.ts';
+import { EXPIRED } from '../../scheduler/state/model/run-expiry.ts';
+import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
@@ -31,7 +32,10 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
     throw new CodedError('invalid', 'only finished runs can be retried, but state includes an unfinished state');
   const page = await backend.runs.list(filter);
   if (page === undefined) throw unknownJob(filter.job ?? '');
-  const listed = page.items.map(({ run }) => run).filter(({ isDiscarded }) => isDiscarded !== true);
+  // An expired run is retried only if the caller has asked for its state.
+  const isWanted = ({ isDiscarded, reason }: RunView): boolean =>
+    isDiscarded !== true && (reason !== EXPIRED || request.query['state'] !== undefined);
+  const listed = page.items.map(({ run }) => run).filter(isWanted);
   const review = await startReview(context, request);
   await review.add(listed.map(({ id }) => id).reverse(), 'write');
   // The runs themselves record their retries, so the request needs no id to be idempotent.

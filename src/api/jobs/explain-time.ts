@@ -14,7 +14,7 @@ import {
   PARENT_STATUS_SUFFIXES,
 } from '../../jobs/runs/describe-outcome.ts';
 import { rangesClause, streamWarningsClause } from '../../jobs/runs/describe-ranges.ts';
-import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import { describeMiss, describeMissedRun, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeExpiredRetry, describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { parseSchedule } from '../../jobs/schedule/schedule.ts';
@@ -270,6 +270,10 @@ function describeOutcome(
     case 'missed':
       if (reason === 'paused' && paused && paused.sinceMs <= atMs && !hasPauseEnded(paused, atMs))
         return `it did not run: ${pauseText(subject, paused)}`;
+      if (reason === 'expired' && subject.scheduleKey !== undefined)
+        return run === null
+          ? `it did not run: ${FIRE_WORDS.expired}, or its run expired (start_within)`
+          : runText(job, run, lacking);
       return `it did not run: ${describeMiss(reason, lacking)}`;
     case 'open':
     case 'ran':
@@ -293,7 +297,7 @@ function movedText({ calendars, onClosed }: Job): string {
 
 function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
   const { run, executions } = found;
-  if (run.state === 'missed') return `it did not run: ${describeMiss(run.reason, lacking)}`;
+  if (run.state === 'missed') return `it did not run: ${describeMissedRun(run.reason, lacking)}`;
   if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was cancelled before it started';
   if (isFinished(run.state))
     return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}${describeExpiredRetry(run)}`;

@@ -5,6 +5,7 @@ import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { isSuperseded } from '../../scheduler/state/model/owed-work.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow } from '../../scheduler/state/model/rows.ts';
+import { hasExpired } from '../../scheduler/state/model/run-expiry.ts';
 import { historyOf, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
@@ -170,7 +171,7 @@ async function failedRuns(
       sum.isLasting = isFailure && run.isStopped !== true && !isMarkedDone(reader, run);
     }
     // Missed scheduled runs are counted by `missedTimes`.
-    const isMissed = run.phase === 'missed' && fireTimeOf(run) === null;
+    const isMissed = run.phase === 'missed' && fireTimeOf(run) === null && !hasExpired(run);
     if (!isFailure && !isMissed) continue;
     sum.newest ??= run;
     if ((run.retriedAs ?? run.isDiscarded) !== undefined || isSuperseded(reader, run)) sum.repaired += 1;

@@ -47,6 +47,7 @@ export const RUN_TERMS = {
   retries: optional(integer(ENQUEUE_OPTIONS.retries.meaning)),
   type: optional(text(ENQUEUE_OPTIONS.type.meaning)),
   retry: optional(as(retryParts.shape, ENQUEUE_OPTIONS.retry.meaning)),
+  start_within: optional(text(ENQUEUE_OPTIONS.startWithinMs.meaning)),
 };
 
 export const INHERIT_MEANING =

@@ -67,7 +67,7 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
 }
 
 async function writeQueue(
-  { job: { job, paused, hold }, figures, oldest, flow, workers }: QueueView,
+  { job: { job, paused, hold }, figures, status, oldest, flow, workers }: QueueView,
   explainer: RunExplainer,
   nowMs: number,
 ): Promise<Readonly<Record<string, JsonOut>>> {
@@ -82,6 +82,7 @@ async function writeQueue(
   return {
     ...{ name: job.name, displayname: job.displayName, executor: job.executor },
     ...{ waiting, delayed, retrying, running, failed },
+    ...(status.expiredRuns > 0 && { expired: status.expiredRuns }),
     demand: isHeld ? 0 : waiting,
     max_backlog: job.maxBacklog ?? null,
     waiting_since: writeInstantOrNull(oldest?.waitingSinceMs ?? null),

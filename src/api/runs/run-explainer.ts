@@ -9,7 +9,12 @@ import { rateAllows, writeRate } from '../../jobs/placement/rate-limit.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { type Blocker, shortageBlocker } from '../../jobs/runs/blockers.ts';
 import { describeEnding, describeReason } from '../../jobs/runs/describe-outcome.ts';
-import { describeMiss, describeWait, type ExhaustedLimit, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import {
+  describeMissedRun,
+  describeWait,
+  type ExhaustedLimit,
+  type WaitContext,
+} from '../../jobs/runs/describe-wait.ts';
 import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { describeExpiredRetry, describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
@@ -51,7 +56,7 @@ export class RunExplainer {
     if (reason === 'overlap' && this.#blocker(run) === 'rate') return KEY_RATE;
     if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
     if (state === 'pending') return `waits ${describeWait(reason, await this.lacking(run))}`;
-    if (state === 'missed') return describeMiss(reason, await this.lacking(run));
+    if (state === 'missed') return describeMissedRun(reason, await this.lacking(run));
     if (state === 'succeeded' || state === 'running') return '';
     if (telling === undefined) return describeReason(reason);
     if (run.hasExpiredRetry === true) return `${endingOf(telling)}${describeExpiredRetry(run)}`;

@@ -39,6 +39,7 @@ const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number, clusterM
     { labels: { reason: 'limit' }, value: status.droppedFailures },
     { labels: { reason: 'age' }, value: status.expiredFailures },
   ],
+  carillon_queue_expired_total: ({ status }) => only(status.expiredRuns),
   carillon_queue_dropped_results_total: ({ status }) => only(status.droppedResults),
   carillon_queue_evicted_payloads_total: ({ status }) => [
     { labels: { outcome: 'failed' }, value: status.evictedFailedPayloads },

@@ -242,6 +242,14 @@ export class RemoteRuns {
       if (!isDelivered(run) && !exceptJobs.includes(run.task?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
+  /** Refuses the attempt unless a response has carried it by then. */
+  deliverWithin(execution: string, withinMs: number): void {
+    const run = this.#runs.get(execution);
+    // A worker that takes longer is away, which refuses its tasks anyway.
+    if (run === undefined || withinMs > 2 * WORKER_TIMEOUT_MS) return;
+    run.timers.push(this.#clock.after(withinMs, () => isDelivered(run) || this.#end(execution, UNDELIVERED)));
+  }
+
   /** Refuses the tasks that a stalled worker has not read, and loses the others if it hands them back. */
   reclaim({ fence, handsBack }: StallReport): void {
     for (const [execution, run] of [...this.#runs].toReversed())

@@ -75,6 +75,12 @@ export function describeMiss(reason: string, context: WaitContext): string {
   return `${describeReason(reason)}${describeNodeShortage(context)}`;
 }
 
+/** Like `describeMiss`, for a run. Of a scheduled time, `expired` means that the schedule had ended. */
+export function describeMissedRun(reason: string, context: WaitContext): string {
+  if (reason !== 'expired') return describeMiss(reason, context);
+  return 'it expired: its first attempt did not start within its own start_within';
+}
+
 /** Returns a suffix that explains why no node was available, or ''. */
 export function describeNodeShortage(context: WaitContext): string {
   if (context.lack === undefined) return '';

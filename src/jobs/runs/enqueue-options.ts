@@ -115,6 +115,14 @@ export const ENQUEUE_OPTIONS = {
     meaning:
       'retry policy: each of `delay`, `factor`, `max_delay`, `jitter`, `on` and `node` replaces that part of the `retry` of the job',
   },
+  startWithinMs: {
+    json: 'start_within',
+    kind: { type: 'duration', isPositive: true },
+    isKept: true,
+    feature: 'run-policies',
+    meaning:
+      'the run expires if its first attempt has not started this long after it fell due. It is then `missed`, and is not kept as a failure',
+  },
 } as const satisfies Readonly<Record<string, EnqueueOption>>;
 
 type Table = typeof ENQUEUE_OPTIONS;

@@ -150,7 +150,7 @@ export class WorkerOrders {
       else if (refusal !== null) this.#refuse(order, refusal);
       else if (runs.size >= slots && nowMs - order.sinceMs >= SLOT_WAIT_MS) this.#refuse(order, 'no-slot');
       else if (runs.size + reserved >= slots || !session.mayStart(nowMs)) continue;
-      else if (this.#preparePayload(order.item) && reserved === 0) this.#start(order, prepared, wallMs);
+      else if (this.#preparePayload(order.item) && reserved === 0) this.#start(order, prepared, wallMs, clusterMs);
       else reserved += 1;
     }
   }
@@ -185,13 +185,19 @@ export class WorkerOrders {
     return this.#services.options.unpacker?.prepare(payload, () => this.#holder.onChange()) ?? true;
   }
 
-  #start(order: Order, prepared: Map<ExecuteItem, StartAttempt | string>, startedAtMs: number): void {
+  #start(
+    order: Order,
+    prepared: Map<ExecuteItem, StartAttempt | string>,
+    startedAtMs: number,
+    clusterMs: number,
+  ): void {
     const { execution, item } = order;
     const start = prepared.get(item) ?? this.#prepare(item);
     prepared.set(item, start);
     this.#waiting.delete(execution);
     if (typeof start === 'string') this.#onFinished(order, unrunnableFinish(execution, start, startedAtMs));
     else start(order, (ending) => this.#onEnded(order, startedAtMs, ending));
+    if (item.expires === true) this.#holder.runs.deliverWithin(execution, order.startByMs - clusterMs);
   }
 
   #prepare(item: ExecuteItem): StartAttempt | string {

@@ -103,6 +103,7 @@ export class Report {
 
   #logEnd({ run, job, state, reason }: Extract<StateEvent, { type: 'run-ended' }>): void {
     if (state === 'succeeded') return this.#options.log.debug('run succeeded', { job, run });
+    if (reason === 'expired') return this.#options.log.info('run expired', { job, run });
     if (state !== 'missed') return this.#options.log.info(`run ${state}`, { job, run });
     // Missed scheduled runs and child runs are logged by `#logFire` instead.
     const cause = causeOfRun(run);

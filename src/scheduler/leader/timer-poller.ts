@@ -41,6 +41,7 @@ const ADDS_WORK: Readonly<Record<TimerKind, boolean>> = {
   // Unless it starts a follow-up.
   batch: false,
   jump: false,
+  expiry: false,
   'key-release': false,
   retention: false,
   'workflow-retention': false,

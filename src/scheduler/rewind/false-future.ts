@@ -10,7 +10,8 @@ const setOf = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/)
 const TIMESTAMPS = setOf(`anchorMs applyFailedMs assignedMs atMs calledMs closedMs createdMs cursorMs delayFromMs
   droppedUntilMs endedMs exitCodesSinceMs failuresSinceMs finishedMs firstMs forMs fullSinceMs joinedMs lastErrorMs
   lastMs lastSeenMs lastSuccessMs linedUpMs logicalMs modifiedMs natsProblemMs needsSinceMs openedMs recordedMs
-  renewedMs resumedMs revokedMs sinceMs startedMs triedMs changedMs goneMs toldMs acknowledgedUntilMs backupMs`);
+  renewedMs resumedMs revokedMs sinceMs startedMs triedMs changedMs goneMs toldMs acknowledgedUntilMs backupMs
+  expiryFromMs`);
 /** The times of timers whose handlers work out what is due, and set the timer again. */
 const RECHECKS = setOf('deadlineMs retentionMs timerMs');
 const RUN_REFERENCES = setOf('execution id queued retriedAs run runs supersededBy turns');

@@ -11,6 +11,7 @@ import { COMMAND_ITEMS_MAX, type Command } from './model/command.ts';
 import { missedUntilMs, RESTORED } from './model/meta-fields.ts';
 import { shiftOf } from './model/pending-jump.ts';
 import { keys } from './model/row-keys.ts';
+import { expiryOf, expiryStartOf } from './model/run-expiry.ts';
 import { parseWaitId, partsOfTimer, timerEntry } from './model/run-index.ts';
 import { findRun } from './model/run-lookup.ts';
 import { isBackoff, type RunRow } from './model/run-row.ts';
@@ -21,7 +22,7 @@ import { findWait, setWait } from './queue/job-queue.ts';
 import { onSweepTimer, onTurnTimer } from './queue/key-turns.ts';
 import { onKeyTimer } from './queue/run-keys.ts';
 import { admit } from './runs/admission.ts';
-import { endRun } from './runs/apply-ends.ts';
+import { endRun, expireIfStale } from './runs/apply-ends.ts';
 import { cancelIfPurged } from './runs/apply-queue-purge.ts';
 import { followAdmission } from './runs/apply-runs.ts';
 import { startFollowUp } from './runs/follow-ups.ts';
@@ -48,6 +49,7 @@ const HANDLERS: Readonly<Record<TimerKind, (applying: ApplyContext, id: string, 
   triggers: onTriggerTimer,
   join: onJoinTimer,
   jump: onJumpTimer,
+  expiry: onExpiryTimer,
 };
 
 /** These concern several jobs, so they fire during a quarantine too. */
@@ -81,8 +83,17 @@ function endDelay(applying: ApplyContext, id: string): void {
     return void applying.events.push({ type: 'later', id, atMs: beginsMs });
   // The cluster that made the backup may have run it.
   if (beginsMs <= missedUntilMs(state.meta)) return endRun(applying, run, 'missed', RESTORED);
-  const due = run.line === undefined ? run : { ...run, linedUpMs: beginsMs };
+  if (expireIfStale(applying, run)) return;
+  // Admission may delay it again, which must not put off its expiry.
+  const timed = expiryOf(run) === undefined ? run : { ...run, expiryFromMs: expiryStartOf(run) };
+  const due = run.line === undefined ? timed : { ...timed, linedUpMs: beginsMs };
   followAdmission(applying, row, due, admit(applying, row, due, { isAccepted: true }));
+}
+
+function onExpiryTimer(applying: ApplyContext, timer: string): void {
+  const [uid, key] = partsOfTimerId(timer);
+  const run = jobRow(applying.state, uid) && settleDelay(applying, `${uid}-${key}`);
+  if (run !== undefined && !cancelIfPurged(applying, run)) expireIfStale(applying, run);
 }
 
 function onJumpTimer(applying: ApplyContext, timer: string): void {

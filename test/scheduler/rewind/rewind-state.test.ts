@@ -3,6 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { rewindState } from '../../../src/scheduler/rewind/rewind-state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { NEVER_MS } from '../../../src/scheduler/state/model/rows.ts';
+import { kindOfTimer } from '../../../src/scheduler/state/model/timer-kinds.ts';
 import { restoreStep } from '../../helpers/job-restore.ts';
 import { test } from '../../helpers/slow.ts';
 import { allRows, busyState } from '../invariants/busy-state.ts';
@@ -102,6 +103,24 @@ test('times that ran early run again, whatever became of their runs, and earlier
   assert.deepEqual(fires, [[NOON_MS + 2 * MINUTE_MS, 2, 'ran']]);
   assert.equal(runs(), 8 * jobs.length);
   checkRows(allRows(machine));
+});
+
+test('a run from the false future expires by the corrected clock', async () => {
+  const machine = new Machine();
+  machine.put({ executor: 'worker', executorConfig: {} });
+  machine.nowMs += YEAR_MS;
+  for (const delayMs of [0, 1, 10 * MINUTE_MS])
+    machine.submit({ type: 'run-job', name: 'job', terms: { delayMs, startWithinMs: MINUTE_MS } });
+  machine.nowMs += 1;
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.dueTimerIds() });
+
+  await rewind(machine, NOON_MS);
+
+  const expiries = machine.timers().filter(([id]) => kindOfTimer(id) === 'expiry');
+  assert.deepEqual(
+    expiries.map(([, atMs]) => atMs - NOON_MS),
+    [MINUTE_MS, MINUTE_MS, 11 * MINUTE_MS - 1],
+  );
 });
 
 test('a token keeps its expiry, or its lifetime if it was created in the false future', async () => {

@@ -111,12 +111,12 @@ export class AfterChecks {
     return { job: this.#ledger.jobOf(event.uid)?.name ?? '', state: 'missed' };
   }
 
-  /** Neither a stopped run nor a run with another command has done the job's work. */
-  #countsForChildren(state: State, { run, finished, rows }: RunEnded): boolean {
+  /** Neither a stopped or expired run nor a run with another command has done the job's work. */
+  #countsForChildren(state: State, { run, reason, finished, rows }: RunEnded): boolean {
     const row = state.get(keys.run(...partsOfRun(run)));
     const { change, stoppedBy } = row ?? (finished ?? rows)?.run ?? {};
     const isStopped = this.#stopped.delete(run) || row?.isStopped === true || stoppedBy !== undefined;
-    return !isStopped && change?.executorConfig?.['command'] === undefined;
+    return !isStopped && reason !== 'expired' && change?.executorConfig?.['command'] === undefined;
   }
 
   #recordParentOutcome(uid: string, job: Job, { job: parent, state: outcome }: ParentOutcome, forMs = Infinity): void {

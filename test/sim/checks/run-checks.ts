@@ -31,7 +31,12 @@ export class RunChecks {
     if (event.type !== 'run-ended') return;
     const { run, state: runState } = event;
     // The job's schedule may have changed.
-    const untilMs = Math.min(this.#deadlinesMs.get(run) ?? 0, this.#deadlineOf(run));
+    const deadlineMs = Math.min(this.#deadlinesMs.get(run) ?? 0, this.#deadlineOf(run));
+    // Retention may have removed the row already.
+    const { createdMs = 0, scheduledAtMs = null, options = { startWithinMs: 0 } } = state.get(keys.runById(run)) ?? {};
+    const expiryMs =
+      Math.min(createdMs, scheduledAtMs ?? createdMs) + (options.startWithinMs ?? Number.POSITIVE_INFINITY);
+    const untilMs = event.reason === 'expired' ? expiryMs : deadlineMs;
     this.#deadlinesMs.delete(run);
     check(
       runState !== 'missed' || state.meta.loggedMs >= untilMs,

@@ -8,6 +8,7 @@ import { CAUSE } from '../../../src/jobs/run.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { hasExpired } from '../../../src/scheduler/state/model/run-expiry.ts';
 import { hasEnded, type RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { isOutdated, isOverruled } from '../../../src/scheduler/state/model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
@@ -178,7 +179,7 @@ export class WorkflowChecks {
   }
 
   #recordRun(state: State, row: RunRow): void {
-    const isVoid = row.isStopped === true || row.change?.executorConfig?.['command'] !== undefined;
+    const isVoid = row.isStopped === true || hasExpired(row) || row.change?.executorConfig?.['command'] !== undefined;
     if (row.workflow === undefined) return isVoid ? undefined : this.#checkHasNoChildren(state, row);
     const workflow = this.#find(row.workflow.id);
     if (workflow === undefined) return;

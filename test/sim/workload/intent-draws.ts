@@ -393,6 +393,7 @@ const ENQUEUE_OPTIONS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw
     timeoutMs: { draw: ({ random }) => randomInteger(random, 100, 60_000) },
     retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
     type: { level: 17, draw: ({ random }) => pick(random, ['resize', 'mail:send']) },
+    startWithinMs: { level: 17, draw: ({ random }) => randomInteger(random, 1, pick(random, [500, 20_000])) },
     retry: {
       level: 17,
       draw: ({ random }) =>

@@ -8,6 +8,7 @@ import { levelOf } from '../../../base/features.ts';
 import type { RunPhase } from '../../../jobs/run.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
+import { hasExpired } from '../../../scheduler/state/model/run-expiry.ts';
 import type { JobView, ListedRun } from '../../../scheduler/state/model/views.ts';
 import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { droppedFailures } from '../../failures/replay-runs.ts';
@@ -62,6 +63,7 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
   // Retrying a tenant's finished runs must not bring back the flood that was just cancelled.
   const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));
+  const sparesExpired = action === 'retry' && !/missed/i.test(String(request.query['phase']));
   const owedOnly = given.selector.owedOnly?.concat(sparesCancelled ? 'cancelled' : []);
   const phases = (given.selector.phases ?? DEFAULT_PHASES[action]).filter(
     (phase) => owedOnly !== undefined || !(sparesCancelled && phase === 'cancelled'),
@@ -80,6 +82,7 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
       isByDueTime: action === 'now',
       visit(match) {
         const { reader, row } = match;
+        if (sparesExpired && hasExpired(row)) return true;
         const isKept = action === 'discard' && keptFailureOf(reader, row) !== undefined;
         if (!appliesTo(action, row, isKept) && !(includesOwed && isOwed(reader, row))) return true;
         if (sample.length < SAMPLE_MAX) sample.push(listedMatch(match, context.clock.now()));

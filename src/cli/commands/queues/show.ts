@@ -29,6 +29,7 @@ function queueText(queue: WholeQueue, nowMs: number, where: string): string {
     running: queue.running,
     retrying: queue.retrying,
     failed: queue.failed === 0 ? 0 : `${queue.failed} (see carillon queue failures ${queue.name}${where})`,
+    expired: queue.expired,
     schedules: queue.schedules ? `${queue.schedules} (see carillon queue schedules ${queue.name}${where})` : undefined,
     'max backlog': backlogMax ?? undefined,
     oldest: queue.waiting_since === null ? undefined : relativeTime(queue.waiting_since, nowMs),

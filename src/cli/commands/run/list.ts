@@ -166,7 +166,7 @@ function stateOf({ outcome, reason, progress }: Execution): string {
   return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
 }
 
-function optionLines({ type, headers, attempt_timeout: timeout, retries, retry }: WholeRun): string {
+function optionLines({ type, headers, attempt_timeout: timeout, retries, retry, start_within }: WholeRun): string {
   const policy =
     retry &&
     Object.entries(retry)
@@ -178,6 +178,7 @@ function optionLines({ type, headers, attempt_timeout: timeout, retries, retry }
     'attempt timeout': timeout,
     retries,
     retry: policy,
+    'start within': start_within,
   };
   return Object.entries(options)
     .map(([name, value]) => (value === undefined ? '' : `${name} ${cellText(value)}\n`))

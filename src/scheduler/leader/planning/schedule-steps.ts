@@ -10,6 +10,7 @@ import { zoneOf } from '../../../jobs/schedule/schedule-check.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { currentVersions } from '../../state/cluster/records.ts';
 import type { State } from '../../state/core/state.ts';
+import { hasFeature } from '../../state/model/feature-level.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { JobRow } from '../../state/model/rows.ts';
 import { findSchedule, scheduleSummary } from '../../state/model/schedule-lookup.ts';
@@ -139,7 +140,9 @@ function linksUntil(
     if (fire.plan !== 'run') return fire.reason === 'no-target' ? { ...fire, reason: 'shed' } : fire;
     const beginsMs = fire.firstMs + delayMs(job, { ...source, cursorMs: fire.firstMs - 1 });
     const offset = utcOffsetOf(schedules, state, { uid, zone: row.zone }, fire.firstMs);
-    return Object.assign(beginsMs > nowMs ? { beginsMs } : {}, fire, offset);
+    // A run's `start_within` counts from the end of its jitter, even if that has passed.
+    const isNeeded = beginsMs > nowMs || (beginsMs > fire.firstMs && hasFeature(state, 'run-policies'));
+    return Object.assign(isNeeded ? { beginsMs } : {}, fire, offset);
   });
   const leftMs = nextInstant(source.schedule, source.context, links.at(-1)?.lastMs ?? source.cursorMs);
   return { links, restMs: leftMs !== null && leftMs <= untilMs ? leftMs : null };

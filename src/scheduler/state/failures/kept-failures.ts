@@ -21,6 +21,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
+import { hasExpired } from '../model/run-expiry.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { joinGroup, leaveGroup } from './error-groups.ts';
@@ -33,7 +34,7 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
 export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
-  const isFailure = isProblem(run.phase) && run.isStopped !== true;
+  const isFailure = isProblem(run.phase) && run.isStopped !== true && !hasExpired(run);
   if (!isFailure || run.supersededBy !== undefined || !isOwed(run) || !isOwnWork(run.change)) return false;
   const { ephemeral } = job;
   const isInterrupted = isEndedByRestore(state, run);

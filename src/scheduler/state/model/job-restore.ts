@@ -49,6 +49,7 @@ export interface RestoredRun
     | 'scheduledAtMs'
     | 'change'
     | 'options'
+    | 'expiryFromMs'
     | 'priority'
     | 'key'
     | 'line'

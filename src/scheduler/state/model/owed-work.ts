@@ -15,6 +15,7 @@ import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
 import { activeBackfills, pendingPosition } from './backfill-lookup.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow } from './rows.ts';
+import { hasExpired } from './run-expiry.ts';
 import { findRun } from './run-lookup.ts';
 import { type EndedRun, hasEnded, isWithdrawn, type RunRow } from './run-row.ts';
 import type { IndexSource } from './sorted-index.ts';
@@ -50,7 +51,7 @@ export function workOfRun(source: IndexSource, first: RunRow): Work {
     const id = repairOf(source, run);
     if (id === undefined) {
       const isCancelled = run.phase === 'cancelled' && run === first && !run.isRepair;
-      const isDismissed = run.isDiscarded === true || isCancelled || isWithdrawn(run);
+      const isDismissed = run.isDiscarded === true || isCancelled || isWithdrawn(run) || hasExpired(run);
       return otherRepairOf(source, run) ?? { state: isDismissed ? 'dismissed' : 'owed', run: run.id };
     }
     const next = findRun(source, id);

@@ -30,6 +30,8 @@ export interface RunRequest extends Attributed {
   /** The payload, and overrides of the job's fields. */
   readonly change?: RunOverrides;
   readonly options?: RunOptions;
+  /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). From feature level 17. */
+  readonly expiryFromMs?: number;
   /** Priority among the job's waiting runs. */
   readonly priority?: number;
   /** Deduplication key, unique among the job's active runs. Empty for gathered events. */

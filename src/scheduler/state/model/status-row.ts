@@ -59,6 +59,8 @@ export interface StatusRow extends ResultSummary {
   readonly expiredFailures: number;
   /** Results that `keep_results` has dropped before their time. */
   readonly droppedResults: number;
+  /** The runs that passed their own `start_within`. From feature level 17. */
+  readonly expiredRuns: number;
   /** Stored payloads that the quota has evicted, by whether their last run had failed. */
   readonly evictedFailedPayloads: number;
   readonly evictedOtherPayloads: number;
@@ -289,6 +291,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   refusals: null,
   owedJoins: null,
   hasKeptPosition: false,
+  expiredRuns: 0,
 };
 
 /** A parent's latest run that ended with the required outcome. */

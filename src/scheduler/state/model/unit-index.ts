@@ -14,6 +14,7 @@ import { asVariables, defaultInputs } from '../../../jobs/values/inputs.ts';
 import { hasFeature } from './feature-level.ts';
 import { type KeyOfKind, keys } from './row-keys.ts';
 import type { MetaRow } from './rows.ts';
+import { hasExpired } from './run-expiry.ts';
 import { findRun } from './run-lookup.ts';
 import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
 import { type IndexSource, readIndex } from './sorted-index.ts';
@@ -226,7 +227,7 @@ function listedState(run: RunRow): ListedState {
   if (!hasEnded(run)) return 'in-progress';
   if (run.phase === 'succeeded') return 'done';
   if ((run.retriedAs ?? run.supersededBy) !== undefined) return 'passed';
-  return run.isDiscarded || isWithdrawn(run) ? 'dismissed' : 'owed';
+  return run.isDiscarded || isWithdrawn(run) || hasExpired(run) ? 'dismissed' : 'owed';
 }
 
 function withHash(start: number | string, values: object): string {

@@ -12,6 +12,7 @@ import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts
 import { executionView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow } from '../model/rows.ts';
+import { hasExpired } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
@@ -66,12 +67,13 @@ export function notifyMiss(
 export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun, errorOf: ErrorReader): void {
   const { state } = applying;
   const { uid, job } = row;
-  if (run.phase === 'missed') restoreStartDeadline(state, row, run);
+  if (run.phase === 'missed' && !hasExpired(run)) restoreStartDeadline(state, row, run);
   if (job.mustSucceedBy === null && !mayHaveSubscribers(state, job)) return;
   if (run.phase === 'succeeded' && affectsStatus(run))
     meetDeadlines(state, uid, 'not-succeeded', run, () => endOfRun(state, run));
   if (!mayHaveSubscribers(state, job)) return;
   if (run.phase !== 'succeeded') closeDeadlineIncident(state, uid);
+  if (hasExpired(run)) return;
   const about = {
     nominalMs: run.scheduledAtMs,
     run: summarizeRun(state, run),

@@ -126,7 +126,7 @@ function earliestMs({ state, loggedMs }: ApplyContext): number {
 /** Like the next one, returns false if there is nothing to change. */
 function shortenDelay(applying: ApplyContext, { pendingJump: _pendingJump, ...run }: RunRow, dueMs: number): boolean {
   if ((run.beginsMs ?? 0) <= dueMs) return false;
-  markDelayed(applying, run, dueMs);
+  markDelayed(applying, (run.expiryFromMs ?? 0) > dueMs ? { ...run, expiryFromMs: dueMs } : run, dueMs);
   return true;
 }
 

@@ -20,6 +20,7 @@ import type { Target } from '../model/command.ts';
 import type { Refusal } from '../model/intent.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import type { JobRow, NodeRow } from '../model/rows.ts';
+import { isStale } from '../model/run-expiry.ts';
 import type { RunRequest, RunRow } from '../model/run-row.ts';
 import { startBlocker } from '../queue/blocker.ts';
 import { freeNodesFor, openNodes, type PartialPlacement } from '../queue/busy-nodes.ts';
@@ -132,7 +133,8 @@ function positionFor(
   if (run.beginsMs !== undefined && run.beginsMs > nowMs) return { type: 'delay', untilMs: run.beginsMs };
   if (isKeyBusy(applying, row, run)) return { type: 'wait', on: 'key' };
   const leftOut = skipped && { leftOut: skipped };
-  const nodes = openNodes(state, targets);
+  // A stale run waits for its timer, which is due already.
+  const nodes = isStale(run, nowMs) ? null : openNodes(state, targets);
   // The leader may have chosen the nodes before a pause or an edit.
   if (
     nodes?.every((node) => takesType(node, row.job.name, run.options?.type)) === true &&

@@ -30,6 +30,7 @@ import { workOfRun } from '../model/owed-work.ts';
 import { executionsOf, finishedRun, jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
+import { EXPIRED, expiryOf, isStale } from '../model/run-expiry.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
 import {
   type EndedRun,
@@ -83,7 +84,15 @@ export function settleTarget(
     (run.startByMs ?? NEVER_MS) > applying.loggedMs
   )
     requeue(applying, job, run, run.beginsMs ?? run.createdMs);
+  else if ((expiryOf(run) ?? NEVER_MS) <= applying.loggedMs) endRun(applying, run, 'missed', EXPIRED);
   else endRun(applying, run, 'missed', outcome === 'refused' ? 'window-passed' : 'no-target');
+}
+
+/** Ends a run whose own `start_within` has passed, and returns true if it has. */
+export function expireIfStale(applying: ApplyContext, run: RunRow): boolean {
+  if (!isStale(run, applying.loggedMs)) return false;
+  endRun(applying, run, 'missed', EXPIRED);
+  return true;
 }
 
 export function endRun(
@@ -98,6 +107,7 @@ export function endRun(
   const status = state.editStatus(uid, statusRow(state, uid));
   const { finishedNext: number, children } = status;
   status.finishedNext += 1;
+  if (reason === EXPIRED) status.expiredRuns += 1;
   const ended = markEnded(applying, children.length === 0 ? before : withWorkflow(applying, before), end, {
     reason,
     number,
@@ -201,8 +211,9 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
 function recordOutcome(applying: ApplyContext, uid: string, run: EndedRun): void {
   const { phase: end, hasStarted, reason } = run;
   if (end === 'missed' || !hasStarted) {
-    const decision: NotRun =
-      end === 'missed' ? { outcome: 'missed', reason } : { outcome: 'skipped', reason: 'stopped' };
+    // A missed time would need attention and a backfill.
+    const outcome = end === 'missed' && reason !== EXPIRED ? 'missed' : 'skipped';
+    const decision: NotRun = { outcome, reason: end === 'missed' ? reason : 'stopped' };
     const fireMs = fireTimeOf(run);
     if (fireMs !== null) resolveFire(applying, uid, fireMs, { ...decision, latenessMs: null });
     correctFire(applying, uid, run, decision);

@@ -52,6 +52,7 @@ import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { approvalRefusal } from '../workflows/approvals.ts';
 import type { Lineage } from '../workflows/membership.ts';
 import { type Admission, admit, isDeferred } from './admission.ts';
+import { expireIfStale } from './apply-ends.ts';
 import { cancelIfPurged } from './apply-queue-purge.ts';
 import { createRun, requestOf } from './apply-runs.ts';
 import { hasSameInput, inheritCheckpoint } from './checkpoints.ts';
@@ -83,6 +84,8 @@ interface Enqueued
   readonly parents?: readonly ParentRunEnd[];
   readonly afterBatch?: RunRow['afterBatch'];
   readonly linedUpMs?: number | undefined;
+  /** For a queue schedule, which may enqueue late: when the run falls due. */
+  readonly dueMs?: number;
 }
 
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
@@ -313,10 +316,13 @@ function withEventHeaders({ state }: ApplyContext, job: Job, requested: Enqueued
   return { ...requested, terms: { headers, ...(requested.terms ?? optionsForEvent(job, change)) } };
 }
 
-/** A purged run must not absorb a new request, so it is cancelled now, which frees its key. */
+/** A purged or stale run must not absorb a new request, so it ends now, which frees its key. */
 export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: string): ReturnType<typeof runWithKey> {
   const known = runWithKey(applying, uid, key);
-  return known !== undefined && 'type' in known && cancelIfPurged(applying, known) ? undefined : known;
+  if (known === undefined || !('type' in known)) return known;
+  if (cancelIfPurged(applying, known)) return undefined;
+  // `key_for` may still reserve the key.
+  return expireIfStale(applying, known) ? runWithKey(applying, uid, key) : known;
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
@@ -353,7 +359,7 @@ function delayStartOf(
 }
 
 function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, terms: EnqueueOptions): RunRequest {
-  const { scheduledAtMs, isEvent, change, batch, afterBatch, parents, place, schedule } = requested;
+  const { scheduledAtMs, isEvent, change, batch, afterBatch, parents, place, schedule, dueMs } = requested;
   const { key, concurrencyKey: line, priority } = terms;
   const isBackfill = scheduledAtMs !== undefined && schedule === undefined;
   const cause = isEvent === true ? CAUSE.event : isBackfill ? CAUSE.backfill : CAUSE.hand;
@@ -370,6 +376,7 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
   if (afterBatch !== undefined) run.afterBatch = afterBatch;
   if (parents !== undefined) run.parents = parents;
   if (place !== undefined) run.isFilling = true;
+  if (terms.startWithinMs !== undefined && dueMs !== undefined && dueMs < applying.loggedMs) run.expiryFromMs = dueMs;
   return Object.assign(run, runOptionsOf(terms));
 }
 

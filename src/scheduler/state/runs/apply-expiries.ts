@@ -28,7 +28,7 @@ import { isAnyRunning, mustStartAlone } from '../queue/long-waits.ts';
 import { activePauses, pauseOfRun } from '../queue/pauses.ts';
 import { hasRunsBehind } from '../queue/serial-queues.ts';
 import { isOnAllNodes, mayHoldUpOthers, retryUntilMs, withRecheck, withStartBy } from '../queue/start-deadlines.ts';
-import { endRun, settleTarget } from './apply-ends.ts';
+import { endRun, expireIfStale, settleTarget } from './apply-ends.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */
 const RECONNECT_GRACE_MS = 1_000;
@@ -44,7 +44,7 @@ export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pic
   const stored = findWait(applying, id);
   if (stored === undefined || stored.wait.untilMs > applying.loggedMs) return;
   const found = lack === undefined ? stored : { ...stored, run: { ...stored.run, lack } };
-  if (extendWait(applying, found)) return;
+  if (expireIfStale(applying, found.run) || extendWait(applying, found)) return;
   if (isHeldByJobRestore(applying, found)) endRun(applying, { ...found.run, retriesFailure: true }, 'missed', RESTORED);
   else abandonWait(applying, found);
 }

@@ -17,6 +17,7 @@ import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { expiryOf } from '../model/run-expiry.ts';
 import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
 import { unitNotes, unitOfJoin } from '../model/unit-index.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
@@ -28,6 +29,8 @@ import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import { withStartDeadline } from '../queue/start-deadlines.ts';
 import { enterWorkflow, type Lineage } from '../workflows/membership.ts';
 import { type Admission, isDeferred } from './admission.ts';
+import { expireIfStale } from './apply-ends.ts';
+import { abandonWait } from './apply-expiries.ts';
 
 /** Returns what the request for any new run starts with. */
 export function requestOf({ loggedMs, signature }: ApplyContext, { job }: JobRow, cause: Cause): RunRequest {
@@ -87,6 +90,9 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const found = findWait(applying, item);
   if (found === undefined) return;
   const { row, run, wait } = found;
+  if (expireIfStale(applying, run)) return;
+  // The run's other targets have attempts, but none has reported a start.
+  if ((expiryOf(run) ?? NEVER_MS) <= loggedMs) return abandonWait(applying, found);
   const { ordinal, tries, untilMs, endMs = 0 } = wait;
   const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };

@@ -8,6 +8,7 @@ import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import type { Refusal } from '../model/intent.ts';
 import { runView } from '../model/reader.ts';
 import type { JobRow } from '../model/rows.ts';
+import { expiryStartOf } from '../model/run-expiry.ts';
 import { type RunRow, stateOf, type Wait } from '../model/run-row.ts';
 import type { RunView } from '../model/views.ts';
 import { setWait } from '../queue/job-queue.ts';
@@ -56,8 +57,8 @@ function typeConflict({ options }: RunRow, { terms, change }: Duplicate): string
 
 /** For a run without a running attempt. If the overrides cannot be merged, returns the reason. */
 export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, request: Duplicate): RunView | string {
-  const { state, signature } = applying;
-  const { change, onSameKey, terms: { priority } = {} } = request;
+  const { state, signature, loggedMs } = applying;
+  const { change, onSameKey, terms: { priority, startWithinMs } = {} } = request;
   const merged = change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
   if (typeof merged === 'string') return merged;
   const kept = merged && change && withPayloadOf(applying, run, change, merged);
@@ -73,6 +74,8 @@ export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, requ
     ...(kept === undefined ? {} : { change: kept }),
     ...ranked,
     ...options,
+    // The request's `start_within` must not be used up by the time that the run has waited already.
+    ...(startWithinMs !== undefined && !isPostponed && expiryStartOf(run) < loggedMs && { expiryFromMs: loggedMs }),
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
   // Its lane depends on its priority and its nodes, and it joins another lane at the back.
@@ -107,7 +110,13 @@ function postpone(
 ): boolean {
   const isDelayed = run.phase === 'delayed';
   if (!isDelayed && (untilMs <= applying.loggedMs || run.attempts > 0 || run.wait === undefined)) return false;
-  const { lack: _lack, delayFromMs: _delayFromMs, pendingJump: _pendingJump, ...rest } = run;
+  const {
+    lack: _lack,
+    delayFromMs: _delayFromMs,
+    pendingJump: _pendingJump,
+    expiryFromMs: _expiryFromMs,
+    ...rest
+  } = run;
   const delayed = delayFromMs === undefined ? rest : { ...rest, delayFromMs, ...(pendingJump && { pendingJump }) };
   markDelayed(applying, delayed, Math.max(untilMs, applying.loggedMs));
   if (isDelayed) return true;

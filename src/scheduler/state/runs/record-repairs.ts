@@ -11,6 +11,7 @@ import { activeBackfills, keyOfPart, pendingPosition } from '../model/backfill-l
 import { hasFeature } from '../model/feature-level.ts';
 import { workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
+import { hasExpired } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type EndedRun, type Ending, isWithdrawn, type RunRow } from '../model/run-row.ts';
 import { isOtherJoin, listedUnits, runOfUnit, timeOfUnit, unitNotes, unitOfTime } from '../model/unit-index.ts';
@@ -90,7 +91,7 @@ export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
   if (done !== undefined) return patchRun(state, uid, key, { supersededBy: done.id }) as EndedRun;
   if (ended.cause === CAUSE.schedule) return ended;
   const others =
-    phase === 'cancelled' || isWithdrawn(ended)
+    phase === 'cancelled' || isWithdrawn(ended) || hasExpired(ended)
       ? []
       : units.flatMap((unit) => supersedeOthers(applying, id, unit, notes.unit));
   if (phase === 'succeeded') return ended;

@@ -16,6 +16,7 @@ import type { Command, ScheduleSteps, Target } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { isStale } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded } from '../model/run-row.ts';
 import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
@@ -147,8 +148,11 @@ export function fireLink(
   if (queue.job.approveWithinMs !== null || requiredInputs(queue.job.inputs).length > 0) return fire(REFUSED);
   const previousId = queue.job.concurrency === 'forbid' ? lastRunOf(row, earlierInStep) : undefined;
   const previous = previousId === undefined ? undefined : findRun(applying.state, previousId);
-  if (previous !== undefined && !hasEnded(previous)) return fire({ outcome: 'skipped', reason: 'overlap' });
-  const outcome = enqueueTime(applying, queue, row, link, takeSlot(applying.state, queue, row, freeSlots));
+  if (previous !== undefined && !hasEnded(previous) && !isStale(previous, applying.loggedMs))
+    return fire({ outcome: 'skipped', reason: 'overlap' });
+  // Unlike a backfill, the run was due at its time, even if it is enqueued late.
+  const due = { ...link, dueMs: link.beginsMs ?? firstMs };
+  const outcome = enqueueTime(applying, queue, row, due, takeSlot(applying.state, queue, row, freeSlots));
   if (outcome.type === 'run') return fire({ outcome: 'ran', reason: '', run: outcome.run.id });
   return outcome.code === 'overloaded' ? undefined : fire(REFUSED);
 }
@@ -189,7 +193,7 @@ export function enqueueTime(
   applying: ApplyContext,
   queue: JobRow,
   { key, change, terms }: ScheduleRow,
-  { firstMs, beginsMs, offsetMs }: Pick<ScheduleLink, 'firstMs' | 'beginsMs' | 'offsetMs'>,
+  { firstMs, beginsMs, offsetMs, dueMs }: Pick<ScheduleLink, 'firstMs' | 'beginsMs' | 'offsetMs'> & { dueMs?: number },
   targets: readonly Target[] = [],
 ): ReturnType<typeof submitRun> {
   // The queue's default key would merge the runs of different schedules.
@@ -199,7 +203,7 @@ export function enqueueTime(
     schedule: key,
     scheduledAtMs: firstMs,
     terms: withEnqueueDefaults(defaults, beginsMs === undefined ? terms : { atMs: beginsMs, ...terms }),
-    ...definedFields({ change, offsetMs }),
+    ...definedFields({ change, offsetMs, dueMs }),
   });
 }
 

@@ -11,6 +11,7 @@ import { appendTrigger } from '../dependencies/trigger-lists.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
+import { hasExpired } from '../model/run-expiry.ts';
 import { attemptOf } from '../model/run-lookup.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
 import { linkTo } from '../model/workflow-branches.ts';
@@ -38,7 +39,8 @@ function endedStepOf(state: State, run: RunRow, workflow: string, hasChildren: b
   const result = hasChildren ? (last?.result ?? null) : null;
   return {
     ...step,
-    state: run.isStopped === true || !isOwnWork(run.change) ? 'cancelled' : stepOutcomeOf(stateOf(run)),
+    state:
+      run.isStopped === true || !isOwnWork(run.change) || hasExpired(run) ? 'cancelled' : stepOutcomeOf(stateOf(run)),
     ...(run.phase === 'missed' ? { reason: run.reason } : {}),
     ...(startedMs === null ? {} : { durationMs: Math.max(0, finishedMs - startedMs) }),
     ...(result === null ? {} : { result }),

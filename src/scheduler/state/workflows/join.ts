@@ -9,6 +9,7 @@ import { satisfiesOutcome, triggersOf } from '../../../jobs/triggers.ts';
 import { stepKindOf } from '../../../jobs/workflows/workflow.ts';
 import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
 import { RESTORED } from '../model/meta-fields.ts';
+import { EXPIRED } from '../model/run-expiry.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { branchAfter, branchOf, isOverruled } from '../model/workflow-branches.ts';
 import type { StepRow } from '../model/workflow-rows.ts';
@@ -146,7 +147,7 @@ function whyBlocked(workflow: string, all: readonly Parent[]): Outcome {
   const unmet = all.filter(isEndedParent).filter(({ step, required }) => !parentRunOf(workflow, step, required));
   // A job that runs after a failure or a miss is simply not needed otherwise.
   const needed = unmet.filter(({ required }) => required !== 'failed' && required !== 'missed');
-  if (needed.some(({ step }) => ['failed', 'cancelled'].includes(stepKindOf(step))))
+  if (needed.some(({ step }) => ['failed', 'cancelled'].includes(stepKindOf(step)) && step.reason !== EXPIRED))
     return { state: 'upstream-failed' };
   if (needed.some(({ step }) => step.reason !== 'not-needed')) return { state: 'skipped', reason: 'upstream-skipped' };
   if (all.some(isEndedParent)) return NOT_NEEDED;

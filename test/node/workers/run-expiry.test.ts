@@ -1,0 +1,129 @@
+/** A run's own `start_within` on real servers: nothing stale reaches a handler, and nothing needs attention. */
+import assert from 'node:assert/strict';
+import { at } from '../../api/http-transport.ts';
+import { test } from '../../helpers/slow.ts';
+import { PollingWorker, startQueue } from './polling-worker.ts';
+import { WorkerCluster } from './worker-cluster.ts';
+
+const SLOW = { slow: true };
+const HOUR_MS = 3_600_000;
+const SENTENCE = /it expired: its first attempt did not start within its own start_within/;
+
+const read = async (workers: WorkerCluster, path: string, field: string) =>
+  at(await workers.call('GET', `/v1/${path}${path.includes('?') ? '&' : '?'}consistent=true`), field);
+
+test('an expired run is explained and counted, and is no problem, failure or work to retry', SLOW, async () => {
+  const { cluster: workers } = await startQueue();
+  await workers.call('POST', '/v1/jobs', { name: 'child', parent_job: 'mail', command: 'true' });
+  const runs = [{ payload: 1, start_within: '2s' }];
+  const response = await workers.call('POST', '/v1/jobs/mail/runs', { runs });
+
+  await workers.runFor(3_000);
+
+  const run = `runs/${at(response, 'runs.0.id')}`;
+  assert.deepEqual([await read(workers, run, 'state'), await read(workers, run, 'reason')], ['missed', 'expired']);
+  assert.match(String(await read(workers, run, 'why')), SENTENCE);
+  assert.equal(await read(workers, `batches/${at(response, 'batch')}`, 'missed'), 1);
+  assert.deepEqual(
+    [await read(workers, 'queues/mail', 'expired'), await read(workers, 'queues/mail', 'failed')],
+    [1, 0],
+  );
+  for (const list of ['attention', 'failures', 'runs?phase=owed'])
+    assert.deepEqual(await read(workers, list, 'items'), [], list);
+  assert.deepEqual(at(await workers.call('POST', '/v1/runs/again?job=mail'), 'items'), []);
+  assert.equal(at(await workers.call('POST', '/v1/runs/retry?job=mail'), 'changed'), 0);
+  assert.equal(at(await workers.call('POST', '/v1/runs/retry?job=mail&phase=missed'), 'changed'), 1);
+});
+
+test('a stalled worker does not start a run that has expired meanwhile', SLOW, async () => {
+  const queue = await startQueue();
+  const workers = queue.cluster;
+  const started: unknown[] = [];
+  const process = workers.work((_process, payload) => started.push(payload));
+  await workers.runFor(1_000);
+  const stall = process.block(60_000);
+
+  const ids = await queue.enqueue([{ payload: 'stale', start_within: '5s' }, { payload: 'fresh' }]);
+  await workers.cluster.settled(stall);
+
+  assert.notEqual((await workers.finished(ids))[0]?.state, 'succeeded');
+  assert.equal(started.includes('stale'), false);
+});
+
+test('a worker that was given a run, but polls too late, does not get it', SLOW, async () => {
+  const queue = await startQueue();
+  const worker = new PollingWorker(queue, { slots: 2 });
+  await worker.poll();
+  const ids = await queue.enqueue([{ start_within: '3s' }, { start_within: '1m' }]);
+
+  await queue.cluster.runFor(5_000);
+  await worker.drain();
+
+  assert.deepEqual(await queue.summaries(ids), [
+    { state: 'missed', outcomes: ['refused'] },
+    { state: 'succeeded', outcomes: ['succeeded'] },
+  ]);
+});
+
+test('a run that its worker hands back unstarted still expires', SLOW, async () => {
+  const queue = await startQueue();
+  const worker = new PollingWorker(queue, {});
+  const ids = await queue.enqueue([{ start_within: '3s' }]);
+  await worker.take();
+  await queue.cluster.runFor(4_000);
+
+  await worker.end({ hand_back: 'unstarted' });
+
+  assert.equal((await worker.drain()).length, 1);
+  assert.deepEqual(await queue.summaries(ids), [{ state: 'missed', outcomes: ['refused'] }]);
+});
+
+test('runs that went stale while the cluster was down do not start', SLOW, async () => {
+  const queue = await startQueue();
+  const { cluster } = queue.cluster;
+  const stale = { start_within: '10m' };
+  const ids = await queue.enqueue([
+    stale,
+    { ...stale, delay: '30m' },
+    { ...stale, concurrency_key: 'a' },
+    { start_within: '2h' },
+  ]);
+
+  cluster.crash(cluster.server);
+  cluster.jump(HOUR_MS);
+  await cluster.start();
+  const received = await new PollingWorker(queue, { slots: 4 }).drain();
+
+  assert.deepEqual(
+    received.map(({ run }) => run),
+    ids.slice(3),
+  );
+});
+
+test("a queue schedule's run counts from its time plus jitter, also when it is enqueued late", SLOW, async () => {
+  const queue = await startQueue();
+  const workers = queue.cluster;
+  const { cluster } = workers;
+  const schedule = `@at ${new Date(cluster.nowMs + 10_000).toISOString().replace(/\.\d+/, '')}`;
+  const late = `@at ${new Date(cluster.nowMs + HOUR_MS / 2).toISOString().replace(/\.\d+/, '')}`;
+  const schedules = [
+    { key: 'spread', schedule, jitter: '20s', start_within: '2s' },
+    { key: 'stale', schedule: late, start_within: '10m' },
+    { key: 'fresh', schedule: late, start_within: '40m' },
+  ];
+  await workers.call('PUT', '/v1/queues/mail/schedules', { schedules });
+  const received: unknown[] = [];
+  const first = workers.work((_process, _payload, context) => received.push(context.schedule_key));
+  await workers.runFor(35_000);
+  void first.kill();
+
+  cluster.crash(cluster.server);
+  cluster.jump(HOUR_MS);
+  await cluster.start();
+  workers.work((_process, _payload, context) => received.push(context.schedule_key));
+  await workers.runFor(30_000);
+
+  assert.deepEqual(received, ['spread', 'fresh']);
+  assert.match(String(await read(workers, 'queues/mail/schedules/why?key=stale', 'answer')), SENTENCE);
+  assert.deepEqual(await read(workers, 'attention', 'items'), []);
+});
