@@ -41,6 +41,8 @@ interface RemoteRun {
   hasReported: boolean;
   /** The worker had other attempts when it fell silent. */
   hadNeighbours: boolean;
+  /** For a run with its own `start_within`: when it expires, and when the last response with its task does. Monotonic. */
+  offer?: { readonly untilMs: number; validUntilMs: number };
   /** The warnings in its output. Those before the end of an attempt have one of a few texts. */
   warned?: Set<string>;
 }
@@ -110,10 +112,11 @@ export class RemoteRuns {
   tasksExcept(known: KnownAttempts): readonly WorkerTask[] {
     const tasks: WorkerTask[] = [];
     let hasSuspect = false;
-    for (const { task, stop, terms } of this.#runs.values()) {
+    for (const run of this.#runs.values()) {
+      const { task, stop, terms } = run;
       const mustWait = hasSuspect && terms.isSuspect === true;
       hasSuspect ||= terms.isSuspect === true;
-      if (task !== null && stop === null && !mustWait && !known.has(task.execution)) tasks.push(task);
+      if (task !== null && stop === null && !mustWait && !known.has(task.execution) && !this.#withdraw(run)) tasks.push(task);
     }
     return tasks;
   }
@@ -223,6 +226,8 @@ export class RemoteRuns {
       if (run === undefined || run.deliveries === 'received') continue;
       if (request === undefined || run.deliveries.length >= DELIVERIES_MAX) run.deliveries = 'received';
       else run.deliveries = [...run.deliveries, request];
+      // Twice the validity, so that a request that was sent in the meantime has arrived.
+      if (run.offer !== undefined) run.offer.validUntilMs = this.#clock.monotonic() + 2 * WORKER_TIMEOUT_MS;
       this.#limitTime(run);
     }
   }
@@ -242,12 +247,20 @@ export class RemoteRuns {
       if (!isDelivered(run) && !exceptJobs.includes(run.task?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
-  /** Refuses the attempt unless a response has carried it by then. */
-  deliverWithin(execution: string, withinMs: number): void {
+  /** After this time, the task is offered no more. */
+  offerWithin(execution: string, withinMs: number): void {
     const run = this.#runs.get(execution);
-    // A worker that takes longer is away, which refuses its tasks anyway.
-    if (run === undefined || withinMs > 2 * WORKER_TIMEOUT_MS) return;
-    run.timers.push(this.#clock.after(withinMs, () => isDelivered(run) || this.#end(execution, UNDELIVERED)));
+    if (run !== undefined) run.offer = { untilMs: this.#clock.monotonic() + withinMs, validUntilMs: 0 };
+  }
+
+  /** Returns true if the task must not be offered. Refuses it once no earlier response can make the worker start it. */
+  #withdraw(run: RemoteRun): boolean {
+    const { execution, offer, deliveries } = run;
+    if (offer === undefined || deliveries === 'received') return false;
+    const nowMs = this.#clock.monotonic();
+    if (nowMs <= offer.untilMs) return false;
+    if (!isDelivered(run) || nowMs > offer.validUntilMs) this.#finish(execution, run, UNDELIVERED);
+    return true;
   }
 
   /** Refuses the tasks that a stalled worker has not read, and loses the others if it hands them back. */

@@ -197,7 +197,7 @@ export class WorkerOrders {
     this.#waiting.delete(execution);
     if (typeof start === 'string') this.#onFinished(order, unrunnableFinish(execution, start, startedAtMs));
     else start(order, (ending) => this.#onEnded(order, startedAtMs, ending));
-    if (item.expires === true) this.#holder.runs.deliverWithin(execution, order.startByMs - clusterMs);
+    if (item.expires === true) this.#holder.runs.offerWithin(execution, order.startByMs - clusterMs);
   }
 
   #prepare(item: ExecuteItem): StartAttempt | string {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { at } from '../../api/http-transport.ts';
 import { test } from '../../helpers/slow.ts';
 import { PollingWorker, startQueue } from './polling-worker.ts';
-import { WorkerCluster } from './worker-cluster.ts';
+import type { WorkerCluster } from './worker-cluster.ts';
 
 const SLOW = { slow: true };
 const HOUR_MS = 3_600_000;
@@ -35,19 +35,19 @@ test('an expired run is explained and counted, and is no problem, failure or wor
   assert.equal(at(await workers.call('POST', '/v1/runs/retry?job=mail&phase=missed'), 'changed'), 1);
 });
 
-test('a stalled worker does not start a run that has expired meanwhile', SLOW, async () => {
-  const queue = await startQueue();
+test('a worker that has stalled past the validity of a response is not offered its stale run again', SLOW, async () => {
+  const queue = await startQueue({ lease: '1m' });
   const workers = queue.cluster;
   const started: unknown[] = [];
   const process = workers.work((_process, payload) => started.push(payload));
   await workers.runFor(1_000);
-  const stall = process.block(60_000);
+  const stall = process.block(30_000);
 
   const ids = await queue.enqueue([{ payload: 'stale', start_within: '5s' }, { payload: 'fresh' }]);
   await workers.cluster.settled(stall);
 
-  assert.notEqual((await workers.finished(ids))[0]?.state, 'succeeded');
-  assert.equal(started.includes('stale'), false);
+  const states = (await workers.finished(ids)).map(({ state }) => state);
+  assert.deepEqual([states, started], [['missed', 'succeeded'], ['fresh']]);
 });
 
 test('a worker that was given a run, but polls too late, does not get it', SLOW, async () => {
