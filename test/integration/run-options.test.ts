@@ -89,6 +89,20 @@ test("a function's or a command's output says what was shortened or ignored", as
   assert.equal(report?.out.trim(), capped);
 });
 
+test('an expired run is shown and counted, and can be retried by its ID', async () => {
+  await carillon.queue('fresh');
+  const id = (await node.cli('queue', 'enqueue', 'fresh', '--payload', '1', '--start-within', '50ms')).out.trim();
+
+  const { state, reason } = await carillon.wait(id);
+
+  assert.deepEqual([state, reason], ['missed', 'expired']);
+  assert.match((await node.cli('run', 'show', id)).out, /it expired.*\nstart within 50ms\n/s);
+  assert.match((await node.cli('queue', 'show', 'fresh')).out, /^expired: +1$/m);
+  assert.match((await node.call('GET', '/metrics')).text, /^carillon_queue_expired_total\{job_name="fresh"\} 1$/m);
+  assert.equal((await node.cli('run', 'retry', id)).code, 0);
+  assert.notEqual((await carillon.call('run-get', { id })).retried_as, undefined);
+});
+
 test('a backfill can have headers', async () => {
   await put('past', { command: 'printenv CARILLON_HEADERS' });
 

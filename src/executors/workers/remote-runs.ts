@@ -116,7 +116,8 @@ export class RemoteRuns {
       const { task, stop, terms } = run;
       const mustWait = hasSuspect && terms.isSuspect === true;
       hasSuspect ||= terms.isSuspect === true;
-      if (task !== null && stop === null && !mustWait && !known.has(task.execution) && !this.#withdraw(run)) tasks.push(task);
+      if (task !== null && stop === null && !mustWait && !known.has(task.execution) && !this.#withdraw(run))
+        tasks.push(task);
     }
     return tasks;
   }
