@@ -22,6 +22,8 @@ import { pinToHalf } from './pin.ts';
 export interface Trial {
   readonly node: NodeProcess;
   readonly build: Baseline;
+  /** False for the release. */
+  readonly isCurrent: boolean;
   readonly count: number;
   /** Waits for the other build. Both must call it equally often. */
   readonly barrier: Barrier;
@@ -53,6 +55,8 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'same-second': { count: 1, unit: 'burst', isLateness: true, run: sameSecond },
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}) },
+  'typed-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}, trial.isCurrent) },
+  'typed-backlog': { count: 20_000, unit: 'run', run: typedBacklog },
   'queued-10kB': { count: 1_000, unit: 'run', run: (trial) => queuedRuns(trial, { items: orderItems(10_000) }) },
   idle: { count: 10, unit: 'second', run: idle },
   'idle-shell': {
@@ -75,6 +79,9 @@ export const LOADS: Readonly<Record<string, Load>> = {
 const SAME_SECOND: Bursts = { executor: 'http', jobs: 100, seconds: [0, 3, 6, 9, 12] };
 const OWN_PRIORITY = getPriority();
 const CLIENTS = 32;
+/** As many as a large Celery application has, and with names like theirs. */
+const TYPES = Array.from({ length: 105 }, (_, number) => `shop.orders.tasks.update_item_${number}`);
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 const BURST_SLOTS = 256;
 const ITEMS_PER_CALL = 500;
 const STEPS = 4;
@@ -168,18 +175,45 @@ async function shellRuns(trial: Trial): Promise<number> {
   );
 }
 
-function queuedRuns(trial: Trial, content: Pick<Payload, 'items'>): Promise<number> {
+function queuedRuns(trial: Trial, content: Pick<Payload, 'items'>, isTyped = false): Promise<number> {
   return withQueue(trial, (queue) => {
     const handled = new Set<number>();
     let enqueued = 0;
-    queue.work(({ customer }) => void handled.add(customer), { slots: CLIENTS });
+    queue.work(({ customer }) => void handled.add(customer), workOptions(isTyped));
     return warmCpuMs(trial, async (count) => {
-      await share(Array.from({ length: CLIENTS }), count, () =>
-        queue.enqueue({ ...payloadOf(enqueued++), ...content }),
-      );
+      await share(Array.from({ length: CLIENTS }), count, () => {
+        const number = enqueued++;
+        return queue.enqueue({ ...payloadOf(number), ...content }, isTyped ? { type: typeOf(number) } : {});
+      });
       await until('all runs are handled', () => handled.size === enqueued);
     });
   });
+}
+
+/** Runs of all types wait at once, so the scheduler has to merge their lanes. */
+function typedBacklog(trial: Trial): Promise<number> {
+  const isTyped = trial.isCurrent;
+  return withQueue(trial, (queue) =>
+    warmCpuMs(trial, async (count) => {
+      const handled = new Set<number>();
+      for (const part of partsOf(count))
+        await queue.enqueueMany(
+          part.map((number) => ({ payload: payloadOf(number), ...(isTyped && { type: typeOf(number) }) })),
+        );
+      const worker = queue.work(({ customer }) => void handled.add(customer), workOptions(isTyped));
+      await until('all runs are handled', () => handled.size === count);
+      await worker.close();
+    }),
+  );
+}
+
+function workOptions(isTyped: boolean): { readonly slots: number; readonly types?: readonly string[] } {
+  return { slots: CLIENTS, ...(isTyped && { types: TYPES }) };
+}
+
+/** Interleaves the types, with frequencies that fall as in Zipf's law. */
+function typeOf(number: number): string {
+  return TYPES[Math.floor((TYPES.length + 1) ** ((number * GOLDEN_RATIO) % 1)) - 1] as string;
 }
 
 /** Reads the scheduler's statistics, because an idle node uses only a few clock ticks. */

@@ -108,7 +108,8 @@ async function measureSide(
   const node = await startNode({ program: builds[side].program, directory, args: flags });
   try {
     await step.barrier();
-    const timeMs = (await run({ ...step, node, build: builds[side], count: scale * count })) / (scale * count);
+    const trial = { ...step, node, build: builds[side], isCurrent: side === 'current', count: scale * count };
+    const timeMs = (await run(trial)) / trial.count;
     await step.barrier();
     const megabytes = peakResidentBytes(node.pid) / 1e6;
     progress.step(`${load}, ${side}: ${formatNumber(timeMs)} ms, ${formatNumber(megabytes)} MB`);

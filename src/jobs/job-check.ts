@@ -23,6 +23,7 @@ import { processorWarnings } from './options/processor-kinds.ts';
 import { shellWarnings } from './options/shell-syntax.ts';
 import { type HasExecutors, hasExecutor } from './placement/node-executors.ts';
 import { matchesTags, type ParsedTags, parseTags, type Tags, validateSelector } from './placement/placement.ts';
+import type { HasTypes } from './placement/worker-types.ts';
 import { DEFAULT_RETRY, RETRIES_MADE_MAX } from './runs/retry.ts';
 import { catchUpWarnings } from './schedule/catch-up.ts';
 import type { Schedule } from './schedule/schedule.ts';
@@ -45,7 +46,7 @@ export interface JobCheckContext extends TimingContext {
   readonly defaultTargets: number | 'all';
 }
 
-export interface LiveNode extends HasExecutors {
+export interface LiveNode extends HasExecutors, HasTypes {
   readonly isServer: boolean;
   /** Set if its disk is too full to take work. A run may be pinned by either field. */
   readonly fullDisk?: { readonly node: string; readonly name: string };

@@ -153,4 +153,6 @@ export interface NodeShortage {
   readonly incapable?: number;
   /** The name of the unavailable agent that could have taken the run. From the feature `stoppage-kinds`. */
   readonly lostNode?: string;
+  /** The run's type, if no worker takes it. Empty for a run without a type. */
+  readonly runType?: string;
 }

@@ -294,7 +294,8 @@ export class RequestDraws {
       jobs: this.#one([job], [job], [job, this.#name()]),
       ...this.#one({}, { ordered: true }, { weights: { [job]: this.#one(1, 3, 1_000, 0) } }),
       kills: chance(this.#random, 0.3),
-      slots: 2,
+      slots: this.#one(2, 2, 1, 3),
+      ...this.#one({}, {}, { types: { [job]: this.#one(['x'], ['', 'x', 'a/b'], []) } }),
       place,
       runs: reportedAttempts.map((execution) => ({
         execution,

@@ -107,6 +107,7 @@ export class Machine {
   readonly clock = new VirtualClock(NOON_MS);
   readonly database: MemoryDatabase;
   readonly log: Uint8Array[] = [];
+  readonly waiting = { countTypesOfJob: () => 0 };
   readonly roster = new Roster();
   /** Uses this state's calendars. */
   readonly schedules = new Schedules(schedules.zones, { get: (key) => this.state.get(key) });
@@ -176,7 +177,7 @@ export class Machine {
       ...(failedRun === undefined ? {} : { again: failedRun }),
     };
     const call = callOf(limitToFeatureLevel(state, submission), callId);
-    return complete({ state, schedules, roster, random, nowMs, isSettled: true }, call);
+    return complete({ state, schedules, roster, waiting: this.waiting, random, nowMs, isSettled: true }, call);
   }
 
   submit(intent: Intent, requestId = this.nextRequest(), callId = requestId, retryOf?: string): Result {

@@ -1,5 +1,6 @@
 /** A scheduler server for tests. `wishes` are notification subscriptions, and a `happening` is an event type. */
 import assert from 'node:assert/strict';
+import type { WorkerTypes } from '../../src/jobs/placement/worker-types.ts';
 import type { Actor, ActorRef, AskOutcome, Reply } from '../../src/actors/actor.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { seededRandom } from '../../src/base/random.ts';
@@ -350,6 +351,7 @@ export class Server {
       readonly executors?: readonly string[];
       readonly outlivedMs?: number;
       readonly via?: string;
+      readonly types?: WorkerTypes;
     } = {},
   ): void {
     const defaults = { name: node, boot: 1, slots: 8, tags: {}, isServer: false, isDraining: false };

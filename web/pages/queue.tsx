@@ -115,8 +115,15 @@ function Figures({ queue }: QueueProps): ReactNode {
 }
 
 const WORKERS_MAX = 20;
+const TYPES_MAX = 5;
 
-function WorkersCard({ queue: { name, executor, workers, slots, worker_list: list } }: QueueProps): ReactNode {
+function typesText(types: readonly string[]): string {
+  const shown = types.slice(0, TYPES_MAX).map((type) => type || 'runs without a type');
+  return `${shown.join(', ')}${types.length > TYPES_MAX ? ' and more' : ''}`;
+}
+
+function WorkersCard({ queue }: QueueProps): ReactNode {
+  const { name, executor, workers, slots, worker_list: list, types_without_worker: untaken } = queue;
   if (executor !== 'worker')
     return (
       <Card title="Workers">
@@ -137,12 +144,18 @@ function WorkersCard({ queue: { name, executor, workers, slots, worker_list: lis
     .slice(0, WORKERS_MAX);
   return (
     <Card title="Workers" note={`${count(workers, 'worker')}, ${count(slots, 'slot')}`}>
+      {untaken && (
+        <p>
+          <StatusLabel kind="late">{`No worker for: ${typesText(untaken)}`}</StatusLabel>
+        </p>
+      )}
       <table className="workers">
         <tbody>
           {shown.map((worker) => (
             <tr key={worker.id}>
               <td className="key">
                 {worker.name}
+                {worker.types && <small className="soft">{`takes ${typesText(worker.types)}`}</small>}
                 {worker.stalled && (
                   <small>
                     <StatusLabel kind="late">stalled: a handler is blocking it</StatusLabel>

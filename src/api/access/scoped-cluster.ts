@@ -9,9 +9,9 @@ export function scopedCluster({ unscoped, ownJobs }: ScopeGuard): Backend['clust
   return {
     async members() {
       const page = await unscoped.cluster.members();
-      // A worker's executors include one per job, which would reveal job names.
+      // A worker's executors and types would reveal job names.
       const names = await ownJobs([...new Set(page.items.flatMap(jobsOfWorker))]);
-      const items = page.items.map((node) => {
+      const items = page.items.map(({ types: _types, ...node }) => {
         const jobs = jobsOfWorker(node).filter((name) => names.has(name));
         return { ...node, executors: [...selectableExecutors(node), ...jobs.map(workerExecutorName)] };
       });

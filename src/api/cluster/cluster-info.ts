@@ -78,6 +78,7 @@ export class ClusterInfoCache {
           knownLevel,
           tags: tagsOfNode(row),
           executors: executorsOf(row),
+          ...(row.types && { types: row.types }),
           ...disk,
         });
     });

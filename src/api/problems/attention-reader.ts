@@ -18,6 +18,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type Check, jobChecks } from '../health-checks.ts';
 import { clusterNow } from '../request.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
+import { typesWithoutWorker } from '../runs/waiting-types.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, type JobScope } from '../state/job-filters.ts';
@@ -147,6 +148,7 @@ export class AttentionReader implements AttentionReads {
         isPaused: ownPauses.some((one) => !hasPauseEnded(one, clusterMs)),
         openPauseMs: reportsPauses ? ownPauses.find(({ untilMs }) => untilMs === null)?.sinceMs : undefined,
         blocker: (run) => backend.runs.blocker(run),
+        withoutWorker: (types) => typesWithoutWorker(types, job.name, backend.cluster.facts(0).nodes ?? []),
         growth: (spanMs) => growth(job.uid, spanMs),
       });
       for (const problem of found) {

@@ -2,6 +2,7 @@
 
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hashKey } from '../../jobs/ids.ts';
+import { describeTypes } from '../../jobs/placement/worker-types.ts';
 import { placementCauseOf } from '../../jobs/problems/placement-cause.ts';
 import { describeRanges, summarizeRanges } from '../../jobs/runs/describe-ranges.ts';
 import { describeLostAgent, describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
@@ -22,6 +23,7 @@ import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-r
 import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
 import type { RunExplainer } from '../runs/run-explainer.ts';
+import { COUNTED_RUNS_MAX, countRuns, type WaitingType } from '../runs/waiting-types.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { stepRows } from '../workflows/workflow-steps.ts';
@@ -83,6 +85,7 @@ async function describeKind(
       };
     }
     case 'unattended-backlog':
+      if (problem.untakenTypes !== undefined) return describeUntaken(reader, job.uid, problem.untakenTypes);
       return {
         summary: `${pluralize(count, 'run')} waiting with no worker or node`,
         ...(await waitOf(explainer, run)),
@@ -154,6 +157,15 @@ async function describeKind(
       };
     }
   }
+}
+
+function describeUntaken(reader: DiskReader, uid: string, types: readonly WaitingType[]): Description {
+  const count = countRuns(reader, uid, types);
+  return {
+    summary: `${count === COUNTED_RUNS_MAX ? 'at least ' : ''}${pluralize(count, 'run')} waiting with no worker`,
+    cause: `no connected worker takes ${describeTypes(types.map(({ type }) => type))}`,
+    count,
+  };
 }
 
 function blockedWork(reader: DiskReader, status: StatusRow, { job, run = '', sinceMs }: JobProblem): string {

@@ -9,6 +9,7 @@ import { recentMisses } from '../../scheduler/state/model/schedule-misses.ts';
 import { SLOW_MS_MIN, type SlowLimits } from '../../scheduler/state/model/slow-limits.ts';
 import type { MissView } from '../../scheduler/state/model/views.ts';
 import { LONG_WAIT_MS } from '../../scheduler/state/notifications/sla-deadlines.ts';
+import type { WaitingType } from '../runs/waiting-types.ts';
 
 export interface Symptom {
   readonly count: number;
@@ -38,7 +39,7 @@ export interface Symptoms {
   readonly source?: Symptom | undefined;
   /** Present while a run is being retried. For `excess`, see `FailureTrend`. */
   readonly attempts?: (Symptom & { readonly excess: number }) | undefined;
-  readonly backlog?: (Symptom & { readonly run: string }) | undefined;
+  readonly backlog?: (Symptom & { readonly run: string; readonly types?: readonly WaitingType[] }) | undefined;
   readonly refusals?: (Symptom & { readonly lastMs: number; readonly isStillFull: boolean }) | undefined;
   readonly snoozes?: (Symptom & Pick<LongestRun, 'ownLimitMs'>) | undefined;
   readonly workflow?: Symptom | undefined;
@@ -61,6 +62,8 @@ export interface Circumstances {
   readonly openPauseMs?: number | undefined;
   /** Asked only about a backlog that is old enough to matter. */
   readonly blocker: (run: string) => Blocker | null;
+  /** Selects the types that none of the job's workers takes. */
+  readonly withoutWorker?: (types: readonly WaitingType[]) => readonly WaitingType[];
   /** The change in waiting runs per minute, over at most the last `spanMs`. */
   readonly growth: (spanMs: number) => number;
 }
@@ -69,6 +72,8 @@ export interface Problem extends Symptom {
   readonly kind: AttentionKind;
   /** It is shown, but is no incident: a backlog that drains soon or at its rate limit, or a briefly full queue. */
   readonly isHarmless?: boolean;
+  /** The job has workers, but none for these types. */
+  readonly untakenTypes?: readonly WaitingType[];
 }
 
 const EXCESS_FAILURES_MIN = 5;
@@ -167,12 +172,17 @@ function incompleteBackfill({ backfill }: Symptoms, nowMs: number): Symptom | un
 }
 
 function problemOfBacklog(
-  backlog: NonNullable<Symptoms['backlog']>,
+  waiting: NonNullable<Symptoms['backlog']>,
   circumstances: Circumstances,
 ): Problem | undefined {
+  const { types = [], ...backlog } = waiting;
   const { count, sinceMs, run } = backlog;
   const waitedMs = circumstances.nowMs - sinceMs;
   if (waitedMs < UNATTENDED_MS || circumstances.isPaused) return undefined;
+  const untakenTypes = circumstances.withoutWorker?.(types) ?? [];
+  const [first] = untakenTypes;
+  if (first && circumstances.nowMs - first.sinceMs >= UNATTENDED_MS && circumstances.blocker(first.run) === 'executor')
+    return { kind: 'unattended-backlog', count, sinceMs: first.sinceMs, run: first.run, untakenTypes };
   const blocker = circumstances.blocker(run) ?? undefined;
   if (isHeldBy(blocker) || blocker === 'purged' || blocker === 'parents') return undefined;
   if (blocker === 'node' || blocker === 'executor')

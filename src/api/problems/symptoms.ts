@@ -22,7 +22,7 @@ import { findWorkflow, ownStateOf, stepsOf } from '../../scheduler/state/model/w
 import { hasDeadline } from '../../scheduler/state/notifications/sla-deadlines.ts';
 import { claimsAmong } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
-import { oldestWaitingRun } from '../runs/waiting-runs.ts';
+import { readWaiting } from '../runs/waiting-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { longestRun } from './longest-run.ts';
 import type { Symptoms } from './rule.ts';
@@ -221,8 +221,9 @@ function isStepRepaired(reader: DiskReader, { workflow, job }: RunRow): boolean 
 /** Backfills have the lowest priority, and are expected to wait. */
 async function backlog(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms['backlog']> {
   const { waiting } = runCounts(status);
-  const oldest = waiting === 0 ? null : await oldestWaitingRun(reader, uid);
+  if (waiting === 0) return undefined;
+  const { oldest, types } = await readWaiting(reader, uid);
   if (!oldest?.waitingSinceMs) return undefined;
   if (causeOfRun(oldest.id) === CAUSE.backfill && waiting <= status.backfills) return undefined;
-  return { count: waiting, sinceMs: oldest.waitingSinceMs, run: oldest.id };
+  return { count: waiting, sinceMs: oldest.waitingSinceMs, run: oldest.id, types };
 }

@@ -24,7 +24,7 @@ import { getHistory } from './get-history.ts';
 import type { QueueView } from './list-queues.ts';
 import { putQueue } from './put-queue.ts';
 import type { HistoryPoint } from './queue-history.ts';
-import type { QueueSample } from './schemas.ts';
+import { LISTED_TYPES_MAX, type QueueSample } from './schemas.ts';
 
 export const QUEUE_HANDLERS = {
   queues: listQueues,
@@ -54,12 +54,13 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
   const body = {
     ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), clusterNow(context))),
     schedules: context.backend.cluster.facts().level >= levelOf('queue-schedules') ? queue.schedules : undefined,
-    worker_list: queue.workers.map(({ node, name, slots, slotsUsed, isStalled }) => ({
-      id: node,
-      name,
-      slots,
-      running: slotsUsed,
-      stalled: isStalled,
+    worker_list: queue.workers.map((worker) => ({
+      id: worker.node,
+      name: worker.name,
+      slots: worker.slots,
+      running: worker.slotsUsed,
+      stalled: worker.isStalled,
+      types: worker.types?.find(([job]) => job === queue.job.job.name)?.[1],
     })),
     history: queue.history.map(writePoint),
   };
@@ -67,7 +68,7 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
 }
 
 async function writeQueue(
-  { job: { job, paused, hold }, figures, status, oldest, flow, workers }: QueueView,
+  { job: { job, paused, hold }, figures, status, oldest, flow, workers, untakenTypes }: QueueView,
   explainer: RunExplainer,
   nowMs: number,
 ): Promise<Readonly<Record<string, JsonOut>>> {
@@ -91,6 +92,7 @@ async function writeQueue(
     drain_ms: waiting === 0 ? 0 : (flow?.drainMs ?? null),
     workers: workers.length,
     slots: workers.reduce((sum, { slots }) => sum + slots, 0),
+    ...(untakenTypes.length > 0 && { types_without_worker: untakenTypes.slice(0, LISTED_TYPES_MAX) }),
     ...blocker,
     paused: pause,
     disabled: job.disabled,

@@ -12,7 +12,8 @@ import type { JobView, NodeView, RunView } from '../../scheduler/state/model/vie
 import type { Check } from '../health-checks.ts';
 import type { JobFilter } from '../jobs/list-jobs.ts';
 import { listNodes } from '../runs/list-executions.ts';
-import { oldestWaitingRun, oldestWaitMs, oldestWaits } from '../runs/waiting-runs.ts';
+import { oldestWaitingRun, oldestWaitMs, oldestWaits, readWaiting } from '../runs/waiting-runs.ts';
+import { typesWithoutWorker } from '../runs/waiting-types.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope } from '../state/job-filters.ts';
@@ -46,6 +47,8 @@ export interface QueueView {
   readonly oldest: RunView | null;
   readonly flow: Flow | null;
   readonly workers: readonly NodeView[];
+  /** The types of waiting runs that none of these workers takes, the longest wait first. */
+  readonly untakenTypes: readonly string[];
 }
 
 export interface WholeQueueView extends QueueView {
@@ -179,13 +182,15 @@ export class QueueReader {
   /** Undefined if the job has been deleted meanwhile. */
   async #view(uid: string, workers: ReadonlyMap<string, readonly NodeView[]>): Promise<QueueView | undefined> {
     const reader = this.#reader;
-    const oldest = await oldestWaitingRun(reader, uid);
+    const { oldest, types } = await readWaiting(reader, uid);
     const [row, status] = [reader.get(keys.job(uid)), reader.get(keys.status(uid))];
     if (row === undefined || status === undefined) return undefined;
     const figures = figuresOf(status);
     this.#history.track(uid, figures);
     const own = row.job.executor === 'worker' ? (workers.get(row.job.name) ?? []) : [];
-    return { job: jobView(reader, row), status, figures, oldest, flow: this.#history.flow(uid, figures), workers: own };
+    const untakenTypes = typesWithoutWorker(types, row.job.name, own).map(({ type }) => type);
+    const flow = this.#history.flow(uid, figures);
+    return { job: jobView(reader, row), status, figures, oldest, flow, workers: own, untakenTypes };
   }
 
   /** With many nodes, requests share a reading for a few seconds. */

@@ -22,6 +22,8 @@ const COUNTS = {
   failed: integer('failed runs that are kept until they are retried or discarded'),
 };
 
+export const LISTED_TYPES_MAX = 20;
+
 const QUEUE_FIELDS = {
   name: text('the name of its job'),
   displayname: text('its display name'),
@@ -38,6 +40,12 @@ const QUEUE_FIELDS = {
   drain_ms: orNull(integer('the time until no run waits, at these rates; null if the backlog is not shrinking')),
   workers: integer('connected workers that handle the job; up to 5 s old with more than 1,000 nodes'),
   slots: integer('their slots in total'),
+  types_without_worker: optional(
+    listOf(
+      text(),
+      `up to ${LISTED_TYPES_MAX} types of waiting runs that none of these workers takes; \`""\` for runs without a type`,
+    ),
+  ),
   blocked_by: optional(word(BLOCKERS, 'what the oldest waiting run is waiting for')),
   why: optional(text('the same in words')),
   paused: orNull(PAUSE, 'the pause that applies to the job, if any'),
@@ -107,6 +115,7 @@ const QUEUE_WORKER = object(
     slots: integer('the maximum number of concurrent attempts'),
     running: integer('its attempts in progress, of all its jobs'),
     stalled: optional(bool('`true`: it is blocked by a handler, and receives no new work')),
+    types: optional(listOf(text(), 'the run types that it has declared for this job; absent if it takes all')),
   },
   'QueueWorker',
 );

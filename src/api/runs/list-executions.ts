@@ -133,6 +133,7 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
       executors: executorsOf(row),
       isAlive: isOpen,
       ...(isOpen && row.isStalled && { isStalled: true }),
+      ...(row.types && { types: row.types }),
       ...(isOpen && row.isDiskFull && { isDiskFull: true }),
       isDrained: row.isDrained === true,
       isLeader: node === leader,

@@ -28,7 +28,7 @@ import type { RunFilter } from './list-runs.ts';
 const TURN = 'waits for its turn: earlier runs of its job, or with its concurrency key, are still active';
 const KEY_RATE = "waits because its concurrency key has reached the job's key_rate";
 
-type Waiting = Pick<RunView, 'job' | 'state' | 'reason' | 'lack' | 'change' | 'needsSinceMs'> &
+type Waiting = Pick<RunView, 'job' | 'state' | 'reason' | 'lack' | 'change' | 'options' | 'needsSinceMs'> &
   Partial<Pick<RunView, 'id' | 'finishedMs'>>;
 
 export interface ExplainerContext {
@@ -82,13 +82,15 @@ export class RunExplainer {
     const blocker = this.#blocker(run);
     const tags = change?.tags ?? job.tags;
     const pin = change?.node === undefined ? {} : { node: change.node };
+    const type = run.options?.type === undefined ? {} : { runType: run.options.type };
     const isUnplaceable = nodes !== null && (blocker === 'node' || blocker === 'executor');
     // The recorded shortage may be outdated: since then a node may have come that only lacks a slot.
     const isOutdated =
       blocker === 'slot' && lack !== undefined && (shortageBlocker(lack) !== 'slot' || lack.lostNode !== undefined);
     return {
       lack:
-        (isUnplaceable ? shortageAmong(nodes, { ...job, tags, ...pin }) : undefined) ?? (isOutdated ? undefined : lack),
+        (isUnplaceable ? shortageAmong(nodes, { ...job, tags, ...pin, ...type }) : undefined) ??
+        (isOutdated ? undefined : lack),
       tags,
       executor: job.executor,
       ...pin,

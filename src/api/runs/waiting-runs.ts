@@ -7,7 +7,7 @@ import { CAUSE } from '../../jobs/run.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { headsOf, idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
+import { headsOf, idsIn, type QueueHead, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { Wait } from '../../scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
@@ -15,6 +15,7 @@ import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses
 import type { DiskReader } from '../state/disk-reader.ts';
 import { laneHeads } from '../state/merged-indexes.ts';
 import { nextTryMs } from './job-runs.ts';
+import { type WaitingType, waitingTypes } from './waiting-types.ts';
 
 /**
  * One response may cover many jobs, so the oldest waiting time of each job is cached until a log entry is applied. The
@@ -66,9 +67,21 @@ export class WaitingRuns {
 
 /** The job's run that has waited longest, for anything but its start time or backoff. */
 export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise<RunView | null> {
+  return (await readWaiting(reader, uid)).oldest;
+}
+
+/** The same, and the types of the runs that wait for a slot. */
+export async function readWaiting(
+  reader: DiskReader,
+  uid: string,
+): Promise<{ readonly oldest: RunView | null; readonly types: readonly WaitingType[] }> {
+  const lanes: QueueHead[] = [];
+  for await (const head of laneHeads(reader, uid)) lanes.push(head);
+  return { oldest: oldestAmong(reader, uid, [...lanes]), types: waitingTypes(lanes) };
+}
+
+function oldestAmong(reader: DiskReader, uid: string, heads: Head[]): RunView | null {
   const byAge = (left: Head, right: Head): number => left.fromMs - right.fromMs;
-  const heads: Head[] = [];
-  for await (const head of laneHeads(reader, uid)) heads.push(head);
   const key = findStatus(reader, uid)?.queued ?? null;
   const queued = key === null ? undefined : reader.get(keys.run(uid, key));
   if (queued !== undefined) heads.push({ run: queued.id, fromMs: queued.createdMs });

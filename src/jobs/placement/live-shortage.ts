@@ -1,20 +1,35 @@
 import type { LiveNode } from '../job-check.ts';
 import type { JobOfRun, NodeShortage } from '../run.ts';
-import { hasExecutor } from './node-executors.ts';
+import { type HasExecutors, hasExecutor } from './node-executors.ts';
 import { matchesTags, parseTags } from './placement.ts';
+import { type HasTypes, NO_TYPE, takesType } from './worker-types.ts';
 
 /** Returns why none of the live nodes can run the job, or undefined if one can once it has a free slot. */
 export function shortageAmong(
   nodes: readonly Omit<LiveNode, 'isServer'>[],
-  job: Pick<JobOfRun, 'node' | 'name' | 'executor' | 'tags'>,
+  job: Pick<JobOfRun, 'node' | 'name' | 'executor' | 'tags' | 'runType'>,
 ): NodeShortage | undefined {
   if (job.node !== undefined && nodes.some(({ fullDisk }) => [fullDisk?.node, fullDisk?.name].includes(job.node)))
     return { matching: 1, full: 1, drained: 0, diskFull: 1 };
   const parsed = parseTags(job.tags);
   if (parsed.type === 'fault') return undefined;
   const matching = nodes.filter((node) => matchesTags(node, parsed.conditions));
-  if (matching.some((node) => hasExecutor(node, job) && !node.fullDisk)) return undefined;
-  const full = matching.filter((node) => hasExecutor(node, job)).length;
+  const isCapable = (node: HasExecutors & HasTypes): boolean =>
+    hasExecutor(node, job) && takesType(node, job.name, job.runType);
+  if (matching.some((node) => isCapable(node) && !node.fullDisk)) return undefined;
+  const full = matching.filter(isCapable).length;
+  const hasWorker = matching.some((node) => hasExecutor(node, job));
+  const why = full > 0 ? { diskFull: full } : lackingType(job, matching.length, hasWorker);
   const incapable = matching.length - full;
-  return { matching: matching.length, full, drained: 0, incapable, ...(full > 0 && { diskFull: full }) };
+  return { matching: matching.length, full, drained: 0, incapable, ...why };
+}
+
+/** For a run that none of the `matching` nodes can take: returns its type, unless that is not the obstacle. */
+export function lackingType(
+  { executor, tags, runType }: Pick<JobOfRun, 'executor' | 'tags' | 'runType'>,
+  matching: number,
+  hasWorker: boolean,
+): Pick<NodeShortage, 'runType'> | undefined {
+  if (executor !== 'worker' || (matching === 0 && Object.keys(tags ?? {}).length > 0)) return undefined;
+  return hasWorker || runType !== undefined ? { runType: runType ?? NO_TYPE } : undefined;
 }

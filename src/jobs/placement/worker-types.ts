@@ -7,11 +7,15 @@ export interface HasTypes {
   readonly types?: WorkerTypes | undefined;
 }
 
+/** The union of these sets, or all types if undefined. */
+export type TypeFilter = readonly ReadonlySet<string>[] | undefined;
+
 /** Stands for the runs without a type. */
 export const NO_TYPE = '';
 /** Across all of a worker's jobs. */
 export const WORKER_TYPES_MAX = 1_000;
 const SHARED_SETS_MAX = 200;
+const DESCRIBED_MAX = 3;
 
 const setsByJob = new WeakMap<WorkerTypes, ReadonlyMap<string, ReadonlySet<string>>>();
 const sharedSets = new Map<string, ReadonlySet<string>>();
@@ -29,6 +33,16 @@ export function declaredTypes({ types }: HasTypes, job: string): ReadonlySet<str
     setsByJob.set(types, sets);
   }
   return sets.get(job);
+}
+
+/** Returns an object for the verb "takes", such as `the types a and b`. */
+export function describeTypes(types: readonly string[]): string {
+  const named = types.filter((type) => type !== NO_TYPE);
+  const words = named.length > DESCRIBED_MAX ? [...named.slice(0, DESCRIBED_MAX), 'others'] : named;
+  const list =
+    words.length === 1 ? `the type ${words[0]}` : `the types ${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
+  if (named.length === types.length) return list;
+  return named.length === 0 ? 'runs without a type' : `${list}, or runs without a type`;
 }
 
 function sharedSet(types: readonly string[]): ReadonlySet<string> {

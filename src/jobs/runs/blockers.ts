@@ -9,6 +9,7 @@ export type Blocker = (typeof BLOCKERS)[number];
 
 /** Returns why no node has taken a run. */
 export function shortageBlocker(lack: NodeShortage): Blocker {
+  if (lack.runType !== undefined) return 'executor';
   if (lack.matching === 0 || lacksDiskSpace(lack)) return 'node';
   return lack.matching === lack.incapable ? 'executor' : 'slot';
 }

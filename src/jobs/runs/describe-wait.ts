@@ -1,6 +1,8 @@
 /** Explains why a run is waiting or was missed: which nodes were unavailable, or which limits were exhausted. */
+
 import type { LiveNode } from '../job-check.ts';
 import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
+import { describeTypes } from '../placement/worker-types.ts';
 import type { NodeShortage } from '../run.ts';
 import { type Blocker, isHeldBy, lacksDiskSpace } from './blockers.ts';
 import { describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
@@ -40,6 +42,7 @@ export function describeWait(reason: string, context: WaitContext): string {
   if (blocker === 'purged') return 'to be cancelled, because its queue is being purged';
   if (parents.length > 0) return `for ${parents.join(' and ')} to finish`;
   if (limits.length > 0) return limits.map(describeLimitWait).join(' and ');
+  if (lack?.runType !== undefined) return `for a worker that takes ${describeTypes([lack.runType])}`;
   const wanted = lack !== undefined && lacksDiskSpace(lack) ? 'free disk space' : 'a free slot';
   if (node !== undefined && reason !== 'overlap') return `for ${wanted} on ${node}, to which it is pinned`;
   const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
@@ -60,7 +63,8 @@ function describeLimitWait({ name, rate, holders }: ExhaustedLimit): string {
 
 /** Explains a missed or skipped scheduled time, or a run that could not start. */
 export function describeMiss(reason: string, context: WaitContext): string {
-  const { matching = 1, incapable, lostNode } = context.lack ?? {};
+  const { matching = 1, incapable, lostNode, runType } = context.lack ?? {};
+  if (runType !== undefined && reason === 'no-target') return noWorkerFor(runType);
   if (lostNode !== undefined && reason === 'no-target') return describeLostAgent(lostNode);
   if (matching === 0 && reason === 'no-target') return missingTags(context);
   if (matching === incapable && reason === 'no-target') return noExecutor(context);
@@ -84,7 +88,8 @@ export function describeMissedRun(reason: string, context: WaitContext): string 
 /** Returns a suffix that explains why no node was available, or ''. */
 export function describeNodeShortage(context: WaitContext): string {
   if (context.lack === undefined) return '';
-  const { matching, full, drained, incapable = 0, diskFull = 0, lostNode } = context.lack;
+  const { matching, full, drained, incapable = 0, diskFull = 0, lostNode, runType } = context.lack;
+  if (runType !== undefined) return `: ${noWorkerFor(runType)}`;
   if (lostNode !== undefined) return `: ${describeLostAgent(lostNode)}`;
   if (matching === 0) return `: ${missingTags(context)}`;
   if (matching === incapable) return `: ${noExecutor(context)}`;
@@ -101,6 +106,10 @@ export function describeNodeShortage(context: WaitContext): string {
 
 export function describeLostAgent(name: string): string {
   return `node ${name} was unavailable`;
+}
+
+function noWorkerFor(runType: string): string {
+  return `no connected worker took ${describeTypes([runType])}`;
 }
 
 function noExecutor({ executor }: WaitContext): string {

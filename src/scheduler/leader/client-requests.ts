@@ -15,6 +15,7 @@ import type { ClientCommand, RunCommand } from '../state/model/command.ts';
 import type { CompleteAnswer, Intent, WriteCall } from '../state/model/intent.ts';
 import type { Reservations } from './cache/reservations.ts';
 import type { Roster } from './cache/roster.ts';
+import type { WaitQueue } from './cache/wait-queue.ts';
 import { type Completed, complete } from './complete.ts';
 import type { CompletionContext } from './completion-context.ts';
 import type { Schedules } from './planning/schedules.ts';
@@ -24,6 +25,7 @@ export interface ClientRequestsOptions {
   readonly state: State;
   readonly schedules: Schedules;
   readonly roster: Roster;
+  readonly waiting: WaitQueue;
   readonly reservations: Reservations;
   readonly clock: Clock;
   readonly random: Random;
@@ -67,10 +69,10 @@ export class ClientRequests {
 
   /** An uncaught exception would stop this leader, and the retried request would then stop the next one. */
   #complete(call: WriteCall, now: Pick<CompletionContext, 'nowMs' | 'jumpedMs' | 'isSettled'>): Completed {
-    const { state, schedules, roster, random, onError } = this.#options;
+    const { state, schedules, roster, waiting, random, onError } = this.#options;
     const { nowMs, jumpedMs, isSettled } = now;
     try {
-      return complete({ state, schedules, roster, random, nowMs, jumpedMs, isSettled }, call);
+      return complete({ state, schedules, roster, waiting, random, nowMs, jumpedMs, isSettled }, call);
     } catch (error) {
       if (isFatal(error)) throw error;
       onError(error, call.intent);

@@ -9,6 +9,7 @@ import { nearestName } from '../../base/text/nearest-name.ts';
 import { describeRequirements } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../jobs/placement/placement.ts';
+import { describeTypes } from '../../jobs/placement/worker-types.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
 import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
@@ -40,6 +41,7 @@ import {
   withRecentTime,
 } from './planning/chain.ts';
 import { planPuts } from './planning/schedule-steps.ts';
+import { refusedTypes } from './refused-types.ts';
 import { retryPlaces } from './retry-places.ts';
 
 export type Completed =
@@ -204,6 +206,7 @@ function completeRun(
   const given = {
     ...(change === undefined ? {} : { change }),
     ...(terms === undefined ? {} : { terms }),
+    ...refusedTypes(completing, row, [{ terms }]),
     ...(headers === undefined ? {} : { headers }),
     ...(checkedIndex === undefined ? {} : { checkedIndex }),
     ...utcOffsetOf(completing.schedules, state, row, scheduledAtMs ?? terms?.atMs ?? nowMs),
@@ -248,6 +251,7 @@ function completeRunList(
   const { state, roster, random, nowMs, isSettled } = completing;
   const { job, uid } = row;
   const list = Object.assign({ nowMs, request, uid }, intent, utcOffsetOf(completing.schedules, state, row, nowMs));
+  Object.assign(list, refusedTypes(completing, row, intent.runs));
   if (intent.isUnbatched !== true) return command(list);
   const targets = placeFirstRuns(completing, row, intent.runs);
   if (targets.length > 0) return command(Object.assign(list, { targets }), targets.flat());
@@ -345,7 +349,8 @@ function whyNoTarget(job: JobOfRun, roster: Roster): string {
   if (drained.length > 0)
     return `the nodes that match are drained: ${listed(drained)} (carillon node undrain lets one take work again)`;
   const { tags, executor } = job;
-  const { matching, incapable = 0 } = roster.lackFor(job);
+  const { matching, incapable = 0, runType } = roster.lackFor(job);
+  if (runType !== undefined) return `no worker that matches takes ${describeTypes([runType])}`;
   if (incapable > 0 && incapable === matching)
     return `no node that matches has the executor '${executor}'${describeRequirements(executor)}`;
   if (tags === null || Object.keys(tags).length === 0) return 'no node that takes work is alive: start an agent';

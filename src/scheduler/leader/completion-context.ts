@@ -3,12 +3,14 @@
 import type { Random } from '../../base/random.ts';
 import type { State } from '../state/core/state.ts';
 import type { Roster } from './cache/roster.ts';
+import type { WaitQueue } from './cache/wait-queue.ts';
 import type { Schedules } from './planning/schedules.ts';
 
 export interface CompletionContext {
   readonly state: State;
   readonly schedules: Schedules;
   readonly roster: Roster;
+  readonly waiting: Pick<WaitQueue, 'countTypesOfJob'>;
   readonly random: Random;
   readonly nowMs: number;
   /** The length of the clock jumps before `nowMs` that no entry has recorded yet. */

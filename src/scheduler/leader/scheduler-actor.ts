@@ -154,6 +154,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     });
     this.#calls = new ClientRequests({
       state,
+      waiting: this.cache.waiting,
       schedules,
       roster,
       reservations,
@@ -435,7 +436,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     // During a restore the sweep has seen only part of the backup.
     if (isRestoring(this.#options.state)) return this.#restoring.poll();
     this.cache.take(found);
-    this.cache.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
+    this.cache.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
     for (const uid of found.purges) if (!this.cache.reservations.has(keys.purge(uid))) this.#purge(uid);
     this.#dispatcher.review(isFirst);
     this.#replanner.poll();

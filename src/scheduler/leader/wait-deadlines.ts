@@ -1,7 +1,8 @@
 /** Expires waits that have found no slot in time. The `deadline/` index says when each is due. */
 
 import { partsOfRun } from '../../jobs/ids.ts';
-import { jobRow } from '../state/core/apply-context.ts';
+import type { NodeShortage } from '../../jobs/run.ts';
+import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, EXPIRIES_MAX } from '../state/model/command.ts';
@@ -10,7 +11,7 @@ import { parseWaitId } from '../state/model/run-index.ts';
 import { findRun, waitOf } from '../state/model/run-lookup.ts';
 import { deadlineOf, type Wait, type WaitId } from '../state/model/run-row.ts';
 import { DeadlineQueue } from './cache/deadline-queue.ts';
-import { nodeShortageLookup } from './cache/roster.ts';
+import type { Roster } from './cache/roster.ts';
 import { TimeIndex } from './cache/time-index.ts';
 import { afterRead, type Leader } from './leader.ts';
 
@@ -100,6 +101,25 @@ export class WaitDeadlines {
   get #mayTake(): boolean {
     return this.#state.meta.waits > 0 && this.#proposed.size < PROPOSED_MAX;
   }
+}
+
+/** Returns why no node can take each run. Counts once per node selector, for as many selectors as one turn allows. */
+function nodeShortageLookup(state: State, roster: Roster): (run: string) => { readonly lack?: NodeShortage } {
+  const known = new Map<string, { readonly lack?: NodeShortage }>();
+  return (run) => {
+    const job = jobOfRun(state, run);
+    const wanted = JSON.stringify([
+      job?.tags,
+      job?.executor,
+      job?.node,
+      job?.executor === 'worker' && [job.name, job.runType],
+    ]);
+    const counted = known.get(wanted);
+    if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
+    const lack = job === undefined ? {} : { lack: roster.lackToRecord(state, job) };
+    known.set(wanted, lack);
+    return lack;
+  };
 }
 
 function idOf({ run, ordinal }: WaitId): string {

@@ -16,6 +16,17 @@ test("a worker's tags must be an object of strings, or absent", () => {
     assert.throws(() => readWorkerCall({ ...WORK_REQUEST, tags }), { code: 'invalid', message: /tags/ });
 });
 
+test("a worker's types must be lists of valid types for its jobs, with at most 1,000 in total", () => {
+  const many = (length: number) => Array.from({ length }, (_, number) => String(number).padStart(128, 't'));
+  const typesOf = (types: unknown) => readWorkerCall({ ...WORK_REQUEST, types }).types;
+
+  assert.deepEqual(typesOf({ resize: ['b', '', 'a/b', 'b'] }), [['resize', ['', 'a/b', 'b']]]);
+  assert.deepEqual([typesOf(null), typesOf({})], [undefined, undefined]);
+  assert.equal(typesOf({ resize: many(1_000) })?.[0]?.[1].length, 1_000);
+  for (const types of [['a'], { Resize: ['a'] }, ...['a', [], [1], ['a b'], many(1_001)].map((resize) => ({ resize }))])
+    assert.throws(() => typesOf(types), { code: 'invalid', message: /types/ });
+});
+
 /** A server with one worker job, which may not have been replicated to it yet. */
 function serverWithWorkers() {
   const calls: WorkerCall[] = [];

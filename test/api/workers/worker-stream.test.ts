@@ -128,6 +128,20 @@ test('a worker stream responds while its request is still open, and sends each `
   assert.deepEqual([headers['content-type'], headers['carillon-leader']], ['application/x-ndjson', 'true']);
 });
 
+test('a later line lowers the slots, so that the next task waits until an attempt has ended', async () => {
+  const { open, servers } = await startServer();
+  const { send, heartbeat, readUntil } = await open(['a']);
+
+  send({ seq: 8, slots: 1 });
+  await heartbeat(9, 100);
+  servers.assign('b');
+  await heartbeat(10, 100);
+  send({ seq: 11, runs: [{ execution: 'a', ended: true }] });
+
+  const { seq, start } = await readUntil((line) => line.start.length > 0);
+  assert.deepEqual([seq, executionIds(start)], [11, ['b']]);
+});
+
 test('output streamed by a worker is recorded once and in order, before the attempt finishes', async () => {
   const { open, finishes } = await startServer();
   const { send } = await open(['a']);

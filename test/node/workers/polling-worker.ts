@@ -1,6 +1,7 @@
 /** A worker that speaks the raw protocol to a real server on a virtual clock, one poll at a time. */
 import assert from 'node:assert/strict';
 import type { WrittenWorkerAnswer } from '../../../src/api/workers/definitions.ts';
+import type { ClusterOptions } from '../../api/virtual-cluster.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 
 type Task = WrittenWorkerAnswer['start'][number];
@@ -11,9 +12,12 @@ const PAUSE_MS = 300;
 
 let workers = 0;
 
-/** Starts a cluster with the queue `mail`. */
-export async function startQueue(job: object = {}) {
-  const cluster = await WorkerCluster.start(job);
+/** Starts a cluster with the queue `mail`, and the limit `api` with one unit. */
+export async function startQueue(job: object = {}, options?: ClusterOptions) {
+  const cluster = new WorkerCluster(options);
+  await cluster.cluster.start();
+  await cluster.call('PUT', '/v1/limits/api?units=1');
+  await cluster.call('POST', '/v1/jobs', { name: 'mail', schedule: '@manually', executor: 'worker', ...job });
   return {
     cluster,
     summaries: (ids: readonly string[]) => cluster.summaries(ids),

@@ -1,6 +1,8 @@
 /** Workers that declare run types or change their slots, polling a real server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { at } from '../../api/http-transport.ts';
+import { Scene } from '../../incidents/scene.ts';
 import { PollingWorker, startQueue } from './polling-worker.ts';
 
 const typed = (...types: readonly (string | undefined)[]) => types.map((type, payload) => ({ type, payload }));
@@ -74,4 +76,117 @@ test('a worker gets more attempts after raising its slots, and none after loweri
   }
 
   assert.deepEqual(running, [1, 4, 3, 2, 2]);
+});
+
+test('a retry stays on its worker, and goes only to one of its type once that worker has left', async () => {
+  const queue = await startQueue({ retries: 2, retry: { delay: '1s', node: 'same' } });
+  const [first, other, second] = [['a'], ['b'], ['a', 'b']].map(
+    (types) => new PollingWorker(queue, { types: { mail: types } }),
+  ) as [PollingWorker, PollingWorker, PollingWorker];
+  await queue.enqueue(typed('a'));
+  await first.settle();
+  first.finish(1, { error: 'failed' });
+  await first.settle();
+  await first.settle();
+
+  first.finish(1, { error: 'failed' });
+  first.fields = { ...first.fields, leaving: true };
+  await first.poll();
+  for (let round = 0; round < 10; round += 1) await other.settle();
+  await second.drain();
+
+  assert.deepEqual(
+    [first, other, second].map(({ received }) => received.map(({ type }) => type)),
+    [['a', 'a'], [], ['a']],
+  );
+});
+
+test('a worker keeps its types and slots when its server fails, even if it no longer sends them', async () => {
+  const queue = await startQueue({}, { moreServers: 2 });
+  const worker = new PollingWorker(queue, { slots: 1, types: { mail: ['a'] } });
+  await worker.settle();
+  worker.fields = { slots: 2 };
+  await worker.settle();
+
+  await queue.cluster.cluster.failOver();
+  await queue.enqueue(typed('b', 'a', 'b', 'a', 'a'));
+  worker.fields = {};
+  for (let round = 0; round < 10; round += 1) await worker.settle();
+
+  assert.deepEqual(
+    worker.received.map(({ input }) => input),
+    [1, 3],
+  );
+});
+
+test("a worker's first queue gets its slots for the declared types, although an older run there has another type", async () => {
+  const queue = await startQueue();
+  await queue.cluster.call('PUT', '/v1/queues/urgent', {});
+  await queue.enqueue(typed('a', 'a'));
+  await queue.enqueue(typed('new', 'a', 'a'), 'urgent');
+  const worker = new PollingWorker(queue, { jobs: ['urgent', 'mail'], ordered: true, types: { urgent: ['a'] } });
+
+  const tasks = await worker.drain();
+
+  assert.deepEqual(
+    tasks.map(({ job, input }) => `${job} ${input}`),
+    ['urgent 1', 'urgent 2', 'mail 0', 'mail 1'],
+  );
+});
+
+test('the runs of queue schedules that are due together go to the workers of their types', async () => {
+  const queue = await startQueue();
+  const workers = ['a', 'b'].map((type) => new PollingWorker(queue, { slots: 9, types: { mail: [type] } }));
+  const schedule = `@at ${new Date(1_000 * Math.ceil(queue.cluster.cluster.nowMs / 1_000) + 4_000).toISOString()}`;
+  const schedules = typed('b', 'new', 'a', 'b').map((run) => ({ ...run, key: `key-${run.payload}`, schedule }));
+  await queue.cluster.call('PUT', '/v1/queues/mail/schedules', { schedules });
+
+  for (let round = 0; round < 12; round += 1) for (const worker of workers) await worker.poll();
+
+  assert.deepEqual(
+    workers.map(({ received }) => received.map((task) => `${task.type} ${task.schedule_key}`).sort()),
+    [['a key-2'], ['b key-0', 'b key-3']],
+  );
+});
+
+test("a run of an unknown type blocks its concurrency key, but neither other runs nor the queue's limit", async () => {
+  const queue = await startQueue({ limits: { api: 1 } });
+  const keyed = typed('new', 'a', 'a', 'a').map((run) => ({ ...run, concurrency_key: run.payload < 2 ? 'x' : 'y' }));
+  const [unknown] = await queue.enqueue(keyed);
+  const worker = new PollingWorker(queue, { slots: 2, types: { mail: ['a'] } });
+  await worker.settle();
+
+  const run = await queue.cluster.call('GET', `/v1/runs/${unknown}`);
+  await worker.drain();
+
+  assert.deepEqual(
+    worker.received.map(({ input }) => input),
+    [2, 3],
+  );
+  assert.deepEqual([at(run, 'blocked_by'), at(run, 'why')], ['executor', 'waits for a worker that takes the type new']);
+});
+
+test("a queue shows its workers' types, and the waiting types that none of them takes", async () => {
+  const queue = await startQueue();
+  await queue.enqueue(typed('a', 'a', 'new', undefined));
+  await new PollingWorker(queue, { types: { mail: ['b', 'a'] } }).settle();
+
+  const shown = await queue.cluster.call('GET', '/v1/queues/mail');
+
+  assert.deepEqual(at(shown, 'worker_list.0.types'), ['a', 'b']);
+  assert.deepEqual(at(shown, 'types_without_worker'), ['', 'new']);
+});
+
+test('below feature level 17 a worker with types is refused, and one that changes its slots is warned', async () => {
+  const scene = await Scene.start({ level: 16 });
+  await scene.queue();
+  const poll = (fields: object) =>
+    scene.call('POST /v1/work', { worker: 'c'.repeat(32), jobs: ['work'], wait: '0s', ...fields });
+
+  const refusal = await poll({ types: { work: ['a'] } });
+  await poll({ slots: 2 });
+  const resized = await poll({ slots: 3 });
+
+  assert.deepEqual([refusal.status, at(refusal.json, 'reason')], [409, 'upgrade-pending']);
+  assert.match(JSON.stringify(resized.headers), /keeps its 2 slots until the cluster reaches feature level 17/);
 });

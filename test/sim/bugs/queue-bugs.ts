@@ -29,6 +29,12 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
     replace: 'node, targets, latestPauseMs',
   },
   {
+    name: 'runs with different types share a lane',
+    file: 'scheduler/state/queue/lanes.js',
+    find: 'laneOfType(common, run.options?.type)',
+    replace: 'common',
+  },
+  {
     name: 'a backoff ends a minute late',
     file: 'scheduler/state/model/run-index.js',
     find: '`, fromMs, wait.pendingJump);',

@@ -2,7 +2,9 @@
  * Checks that a job's waiting runs start in priority order, with each minute of waiting worth one priority level,
  * across failovers and whatever blocked the job.
  */
+
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { takesType } from '../../../src/jobs/placement/worker-types.ts';
 import { priorityOfCause } from '../../../src/scheduler/leader/cache/priorities.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
@@ -33,7 +35,7 @@ export class OrderChecks {
    */
   record(state: State, events: readonly StateEvent[], isHeld: (row: JobRow) => boolean): void {
     const { loggedMs } = state.meta;
-    const started = new Map<string, WaitingRun>();
+    const started = new Map<WaitingRun, string>();
     for (const event of events) {
       if (event.type === 'waiting' && event.wait.ordinal === null)
         this.#waits.set(event.wait.run, {
@@ -43,14 +45,14 @@ export class OrderChecks {
         });
       const run = event.type === 'assigned' ? (parseExecutionId(event.execution)?.run ?? '') : undefined;
       const wait = run === undefined ? undefined : this.#waits.get(run);
-      if (wait !== undefined) started.set(wait.run, wait);
+      if (wait !== undefined && event.type === 'assigned') started.set(wait, event.node);
     }
     for (const event of events)
       if (event.type === 'wait-ended' && event.ordinal === null) this.#waits.delete(event.run);
-    for (const wait of started.values()) this.#checkPriorityOrder(state, wait, isHeld);
+    for (const [wait, node] of started) this.#checkPriorityOrder(state, wait, node, isHeld);
   }
 
-  #checkPriorityOrder(state: State, wait: WaitingRun, isHeld: (row: JobRow) => boolean): void {
+  #checkPriorityOrder(state: State, wait: WaitingRun, node: string, isHeld: (row: JobRow) => boolean): void {
     const { loggedMs } = state.meta;
     const [uid] = partsOfRun(wait.run);
     const row = state.get(keys.job(uid));
@@ -62,6 +64,8 @@ export class OrderChecks {
       // A run may have passed its key's turn on, and undelivered runs return to the front of their lane in any order.
       const isOutOfOrder = other.isBehind === true || wait.attempt > 1 || other.attempt > 1;
       if (isOutOfOrder || !isCompetitor || !isKnown || !hasPriority || overridesPlacement(state, row, other.run))
+        continue;
+      if (!takesType(state.get(keys.node(node)) ?? {}, row.job.name, findRun(state, other.run)?.options?.type))
         continue;
       check(
         rankOf(row, wait) <= rankOf(row, other),

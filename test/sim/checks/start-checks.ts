@@ -164,14 +164,14 @@ export class StartChecks {
     yield* this.#workerCauses(run);
   }
 
-  #workerCauses({ job, change }: RunRow): readonly Blocker[] {
+  #workerCauses({ job, change, options: { type } = {} }: RunRow): readonly Blocker[] {
     const zone = change?.tags?.['zone'];
-    const matching = this.workers.filter(
-      ({ options }) => options.job === job && (zone === undefined || options.tags?.['zone'] === zone),
-    );
+    const matching = this.workers
+      .filter(({ options }) => options.job === job && (zone === undefined || options.tags?.['zone'] === zone))
+      .filter((worker) => worker.takes(job, type));
     const available = matching.filter(({ isAvailable }) => isAvailable);
     const nodes = [...this.#running.values()];
-    if (available.some(({ node, options }) => nodes.filter((used) => used === node).length < options.slots)) return [];
+    if (available.some(({ node, slots }) => nodes.filter((used) => used === node).length < slots)) return [];
     if (available.length > 0) return ['slot'];
     // The cluster may still count on a worker that is connecting, blocked, leaving or recently dead.
     return matching.some(({ mayBeRegistered }) => mayBeRegistered)

@@ -33,6 +33,8 @@ export interface SimWorkerOptions {
   readonly others?: readonly string[];
   readonly slots: number;
   readonly tags?: Readonly<Record<string, string>>;
+  /** The run types that it declares for `job`. */
+  readonly types?: readonly string[] | undefined;
 }
 
 /** The connection of one open request or stream. */
@@ -62,6 +64,7 @@ export class SimWorker {
   /** The worker was killed, has shut down, or was rejected. */
   isOver = false;
   isLeaving = false;
+  slots: number;
   readonly #world: World;
   readonly #random: Random;
   readonly #thread: Thread;
@@ -87,7 +90,8 @@ export class SimWorker {
           run();
         }),
     };
-    const { name, job, others = [], slots, tags = {} } = options;
+    const { name, job, others = [], slots, tags = {}, types } = options;
+    this.slots = slots;
     const id = sha256Hex(name).slice(0, 32);
     this.node = workerNodeId(id);
     const hasStreams = chance(random, STREAMING_SHARE);
@@ -103,7 +107,12 @@ export class SimWorker {
       ...(hasStreams && chance(random, HEARTBEAT_SHARE) ? { heartbeat: this.#startHeartbeat() } : {}),
     };
     const sharing = others.length > 0 && pick(random, [{}, { ordered: true }, { weights: { [job]: 3 } }]);
-    const queues = { jobs: [job, ...others], ...sharing, kills: chance(random, 0.2) };
+    const queues = {
+      jobs: [job, ...others],
+      ...sharing,
+      ...(types && { types: { [job]: types } }),
+      kills: chance(random, 0.2),
+    };
     const stallTimeout = chance(random, 0.3) ? '5s' : undefined;
     this.#client = new Worker(port, queues, (input, context) => this.#work(input, context), {
       name,
@@ -145,6 +154,26 @@ export class SimWorker {
   kill(scope: 'process' | 'machine'): void {
     if (scope === 'machine') this.#connections.clear();
     this.#exit(`is killed with its ${scope}`);
+  }
+
+  takes(job: string, type = ''): boolean {
+    return job !== this.options.job || (this.options.types?.includes(type) ?? true);
+  }
+
+  setSlots(slots: number): void {
+    this.slots = slots;
+    this.#world.trace.add(this.options.name, `changes its slots to ${slots}`);
+    this.#clock.after(0, () => void this.#client.setSlots(slots));
+  }
+
+  /** Also checks the tasks in responses that are lost. */
+  #noteSent(tasks: WrittenWorkerAnswer['start']): void {
+    for (const { execution, job, type } of tasks) {
+      this.sentAttempts.add(execution);
+      this.#world.guard(() =>
+        check(this.takes(job, type), () => `${this.options.name} is sent the undeclared type ${type}`),
+      );
+    }
   }
 
   leave(): void {
@@ -200,8 +229,7 @@ export class SimWorker {
       this.#connections.add(connection);
       const timer = this.#clock.after(timeoutMs, () => end(new CodedError('deadline', 'no response')));
       const respond = (response: WrittenWorkerAnswer | CodedError): void => {
-        if (!(response instanceof CodedError))
-          for (const { execution } of response.start) this.sentAttempts.add(execution);
+        if (!(response instanceof CodedError)) this.#noteSent(response.start);
         if (isClosed || (plan.lossShare > 0 && chance(this.#random, LOST_SHARE))) return;
         this.#clock.after(latencyMs(), () => end(response));
       };
@@ -251,9 +279,7 @@ export class SimWorker {
           listener.onLine(line);
         },
       },
-      onWritten: (line) => {
-        for (const { execution } of parse(line).start ?? []) this.sentAttempts.add(execution);
-      },
+      onWritten: (line) => this.#noteSent(parse(line).start ?? []),
       onOver: () => this.#connections.delete(connection),
       onSent: (line) => sentMs.set(parse(line).seq ?? 0, world.clock.monotonic()),
     });

@@ -30,6 +30,7 @@ import {
   drawEnqueue,
   drawLimit,
   drawQueue,
+  drawWorkerTypes,
   FAR_ZONE,
   LONG_MS,
   QUEUES,
@@ -145,7 +146,13 @@ class QueueScenario {
     const name = pick(random, QUEUES);
     const alive = this.#starts.workers.filter(({ isOver, isLeaving }) => !isOver && !isLeaving);
     const draw = random();
-    if (draw < 0.25) this.#startWorker(name, randomInteger(random, 1, 3), chance(random, 0.3) ? FAR_ZONE : {});
+    if (draw < 0.25)
+      this.#startWorker(
+        name,
+        randomInteger(random, 1, 3),
+        chance(random, 0.3) ? FAR_ZONE : {},
+        drawWorkerTypes(random),
+      );
     else if (draw < 0.45) await this.#operate(name);
     const state = stateOf(world.steadyLeader);
     const submission = this.#workload.makeWithPayloads(drawEnqueue(random), state);
@@ -170,9 +177,11 @@ class QueueScenario {
     else if (waitingRuns.length > 0) await this.#submit({ type: 'stop-run', run: pick(random, waitingRuns) });
   }
 
-  #startWorker(job: string, slots: number, tags: Readonly<Record<string, string>>): void {
+  #startWorker(job: string, slots: number, tags: Readonly<Record<string, string>>, types?: readonly string[]): void {
     const { workers } = this.#starts;
-    workers.push(new SimWorker(this.#world, this.#random, { name: `worker-${workers.length + 1}`, job, slots, tags }));
+    workers.push(
+      new SimWorker(this.#world, this.#random, { name: `worker-${workers.length + 1}`, job, slots, tags, types }),
+    );
   }
 
   /** Closes the calendar from midnight until about `forMs` from now. Calendars have whole minutes. */

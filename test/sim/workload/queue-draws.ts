@@ -7,6 +7,7 @@ import type { Intent, ManyRuns } from '../../../src/scheduler/state/model/intent
 import { chance, pick } from '../draw.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 
+const RUN_TYPES = ['resize', 'mail:send', 'mail/send'];
 export const QUEUES = ['mail', 'images'] as const;
 export const LIMIT = 'provider';
 export const CALENDAR = 'maintenance';
@@ -47,6 +48,12 @@ export function withQueueFields(random: Random, job: Job): Job {
   };
 }
 
+/** Some of the run types, where '' stands for none. Undefined for a worker that takes all. */
+export function drawWorkerTypes(random: Random): readonly string[] | undefined {
+  const types = ['', ...RUN_TYPES].filter(() => chance(random, 0.6));
+  return types.length > 0 && chance(random, 0.6) ? types : undefined;
+}
+
 export function drawLimit(random: Random): Intent {
   const rate = chance(random, 0.4) ? { count: randomInteger(random, 2, 6), perMs: pick(random, [1_000, 5_000]) } : null;
   return { type: 'set-limit', name: LIMIT, units: randomInteger(random, 1, 3), rate };
@@ -75,6 +82,7 @@ function drawRun(random: Random): ManyRuns['runs'][number] {
       ? { key: `order-${randomInteger(random, 1, 2)}`, onSameKey: pick(random, ON_SAME_KEY) }
       : {}),
     ...(chance(random, 0.3) ? { concurrencyKey: `customer-${randomInteger(random, 1, 2)}` } : {}),
+    ...(chance(random, 0.5) ? { type: pick(random, RUN_TYPES) } : {}),
     ...(chance(random, 0.3) ? { priority: randomInteger(random, 1, 9) } : {}),
   };
   return { terms: enqueueOptions, ...(chance(random, 0.15) ? { change: { tags: FAR_ZONE } } : {}) };

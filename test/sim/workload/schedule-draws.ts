@@ -43,6 +43,7 @@ export function drawSchedules(context: JobDrawContext): Extract<Intent, { type: 
       { priority: 3 },
       { concurrencyKey: key },
       { retries: 1, headers: { key } },
+      { type: 'resize' },
     ]);
     return {
       key,

@@ -1,4 +1,4 @@
-/** Keeps workers running for the jobs that need them, as a supervisor would, and kills, stops and blocks them. */
+/** Keeps workers running for the jobs that need them, as a supervisor would, and kills, stops, blocks and resizes them. */
 import type { Random } from '../../../src/base/random.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { between, pick, STREAMS } from '../draw.ts';
@@ -6,6 +6,7 @@ import { readableState } from '../runtime/node-status.ts';
 import { Participant } from '../runtime/participant.ts';
 import { SimWorker } from '../runtime/sim-worker.ts';
 import { WORKER_JOBS } from './job-draws.ts';
+import { drawWorkerTypes } from './queue-draws.ts';
 
 const SUPERVISE_MS = 1_000;
 /** Many jobs require this tag. */
@@ -38,13 +39,15 @@ export class WorkerSupervisor extends Participant {
     for (const job of jobs) {
       const jobWorkers = this.#workers.filter(({ options }) => options.job === job);
       if (jobWorkers.length >= plan.workersPerJob) continue;
-      // Each job gets one dedicated worker.
-      const others = jobWorkers.some(({ options }) => options.others?.length === 0)
-        ? jobs.filter((otherJob) => otherJob !== job)
-        : [];
+      // Each job gets one dedicated worker, which takes all types.
+      const hasDedicated = jobWorkers.some(
+        ({ options }) => options.others?.length === 0 && options.types === undefined,
+      );
+      const others = hasDedicated ? jobs.filter((otherJob) => otherJob !== job) : [];
+      const types = hasDedicated ? drawWorkerTypes(this.random) : undefined;
       this.#count += 1;
       this.#workers.push(
-        new SimWorker(this.world, this.random, { name: `program-${this.#count}`, job, others, ...CAPACITY }),
+        new SimWorker(this.world, this.random, { name: `program-${this.#count}`, job, others, types, ...CAPACITY }),
       );
     }
     clock.after(SUPERVISE_MS, () => this.#supervise());
@@ -58,8 +61,9 @@ export class WorkerSupervisor extends Participant {
 }
 
 export function injectWorkerFault(worker: SimWorker, random: Random): void {
-  const fault = pick(random, ['process', 'machine', 'leave', 'block'] as const);
+  const fault = pick(random, ['process', 'machine', 'leave', 'block', 'resize'] as const);
   if (fault === 'leave') worker.leave();
+  else if (fault === 'resize') worker.setSlots(pick(random, [1, 2, 4]));
   else if (fault === 'block') worker.block(between(random, 0, BLOCK_MS_MAX));
   else worker.kill(fault);
 }

@@ -5,6 +5,8 @@ import { oneLine, relativeTime, table } from '../common/output.ts';
 import { answerOf, requestAction } from '../common/session.ts';
 import { drainText, rateText } from './list.ts';
 
+const TYPES_MAX = 8;
+
 export function addQueueShow(queue: Command): void {
   requestAction(
     queue
@@ -34,6 +36,7 @@ function queueText(queue: WholeQueue, nowMs: number, where: string): string {
     'max backlog': backlogMax ?? undefined,
     oldest: queue.waiting_since === null ? undefined : relativeTime(queue.waiting_since, nowMs),
     'blocked by': queue.blocked_by && `${queue.blocked_by}: ${queue.why}`,
+    'no worker for': queue.types_without_worker && typesText(queue.types_without_worker),
     'in per minute': rateText(queue.in_per_minute),
     'out per minute': rateText(queue.out_per_minute),
     'time to drain': drainText(queue),
@@ -43,6 +46,15 @@ function queueText(queue: WholeQueue, nowMs: number, where: string): string {
   const text = Object.entries(lines)
     .filter(([, value]) => value !== undefined)
     .map(([label, value]) => `${`${label}:`.padEnd(16)}${oneLine(String(value))}\n`);
-  const rows = workers.map(({ name, slots, running, id }) => [name, String(slots), String(running), id]);
-  return `${text.join('')}${rows.length === 0 ? '' : `\n${table(['WORKER', 'SLOTS', 'RUNNING', 'ID'], rows, '')}`}`;
+  const hasTypes = workers.some(({ types }) => types !== undefined);
+  const head = ['WORKER', 'SLOTS', 'RUNNING', 'ID', ...(hasTypes ? ['TYPES'] : [])];
+  const rows = workers.map(({ name, slots, running, id, types }) =>
+    [name, String(slots), String(running), id, types ? typesText(types) : '(all)'].slice(0, head.length),
+  );
+  return `${text.join('')}${rows.length === 0 ? '' : `\n${table(head, rows, '')}`}`;
+}
+
+function typesText(types: readonly string[]): string {
+  const shown = types.slice(0, TYPES_MAX).map((type) => type || '(no type)');
+  return `${shown.join(', ')}${types.length > TYPES_MAX ? ' and more (see --json)' : ''}`;
 }

@@ -13,14 +13,14 @@ import { parseExecutionId, parseRunId } from '../../../jobs/ids.ts';
 import type { State } from '../../state/core/state.ts';
 import { attemptsOfJob } from '../../state/history/large-run.ts';
 import { holdsOrphanedUnits } from '../../state/limits/shared-limits.ts';
-import type { AssignItem, SlotOffer } from '../../state/model/command.ts';
+import type { SlotOffer } from '../../state/model/command.ts';
 import type { StateEvent } from '../../state/model/event.ts';
 import type { Result } from '../../state/model/intent.ts';
 import { afterPrefix, keys, rangeOf } from '../../state/model/row-keys.ts';
 import type { NodeRow, OpenRow } from '../../state/model/rows.ts';
-import { firstIn, headsOf, lanePrefix } from '../../state/model/run-index.ts';
+import { firstIn, headsOf, lanePrefix, parseWaitId } from '../../state/model/run-index.ts';
 import { findRun, waitOf } from '../../state/model/run-lookup.ts';
-import type { Wait } from '../../state/model/run-row.ts';
+import type { Wait, WaitId } from '../../state/model/run-row.ts';
 import type { StateRow } from '../../state/model/state-row.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import { offerKey, Reservations } from './reservations.ts';
@@ -191,12 +191,17 @@ export class LeaderCache {
   }
 
   /** Makes waits assignable again after Raft rejected their assignments. */
-  releaseAssignments(items: readonly AssignItem[]): void {
+  releaseAssignments(items: readonly WaitId[]): void {
     for (const { run, ordinal } of items) {
       this.reservations.release(keys.wait(run, ordinal));
       const wait = waitOf(this.#state, findRun(this.#state, run), ordinal);
       if (wait !== undefined) this.waiting.add(wait);
     }
+  }
+
+  releaseOlderThan(sinceMs: number): void {
+    const waits = this.reservations.releaseOlderThan(sinceMs).filter((key) => key.startsWith('wait/'));
+    this.releaseAssignments(waits.map((key) => parseWaitId(afterPrefix(key).replace('/', '.'))));
   }
 
   releaseOffers(offers: readonly SlotOffer[]): void {

@@ -1,4 +1,5 @@
 /** The nodes with an open session that have one executor, or the workers of one queue. */
+import { declaredTypes, type TypeFilter } from '../../../jobs/placement/worker-types.ts';
 import type { NodeSlots } from './node-slots.ts';
 
 export class NodePool {
@@ -31,4 +32,20 @@ export class NodePool {
       for (const worker of this.#byFreeSlots[free] ?? []) if (isMatch(worker)) return worker;
     return undefined;
   }
+}
+
+/** Returns the run types that the matching workers take for the job. */
+export function typesAmong(
+  workers: Iterable<NodeSlots>,
+  job: string,
+  isMatch: (worker: NodeSlots) => boolean,
+): TypeFilter {
+  const sets = new Set<ReadonlySet<string>>();
+  for (const worker of workers) {
+    const types = declaredTypes(worker.row, job);
+    if ((types && sets.has(types)) || !isMatch(worker)) continue;
+    if (types === undefined) return undefined;
+    sets.add(types);
+  }
+  return [...sets];
 }

@@ -38,9 +38,11 @@ export class Reservations {
     this.#roster.release(reservation.targets, reservation.offeredTo);
   }
 
-  /** A safety net for leaked reservations, which would keep a job from ever firing again. */
-  releaseOlderThan(sinceMs: number): void {
-    for (const [key, reservation] of this.#reservations) if (reservation.sinceMs < sinceMs) this.release(key);
+  /** A safety net for leaked reservations, which would keep a job from ever firing again. Returns their keys. */
+  releaseOlderThan(sinceMs: number): readonly string[] {
+    const leaked = [...this.#reservations.keys()].filter((key) => this.sinceMs(key) < sinceMs);
+    for (const key of leaked) this.release(key);
+    return leaked;
   }
 
   clear(): void {

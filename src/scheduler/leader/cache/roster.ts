@@ -3,12 +3,11 @@
  * counts as taken from the moment its use is proposed, so two in-flight commands never use the same one.
  */
 
-import type { TypeFilter } from './type-lanes.ts';
-import { declaredTypes, takesType } from '../../../jobs/placement/worker-types.ts';
 import { lruSet } from '../../../base/lru-map.ts';
 import type { Random } from '../../../base/random.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits, type SharedLimit, type Units, withRunStarted } from '../../../jobs/placement/concurrency-limit.ts';
+import { lackingType } from '../../../jobs/placement/live-shortage.ts';
 import { hasExecutor, workerExecutorName } from '../../../jobs/placement/node-executors.ts';
 import {
   isCandidate,
@@ -18,14 +17,14 @@ import {
   type Tags,
   wantedTargets,
 } from '../../../jobs/placement/placement.ts';
+import { declaredTypes, type TypeFilter, takesType } from '../../../jobs/placement/worker-types.ts';
 import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
-import { jobOfRun } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import type { Target } from '../../state/model/command.ts';
 import { isExpectedAgent } from '../../state/model/expected-agents.ts';
 import { hasFeature } from '../../state/model/feature-level.ts';
 import type { NodeRow } from '../../state/model/rows.ts';
-import { NodePool } from './node-pool.ts';
+import { NodePool, typesAmong } from './node-pool.ts';
 import { NodeSlots } from './node-slots.ts';
 
 export type Placed =
@@ -201,19 +200,14 @@ export class Roster {
     return worker === undefined ? null : targets;
   }
 
-  /** Returns the run types for which a matching worker has a free slot. */
-  typesWithFreeSlots(job: JobOfRun): TypeFilter {
+  /** Returns the run types of the job's workers: of all, or of those that match and have a free slot. */
+  typesOfWorkers(job: JobOfRun, which: 'connected' | 'free'): TypeFilter {
     const pool = this.#poolOf(job);
     const tags = parseTags(job.tags);
+    if (which === 'connected') return typesAmong(pool?.nodes ?? [], job.name, () => true);
     if (job.executor !== 'worker' || !pool?.typed || tags.type === 'fault') return undefined;
-    const sets = new Set<ReadonlySet<string>>();
-    for (const worker of pool.withFreeSlots()) {
-      const types = declaredTypes(worker.row, job.name);
-      if ((types && sets.has(types)) || !matchesPin(worker.row, job) || !matchesTags(worker, tags.conditions)) continue;
-      if (types === undefined) return undefined;
-      sets.add(types);
-    }
-    return [...sets];
+    const isMatch = (worker: NodeSlots): boolean => matchesPin(worker.row, job) && matchesTags(worker, tags.conditions);
+    return typesAmong(pool.withFreeSlots(), job.name, isMatch);
   }
 
   /** Whether a worker with declared types has an open session for the job. */
@@ -284,7 +278,9 @@ export class Roster {
     const diskFull = undrained.filter(({ isFull, row }) => isFull && row.isDiskFull).length;
     const lack = { matching, full, drained: capable.length - undrained.length, ...(diskFull > 0 && { diskFull }) };
     const incapable = matching - capable.length;
-    return incapable > 0 ? { ...lack, incapable } : lack;
+    const workers = capable.length > 0 ? [] : [...(this.#poolOf(job)?.nodes ?? [])].filter(isMatch);
+    const type = capable.length === 0 && lackingType(job, matching, workers.length > 0);
+    return { ...lack, ...(incapable > 0 && { incapable }), ...type };
   }
 
   /** Adds the lost agent, if any. A frequent job misses times even before that agent's session is closed. */
@@ -460,23 +456,4 @@ function matchesRun(row: NodeRow, job: JobOfRun): boolean {
 
 function matchesPin(row: NodeRow, { node }: JobOfRun): boolean {
   return node === undefined || row.name === node || row.node === node;
-}
-
-/** Returns why no node can take each run. Counts once per node selector, for as many selectors as one turn allows. */
-export function nodeShortageLookup(state: State, roster: Roster): (run: string) => { readonly lack?: NodeShortage } {
-  const known = new Map<string, { readonly lack?: NodeShortage }>();
-  return (run) => {
-    const job = jobOfRun(state, run);
-    const wanted = JSON.stringify([
-      job?.tags,
-      job?.executor,
-      job?.node,
-      job?.executor === 'worker' && [job.name, job.runType],
-    ]);
-    const counted = known.get(wanted);
-    if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
-    const lack = job === undefined ? {} : { lack: roster.lackToRecord(state, job) };
-    known.set(wanted, lack);
-    return lack;
-  };
 }

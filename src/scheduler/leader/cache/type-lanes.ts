@@ -4,15 +4,12 @@
  */
 
 import { Heap } from '../../../base/heap.ts';
-import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
+import { NO_TYPE, type TypeFilter } from '../../../jobs/placement/worker-types.ts';
 import type { State } from '../../state/core/state.ts';
 import { firstIn, lanePrefix, waitIdOfEntry } from '../../state/model/run-index.ts';
 import type { WaitId } from '../../state/model/run-row.ts';
 import { LAST } from '../../state/model/sorted-index.ts';
 import { laneOfType } from '../../state/queue/lanes.ts';
-
-/** The types that can start now: the union of these sets, or all types if undefined. */
-export type TypeFilter = readonly ReadonlySet<string>[] | undefined;
 
 interface Position {
   readonly type: string;
@@ -48,15 +45,16 @@ export class TypeLanes {
     return false;
   }
 
-  /** Takes note of an unreserved wait that does not sort before `order`. */
-  add(type: string, order: string): void {
+  /** Takes note of an unreserved wait that does not sort before `order`. Returns true if its type is new. */
+  add(type: string, order: string): boolean {
     const known = this.#positions.get(type);
     if (known === undefined || order < known.order)
       this.#set({ type, prefix: known?.prefix ?? lanePrefix(laneOfType(this.#commonLane, type)), order });
+    return known === undefined;
   }
 
-  delete(type: string): void {
-    if (type !== NO_TYPE) this.#positions.delete(type);
+  delete(type: string): boolean {
+    return type !== NO_TYPE && this.#positions.delete(type);
   }
 
   /** Returns the oldest unreserved wait that passes the filter. */

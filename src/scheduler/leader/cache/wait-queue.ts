@@ -11,10 +11,8 @@
  * differ only in their run type count as one (`type-lanes.ts`).
  */
 
-import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
-import type { Roster } from './roster.ts';
-import { TypeLanes } from './type-lanes.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
+import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
 import type { Cause } from '../../../jobs/run.ts';
 import { jobRow, withPlacement } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
@@ -26,6 +24,8 @@ import type { RunRow, Wait, WaitId } from '../../state/model/run-row.ts';
 import { commonLaneOf, priorityOfLane, typeOfLane } from '../../state/queue/lanes.ts';
 import { priorityOfCause, rankOf } from './priorities.ts';
 import type { Reservations } from './reservations.ts';
+import type { Roster } from './roster.ts';
+import { TypeLanes } from './type-lanes.ts';
 
 export interface Lane {
   readonly uid: string;
@@ -56,17 +56,19 @@ const SLEEP_MS_PER_LANE_AFTER_CHANGE = 0.05;
 export class WaitQueue {
   readonly #state: State;
   readonly #reservations: Pick<Reservations, 'has'>;
-  readonly #roster: Pick<Roster, 'typesWithFreeSlots'>;
+  readonly #roster: Pick<Roster, 'typesOfWorkers'>;
   /** By priority and job uid, in the order of their turns: the ids of the lanes that are awake. */
   readonly #awake = new Map<number, Map<string, Set<string>>>();
   readonly #asleep = new Map<string, Lane>();
   /** By common lane, while it has runs with a type. */
   readonly #typed = new Map<string, TypeLanes>();
+  /** By job uid: the sum of their sizes. */
+  readonly #typeCounts = new Map<string, number>();
   readonly #yielded = new WeakSet<Head>();
   #wokenMs = 0;
   #hasChanged = false;
 
-  constructor(state: State, reservations: Pick<Reservations, 'has'>, roster: Pick<Roster, 'typesWithFreeSlots'>) {
+  constructor(state: State, reservations: Pick<Reservations, 'has'>, roster: Pick<Roster, 'typesOfWorkers'>) {
     this.#roster = roster;
     this.#state = state;
     this.#reservations = reservations;
@@ -86,13 +88,18 @@ export class WaitQueue {
     const lane = { uid, id: commonLaneOf(id) };
     if (lane.id !== id && !this.#typed.has(keyOf(lane)))
       this.#typed.set(keyOf(lane), new TypeLanes(this.#state, uid, lane.id));
-    this.#typesOf(lane)?.add(typeOfLane(id), timeText(fromMs));
+    if (this.#typesOf(lane)?.add(typeOfLane(id), timeText(fromMs))) this.#countType(uid, 1);
     this.#wake(lane);
   }
 
   /** Returns the number of types among a common lane's runs. */
   countTypes(lane: Lane): number {
     return this.#typesOf(lane)?.size ?? 0;
+  }
+
+  /** A type counts once for each common lane that has it. */
+  countTypesOfJob(uid: string): number {
+    return this.#typeCounts.get(uid) ?? 0;
   }
 
   hasAnyType(lane: Lane, types: ReadonlySet<string>): boolean {
@@ -111,7 +118,7 @@ export class WaitQueue {
     if (!this.#isEmpty({ uid, id })) return;
     const lane = { uid, id: commonLaneOf(id) };
     const types = this.#typesOf(lane);
-    types?.delete(typeOfLane(id));
+    if (types?.delete(typeOfLane(id))) this.#countType(uid, -1);
     if (types?.size === 0) this.#typed.delete(keyOf(lane));
     if (types?.size || (lane.id !== id && !this.#isEmpty(lane))) return;
     this.#asleep.delete(keyOf(lane));
@@ -144,7 +151,8 @@ export class WaitQueue {
 
   /**
    * Yields the head of each lane. If the caller reserves the wait and calls `endTurn`, the lane's next wait follows in
-   * the job's next turn. Otherwise the lane is blocked, and is skipped for the rest of the pass.
+   * the job's next turn. Otherwise the lane is blocked, and is skipped for the rest of the pass, apart from
+   * types whose workers still have slots.
    */
   *heads(priority: number): Generator<Head, undefined> {
     const started = new Map<string, OpenLane[]>();
@@ -168,9 +176,10 @@ export class WaitQueue {
           lanes.push(first);
           break;
         }
-        if (!this.#isReserved(first.wait)) continue;
-        lanes.push(...this.#advance(first.lane, first.job, first.rest));
-        break;
+        const isPlaced = this.#isReserved(first.wait);
+        if (isPlaced || this.countTypes(first.lane) > 0)
+          lanes.push(...this.#advance(first.lane, first.job, first.rest));
+        if (isPlaced) break;
       }
       started.set(uid, lanes);
     }
@@ -228,6 +237,7 @@ export class WaitQueue {
     this.#awake.clear();
     this.#asleep.clear();
     this.#typed.clear();
+    this.#typeCounts.clear();
     this.#wokenMs = 0;
     this.#hasChanged = false;
   }
@@ -257,22 +267,30 @@ export class WaitQueue {
 
   /**
    * Yields the waits whose types are among `types`, or else have a free slot. If there are none, it yields the oldest
-   * wait, so that the pass learns what blocks the lane. Each wait must be reserved before the next is requested.
+   * wait, so that the pass learns what blocks the lane.
    */
   *#merge(lanes: TypeLanes, { job }: JobRow, types: ReadonlySet<string> | undefined): Generator<WaitId, undefined> {
     const isReserved = (id: WaitId): boolean => this.#isReserved(id);
     const oldest = lanes.first(undefined, isReserved);
     if (oldest === undefined) return;
     const placed = withPlacement(job, findRun(this.#state, oldest.run)?.change);
-    const filter = types === undefined ? this.#roster.typesWithFreeSlots(placed) : [types];
-    for (
-      let id: WaitId | undefined = lanes.first(filter, isReserved) ?? oldest;
-      id;
-      id = lanes.first(filter, isReserved)
-    ) {
+    const readFilter = () => (types === undefined ? this.#roster.typesOfWorkers(placed, 'free') : [types]);
+    let filter = readFilter();
+    let id: WaitId | undefined = lanes.first(filter, isReserved) ?? oldest;
+    while (id !== undefined) {
       yield id;
-      if (!isReserved(id)) return;
+      const blocked: WaitId | undefined = isReserved(id) ? undefined : id;
+      // The workers of its type may have filled up since the filter was read.
+      if (blocked !== undefined) filter = readFilter();
+      id = lanes.first(filter, isReserved);
+      if (id?.run === blocked?.run) return;
     }
+  }
+
+  #countType(uid: string, change: 1 | -1): void {
+    const count = this.countTypesOfJob(uid) + change;
+    if (count === 0) this.#typeCounts.delete(uid);
+    else this.#typeCounts.set(uid, count);
   }
 
   #typesOf(lane: Lane): TypeLanes | undefined {

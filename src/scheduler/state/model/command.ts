@@ -159,6 +159,11 @@ export interface RetryPlaces {
 
 export type ClientCommand = RequestedChange & Stamp & RetryPlaces & { readonly request: RequestKey };
 
+/** The run types that no worker takes, if the job has too many waiting types. */
+export interface RefusedTypes {
+  readonly refusedTypes?: readonly string[];
+}
+
 export type RunCommand = Extract<ClientCommand, { readonly type: 'run-job' | 'run-jobs' }>;
 
 type RequestedChange =
@@ -188,7 +193,8 @@ type RequestedChange =
       readonly isEvent?: true;
       /** Enqueue options such as delay, key and priority. */
       readonly terms?: EnqueueOptions;
-    } & CheckedVersion &
+    } & RefusedTypes &
+      CheckedVersion &
       EventHeaders &
       UtcOffset)
   | ({ readonly type: 'start-backfill'; readonly uid: string } & BackfillRequest)
@@ -207,6 +213,7 @@ type RequestedChange =
       /** Why no node can run the job. Only delayed runs are then accepted. */
       readonly unplaceable?: string;
     } & ManyRuns &
+      RefusedTypes &
       UtcOffset)
   /** Stops or resumes assigning work to a node. */
   | { readonly type: 'drain-node'; readonly node: string; readonly isDrained: boolean }

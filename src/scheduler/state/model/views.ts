@@ -6,6 +6,7 @@ import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { Job, JobStatus } from '../../../jobs/job.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
+import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
 import type { Cause, NodeShortage, RunOverrides, RunPhase, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
@@ -204,6 +205,7 @@ export interface NodeView {
   readonly slots: number;
   readonly slotsUsed: number;
   readonly isStalled?: true;
+  readonly types?: WorkerTypes;
   /** It takes no work because its disk is nearly full. */
   readonly isDiskFull?: true;
   readonly version: string;

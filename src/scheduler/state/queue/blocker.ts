@@ -67,6 +67,8 @@ export function startBlocker(
   const pause = pauseOfRun(job, run, pausesOfJob(source, row, status, nowMs));
   if (pause !== null) return pause.isDisabled === true ? 'disabled' : 'paused';
   if ((wait?.ordinal ?? null) === null && awaitsParents(source, row, run)) return 'parents';
+  // The job's other types may keep its limits exhausted, which must not hide that this one has no worker.
+  if (lack?.runType !== undefined) return 'executor';
   if (mustStartAlone(source, job, run) && (circumstances.isAnyRunning?.() ?? isAnyRunning(source, uid)))
     return 'overlap';
   if (job.limits !== null && (wait === undefined || needsUnits(wait)) && !hasFreeUnits(limits, job.limits))

@@ -2,29 +2,52 @@
  * A job's queue consists of FIFO lanes. Runs share a lane only if whatever blocks one of them blocks all, so the leader
  * needs to look only at each lane's first run, and a run that cannot start never holds up one that can.
  *
- *   lane id:  <cause><priority>[-<hash of everything else that can block a run>][-stored][:<type>]
+ *   lane id:  <cause><priority>[-<hash of everything else that can block a run>][-stored][:<type> | -mixed]
  *
  * Without the type, this is the *common lane*. Runs that share it start in FIFO order if their workers take their types.
  */
-import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
+
 import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
+import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
 import { executorOfRun, executorTraits } from '../../../jobs/runs/run-executor.ts';
 import { statusRow } from '../core/apply-context.ts';
 import { purgeTrait } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
+import { firstIn, lanePrefix } from '../model/run-index.ts';
 import type { Run, Wait } from '../model/run-row.ts';
 import { mayPassPause, pausesOfJob } from './pauses.ts';
+
+/** With runs of this many types waiting in a job, further runs are refused unless a worker takes their type. */
+export const WAITING_TYPES_MAX = 5_000;
+/**
+ * Delayed runs and retries cannot be refused. So that their types cannot use up the cluster's lanes, a job with a long
+ * backlog opens no further lane for a type once the cluster has this many. Such runs share a lane, and block each other.
+ */
+export const TYPE_LANES_MAX = 20_000;
+const MIXED = '-mixed';
 
 /** Old agents cannot receive a stored payload. All workers can, and slot offers need their runs in one lane. */
 export function laneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
   const lane = baseLaneOf(state, row, run, wait);
   const needsNewAgent = run.change?.storedPayload !== undefined && executorOfRun(row.job, run.change) !== 'worker';
-  return laneOfType(needsNewAgent && hasFeature(state, 'payload-lanes') ? `${lane}-stored` : lane, run.options?.type);
+  const common = needsNewAgent && hasFeature(state, 'payload-lanes') ? `${lane}-stored` : lane;
+  const own = laneOfType(common, run.options?.type);
+  return own === common || hasRoomFor(state, row.uid, own) ? own : common + MIXED;
+}
+
+function hasRoomFor(state: State, uid: string, lane: string): boolean {
+  if ((state.meta.lanes ?? 0) < TYPE_LANES_MAX || statusRow(state, uid).waitingRuns < WAITING_TYPES_MAX) return true;
+  return firstIn(state, uid, lanePrefix(lane)) !== undefined;
+}
+
+/** Whether the lane's runs have types that its id does not show. */
+export function isMixedLane(lane: string): boolean {
+  return commonLaneOf(lane).endsWith(MIXED);
 }
 
 /** A slash would end the lane's id in an index entry. */

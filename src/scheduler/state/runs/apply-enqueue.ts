@@ -48,6 +48,7 @@ import { unitOfTime } from '../model/unit-index.ts';
 import type { RunView } from '../model/views.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { regainPlace } from '../queue/key-turns.ts';
+import { WAITING_TYPES_MAX } from '../queue/lanes.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { approvalRefusal } from '../workflows/approvals.ts';
 import type { Lineage } from '../workflows/membership.ts';
@@ -77,6 +78,7 @@ interface Enqueued
   readonly batch?: string | undefined;
   readonly isBehindRefusal?: true;
   readonly isRerun?: boolean;
+  readonly refusedTypes?: readonly string[] | undefined;
   /** The key of a queue schedule. The run then has a scheduled time without being a backfill. */
   readonly schedule?: string | undefined;
   /** For a retry: what it keeps of the earlier run. */
@@ -165,6 +167,7 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
     const outcome = submitRun(applying, found, {
       batch,
       targets: command.targets?.[place] ?? [],
+      refusedTypes: command.refusedTypes,
       ...order.mark(run),
       ...offsetOf(command),
     });
@@ -288,6 +291,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
     const message = `job '${row.job.name}' needs a value for its input ${missing}`;
     return { type: 'refused', code: 'invalid', message };
   }
+  if (terms.type !== undefined && requested.refusedTypes?.includes(terms.type)) return typeRefusal(row.job, terms.type);
   const noRoom = admitPayload(applying, row, change);
   if (noRoom !== undefined) return noRoom;
   const beginsMs = startTimeOf(applying, terms);
@@ -308,6 +312,12 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
   const admission = admit(applying, row, run, { targets, replaces, reservesKey, isBehindRefusal });
   if (admission.type === 'reject') return admission.refusal;
   return { type: 'run', run: runView(createRequestedRun(applying, row, requested, terms, run, admission)) };
+}
+
+function typeRefusal({ name }: Job, type: string): RunOutcome {
+  const cause = `no worker takes the type ${type}, and job '${name}' already has waiting runs of ${WAITING_TYPES_MAX} types`;
+  const remedy = 'put IDs into the payload instead of the type, and cancel the runs that no worker will take';
+  return { type: 'refused', code: 'conflict', message: `${cause}: ${remedy}` };
 }
 
 function withEventHeaders({ state }: ApplyContext, job: Job, requested: Enqueued): Enqueued {

@@ -11,12 +11,12 @@ import type { State } from '../core/state.ts';
 import type { SlotOffer, Target } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NodeRow } from '../model/rows.ts';
-import type { ScheduleRow } from '../model/schedule-rows.ts';
-import { LAST } from '../model/sorted-index.ts';
-import { commonLaneOf, typeOfLane } from '../queue/lanes.ts';
 import { firstIn, headsOf, lastLaneOf, SECTION, waitIdOfEntry } from '../model/run-index.ts';
 import { findRun } from '../model/run-lookup.ts';
+import type { ScheduleRow } from '../model/schedule-rows.ts';
+import { LAST } from '../model/sorted-index.ts';
 import { blockerOf } from '../queue/blocker.ts';
+import { commonLaneOf, isMixedLane, typeOfLane } from '../queue/lanes.ts';
 import { assignWaiting } from './apply-runs.ts';
 
 /** Each offer reads the first run of every type. With more waiting types, the leader places the runs itself. */
@@ -117,7 +117,7 @@ export function takeSlot(
 /** Returns the job's common lane if it has only one, and if any worker that takes their types can start its runs now. */
 export function fillableLane(state: State, row: JobRow, nowMs: number): string | undefined {
   const [head] = headsOf(state, row.uid, 'lanes');
-  const lane = head?.ordinal === null ? commonLaneOf(head.queue) : undefined;
+  const lane = head?.ordinal === null && !isMixedLane(head.queue) ? commonLaneOf(head.queue) : undefined;
   // The lanes of one common lane are adjacent in the index.
   const run = head && lane === commonLaneOf(lastLaneOf(state, row.uid) ?? '') ? findRun(state, head.run) : undefined;
   if (run === undefined || placementKey(run.change, row.job) !== placementKey(undefined, row.job)) return undefined;
