@@ -510,7 +510,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job_name }}: runs without a worker or node"
-          description: "For a worker job, start a worker, or check its log for a refused token. For other jobs, check the tags, and start an agent that matches them. See `carillon run failures`."
+          description: "For a worker job, start a worker that takes the type of the runs, or check its log for a refused token. For other jobs, check the tags, and start an agent that matches them. See `carillon run failures`."
           runbook: docs/on-call.md#a-queue-is-behind
 
       - alert: CarillonProblemFullQueue

@@ -47,7 +47,7 @@ test('an unknown type in a paused queue is no problem', async () => {
   const scene = await Scene.start();
   await scene.queue();
   scene.worker('working', { types: { work: ['known'] } });
-  await scene.ok('POST /v1/jobs/work/pause?for=1h');
+  await scene.ok('POST /v1/jobs/work/pause?until=1h');
   await scene.enqueue(1, { type: 'digest' });
 
   await scene.pass(2);

@@ -1,6 +1,5 @@
 /** A scheduler server for tests. `wishes` are notification subscriptions, and a `happening` is an event type. */
 import assert from 'node:assert/strict';
-import type { WorkerTypes } from '../../src/jobs/placement/worker-types.ts';
 import type { Actor, ActorRef, AskOutcome, Reply } from '../../src/actors/actor.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { seededRandom } from '../../src/base/random.ts';
@@ -11,6 +10,7 @@ import { Forwarder, type ForwardFrame, type ForwardMessage } from '../../src/cal
 import { decodeFrame } from '../../src/cluster/transport/json-frame.ts';
 import { Dispatcher } from '../../src/dispatcher/dispatcher.ts';
 import type { FromNode, ToNode } from '../../src/executors/protocol.ts';
+import type { WorkerTypes } from '../../src/jobs/placement/worker-types.ts';
 import type { Undelivered } from '../../src/messages/notification.ts';
 import type {
   DeliveryRequest as Delivery,

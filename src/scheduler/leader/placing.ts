@@ -343,7 +343,7 @@ export class Placing {
     const takesWork = roster.takesWork(node);
     const mayTakeSoon = row.isOpen && row.isDrained !== true && nowMs - fromMs < SILENT_MS;
     const job = jobOfRun(state, run);
-    // The job's executor or the run's type may have changed since the last attempt.
+    // The job's executor or the worker's types may have changed since the last attempt.
     if (job === undefined || !hasExecutor(row, job) || !takesType(row, job.name, job.runType)) return null;
     if (tries > 0 && (takesWork || mayTakeSoon)) return node;
     if (tries === 0) return takesWork && isCandidate(row, job) ? node : null;

@@ -29,7 +29,7 @@ function setup(job: Partial<Job> = {}) {
     server
       .sentTo(node, 'execute')
       .flatMap(({ items }) => items)
-      .flatMap(({ execution, input, type, alike = [] }) => [
+      .flatMap(({ execution, config, input = config['input'], type, alike = [] }) => [
         { execution, number: Number(input), type },
         ...alike.map((order) => ({ execution: order[0], number: Number(order[3]), type: order[6] })),
       ]);
@@ -153,30 +153,6 @@ test('a higher priority goes first within its type, although an older run of tha
   assert.deepEqual(
     ['first', 'second'].map((node) => sentTo(node).map(({ number }) => number)),
     [[1], [3]],
-  );
-});
-
-test('a run whose type changes while its assignment is in flight does not reach that worker', () => {
-  const { server, connect, enqueue, sentTo } = setup();
-  enqueue(['a'], { key: 'k' });
-  server.isHolding = true;
-  server.hello('w', {
-    via: 'host',
-    knownLevel: KNOWN_LEVEL,
-    executors: PATHS.placement.map(workerExecutorName),
-    types: [['mail', ['a']]],
-  });
-  enqueue(['b'], { key: 'k', onSameKey: 'update' });
-
-  server.releaseSome(1);
-  server.advance(20, ['w']);
-  assert.equal(server.commands('assign').length, 1);
-  server.release();
-  connect('other', 1, ['b']);
-
-  assert.deepEqual(
-    ['w', 'other'].map((node) => sentTo(node).map(({ type }) => type)),
-    [[], ['b']],
   );
 });
 

@@ -97,7 +97,6 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };
   const nodes = openNodes(state, targets);
-  // An update may have changed the run's type since the leader chose the nodes.
   const isTaken = nodes?.every((node) => takesType(node, row.job.name, run.options?.type));
   if (!nodes || !isTaken || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
     return void events.push({ type: 'waiting', wait });
