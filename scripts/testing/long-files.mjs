@@ -84,6 +84,7 @@ export const LONG = {
   page: ['page/'],
   clients: ['clients/installation', 'clients/outbox'],
   apps: ['apps/'],
+  migration: ['migration/'],
   proxies: ['proxies/'],
   brokers: ['brokers/'],
   keycloak: ['keycloak/'],

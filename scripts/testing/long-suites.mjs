@@ -124,6 +124,11 @@ const EXTENDED = {
     debian: ['gcc', 'postgresql', 'python3-venv'],
     conda: { 'python3.14': 'python=3.14' },
   },
+  migration: {
+    about: 'the rows of the migration guides, on BullMQ and Celery and on Carillon',
+    items: testsOf('migration', { reads: [...CLIENT_SCRIPTS, 'test/migration/drivers'] }),
+    debian: ['python3-venv'],
+  },
   stoppages: {
     about: 'notifications about stopped work and large incidents, on the real clock',
     items: testsOf('stoppages'),
