@@ -18,19 +18,14 @@ interface Start extends Omit<SavedStep, 'step'> {
 }
 
 export class CheckpointChecks {
-  /** How many attempts have started with a checkpoint. */
-  resumed = 0;
   readonly #targets = new Map<string, { readonly starts: Start[]; readonly acknowledged: SavedStep[] }>();
 
   started(start: Start): void {
     const { execution, fence, checkpoint } = start;
-    if (checkpoint !== undefined) {
-      this.resumed += 1;
-      check(
-        checkpoint.fence < fence,
-        () => `${execution} starts with ${JSON.stringify(checkpoint)}, of no earlier attempt`,
-      );
-    }
+    check(
+      checkpoint === undefined || checkpoint.fence < fence,
+      () => `${execution} starts with ${JSON.stringify(checkpoint)}, of no earlier attempt`,
+    );
     const { starts, acknowledged } = this.#targetOf(execution);
     starts.push(start);
     for (const saved of acknowledged) compare(start, saved);

@@ -124,7 +124,7 @@ function nodesText(nodes: readonly string[]): string {
 export function addRunShow(run: Command): void {
   const show = run
     .command('show')
-    .description('show a run with its payload, checkpoint, attempts, progress and result')
+    .description('show a run with its payload, attempts, progress and result')
     .argument('<run>', 'run ID, as shown by carillon run list');
   sessionAction(show, async (session, _flags, id = '') => {
     const reply = await session.ask({ operation: 'run-get', id });
