@@ -31,7 +31,7 @@ import { type EndedRun, hasEnded } from './ended-run.ts';
 import { EnqueueChain } from './enqueue-chain.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
-import { hasLevel, newOptionOfCall, newOptionOfRun, requireLevel } from './level-check.ts';
+import { hasLevel, newOptionOfRun, requireLevel } from './level-check.ts';
 import { type Middleware, wrapHandler } from './middleware.ts';
 import {
   type CallOptions,
@@ -122,11 +122,7 @@ export class Connection {
 
   /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
   async call<Name extends CallName>(operation: Name, call?: FlatCallOf<Name>): Promise<AnswerOf<Name>> {
-    const request = serializeCall(operation, call, this.#warn);
-    // Body fields can also be given at the top level.
-    const { body = { ...call, query: undefined, signal: undefined } } = (call ?? {}) as { readonly body?: unknown };
-    warnOfLostContent(body, request.body ?? '', '', this.#warnOnce);
-    const { text } = await this.#ask(request, undefined, Array.isArray(body) ? body : { ...call, ...Object(body) });
+    const { text } = await this.#ask(serializeCall(operation, call, this.#warn, this.#warnOnce));
     return JSON.parse(text) as AnswerOf<Name>;
   }
 
@@ -204,7 +200,7 @@ export class Connection {
       if (requestId !== undefined || !isBatchRun(body)) return this.#startAlone(job, body, { requestId, signal });
       const run = JSON.stringify(body);
       warnOfLostContent(body, run, '', this.#warnOnce);
-      const newOption = this.#unlessSupported(newOptionOfRun(body));
+      const newOption = hasLevel(this.#client) ? undefined : newOptionOfRun(body);
       return this.#deadlines.within({ signal, timeoutMs: this.#timeoutMs }, (own) =>
         this.#gatherer.add(job, run, own, newOption),
       );
@@ -346,10 +342,6 @@ export class Connection {
     await this.#client.close();
   }
 
-  #unlessSupported(newOption: string | undefined): string | undefined {
-    return newOption === undefined || hasLevel(this.#client) ? undefined : newOption;
-  }
-
   async #requireLevel(option: string): Promise<void> {
     const retryPolicy = this.#retryPolicy();
     await this.#deadlines.within({ timeoutMs: this.#timeoutMs }, async (signal) => {
@@ -358,12 +350,10 @@ export class Connection {
     });
   }
 
-  /** `body` is the request's body before it was serialised. */
-  readonly #ask = (call: ClientCall, _subject?: string, body?: unknown): Promise<ClientReply> => {
-    const newOption = this.#unlessSupported(newOptionOfCall(call.operation, call.query ?? {}, body));
+  readonly #ask: SendRequest = (call) => {
     const ask: SendRequest = async (asked) => {
-      if (newOption !== undefined) {
-        await requireLevel(this.#client, newOption);
+      if (asked.newOption !== undefined && !hasLevel(this.#client)) {
+        await requireLevel(this.#client, asked.newOption);
         asked.signal?.throwIfAborted();
       }
       const reply = await this.#client.call(asked);

@@ -1,6 +1,10 @@
 /** Foresees the refusals that depend neither on a server's state nor on its clock. Python and Go apply the same rules. */
+import type { ValidationError } from '../base/errors.ts';
 import { equivalentOf } from '../base/text/foreign-names.ts';
+import type { Json } from '../jobs/job.ts';
+import { checkDelays, retryParts } from '../jobs/runs/retry.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import { validationErrorText } from './client.ts';
 import { LIMITS } from './fake-limits.ts';
 
 export type RequestKind = 'run' | 'job' | 'queue' | 'schedule' | 'follow-up';
@@ -23,15 +27,16 @@ interface Rule {
   readonly names?: string;
 }
 
-const FOLLOW_UP = { ...LIMITS.run, only_if: { allowed: 'succeeded', pattern: 'succeeded' } };
+const { payload, inputs, type } = LIMITS.run;
+const FOLLOW_UP = { job: {}, payload, inputs, type, only_if: { allowed: 'succeeded', exact: 'succeeded' } };
 
 /** Returns why a server would refuse the fields, if that can be foreseen. */
 export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {
   const owner = kind === 'queue' ? 'job' : kind === 'follow-up' ? 'run' : kind;
   const rules: Readonly<Record<string, Rule>> = kind === 'follow-up' ? FOLLOW_UP : LIMITS[owner];
   const unknown = Object.keys(fields).find((name) => !Object.hasOwn(rules, name.toLowerCase()));
-  if (unknown !== undefined && (kind === 'queue' || kind === 'schedule')) {
-    const ours = equivalentOf(owner, unknown);
+  if (unknown !== undefined && kind !== 'job' && kind !== 'run') {
+    const ours = kind === 'follow-up' ? undefined : equivalentOf(owner, unknown);
     return `${unknown}: is not a field of a ${kind}${ours === undefined ? '' : `; use ${ours}`}`;
   }
   for (const [name, rule] of Object.entries(rules)) {
@@ -41,7 +46,16 @@ export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unk
     const problem = value === '' ? rule.missing : problemOf(rule, value);
     if (problem !== undefined) return `${name}: ${problem}; allowed: ${rule.allowed}`;
   }
-  return undefined;
+  return retryRefusal(owner === 'job', fields['retry'] as Json | undefined);
+}
+
+/** Uses the server's own reader. In the fields of a queue, null resets a part. */
+function retryRefusal(isJob: boolean, retry: Json | undefined): string | undefined {
+  if (retry === undefined || retry === null || (isJob && typeof retry !== 'object')) return undefined;
+  const faults: ValidationError[] = [];
+  const parts = retryParts.read(retry, 'retry', faults);
+  const [fault] = [...faults, ...checkDelays('retry', parts ?? {})];
+  return fault && validationErrorText(fault);
 }
 
 function problemOf(rule: Rule, value: NonNullable<unknown>): string | undefined {

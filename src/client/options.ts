@@ -32,7 +32,7 @@ export interface RunOptions {
   readonly attempt_timeout?: Duration | undefined;
   /** Replaces the job's `retries`. */
   readonly retries?: number | undefined;
-  /** Each part replaces that part of the job's `retry`. */
+  /** Each part replaces that part of the job's `retry`. A delay above the job's `max_delay` needs the role `operator`. */
   readonly retry?: RetryOptions | undefined;
   /** The run expires if its first attempt has not started this long after it fell due. */
   readonly start_within?: Duration | undefined;

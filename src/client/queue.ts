@@ -62,7 +62,8 @@ export class Queue<Payload = unknown, Result = unknown> {
 
   /** Declares the named types of work in this queue, without a request. Annotate the payload of each handler. */
   types<Types extends RunTypes>(types: Types & KnownOptions<Types>): TypedQueue<Types> {
-    return typedQueue<Types>({ queue: this as Queue, warn: this.#warn }, types);
+    const start = (run: QueueRun): Promise<string> => this.#connection.start(this.name, run, {});
+    return typedQueue<Types>({ queue: this as Queue, start, warn: this.#warn }, types);
   }
 
   /** Enqueues a run and returns its ID, for `result` or `cancel`. If an active run has the same `key`, returns the ID of that run. */

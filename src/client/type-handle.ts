@@ -20,6 +20,8 @@ export interface QueueParts {
     schedule(key: string, options: ScheduleOptions & CallOptions): Promise<ScheduleOutcome>;
     work(work: Handler, options: WorkOptions): Worker;
   };
+  /** Enqueues a run whose options have been checked. */
+  readonly start: (run: QueueRun) => Promise<string>;
   readonly warn: Warn;
 }
 
@@ -38,17 +40,25 @@ export const SCHEDULE_OPTIONS = [
 export class TypeHandle<Payload = unknown, Result = unknown> {
   readonly name: string;
   readonly #queue: QueueParts['queue'];
+  readonly #start: QueueParts['start'];
   readonly #warn: Warn;
   readonly #defaults: RunOptions;
 
-  constructor({ queue, warn }: QueueParts, name: string, defaults: RunOptions) {
+  constructor({ queue, start, warn }: QueueParts, name: string, defaults: RunOptions) {
     this.name = name;
     this.#queue = queue;
+    this.#start = start;
     this.#warn = warn;
     this.#defaults = defaults;
   }
 
-  async enqueue(payload: Payload, options: Omit<EnqueueOptions, 'type'> = {}): Promise<string> {
+  enqueue(payload: Payload, options?: Omit<EnqueueOptions, 'type'>): Promise<string> {
+    // Most calls have nothing to merge or check.
+    if (options === undefined) return this.#start({ type: this.name, payload, ...this.#defaults });
+    return this.#enqueueWith(payload, options);
+  }
+
+  async #enqueueWith(payload: Payload, options: EnqueueOptions): Promise<string> {
     return this.#queue.enqueue(payload, withDefaults(this.#defaults, options, this.name));
   }
 

@@ -1,4 +1,5 @@
 /** Warnings about calls that work, but lose or change something. */
+import { progressOf } from '../jobs/runs/progress.ts';
 
 export interface Warning {
   /** Warnings of one kind are reported once. */
@@ -18,6 +19,18 @@ export function oncePerKind(report: (text: string) => void): Warn {
     reported.add(kind);
     report(text);
   };
+}
+
+export function warnOfProgress(percent: unknown, text: unknown, warn: Warn): void {
+  const wrong = typeof (percent ?? 0) !== 'number' ? percent : typeof (text ?? '') !== 'string' ? text : undefined;
+  if (wrong !== undefined)
+    warn({
+      kind: 'progress type',
+      text: `progress(percent, text) takes a number and a string, and ignores this ${typeof wrong}`,
+    });
+  const { length } = progressOf(null, text).text;
+  if (typeof text === 'string' && text.trim().length > length)
+    warn({ kind: 'long progress', text: `the text of progress() is shortened to ${length} characters` });
 }
 
 /** Finds the values, such as a Promise, Map or Set, that `json` holds as `{}`. `name` starts their paths. */

@@ -148,8 +148,8 @@ export class Worker {
   }
 
   /**
-   * Changes the maximum number of concurrent attempts. After a decrease, the running attempts finish, and no other starts
-   * until there is room. Rejects with `conflict`, and changes nothing, if the cluster is older than 0.17.
+   * Changes the maximum number of concurrent attempts. After a decrease, the running attempts finish, and the cluster
+   * sends no other until there is room. Rejects with `conflict`, and changes nothing, if the cluster is older than 0.17.
    */
   async setSlots(slots: number): Promise<void> {
     checkSlots(slots);

@@ -38,6 +38,7 @@ const PER_RUN: Equivalents = {
   'retry, with delay, factor and max_delay': BACKOFF,
   'retry, with jitter from 0 to 1': ['retry_jitter'],
   payload: ['data', 'args', 'kwargs'],
+  type: ['name', 'jobName', 'task', 'task_name', 'kind'],
   attempt_timeout: TIME_LIMIT,
 };
 
@@ -71,7 +72,7 @@ export const EQUIVALENTS: Readonly<Record<OptionOwner, ReadonlyMap<string, strin
   }),
   worker: byForeignName({
     ...ON_THE_QUEUE,
-    'retry on the queue': BACKOFF,
+    'retry on the queue or the run': BACKOFF,
     slots: ['concurrency'],
     'retries on the queue or the run': ['retries', 'attempts'],
   }),

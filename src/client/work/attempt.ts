@@ -3,13 +3,18 @@
 import { format } from 'node:util';
 import type { HandBack } from '../../api/workers/definitions.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
-import { type AttemptFailure, failWork, isAttemptFailure, snoozeWork } from '../../executors/attempt-failure.ts';
+import {
+  type AttemptFailure,
+  type FailOptions,
+  failWork,
+  isAttemptFailure,
+  snoozeWork,
+} from '../../executors/attempt-failure.ts';
 import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { oncePerKind, type Warn, type Warning, warnOfLostContent } from '../warnings.ts';
+import { oncePerKind, type Warn, type Warning, warnOfLostContent, warnOfProgress } from '../warnings.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
-import { warnOfDelay, warnOfProgress } from './context-warnings.ts';
 import { describeError } from './describe-error.ts';
 import type { Handler, HandlerContext } from './handler.ts';
 import type { Task } from './port.ts';
@@ -211,18 +216,8 @@ export class Attempt {
         this.#onChange(this);
       },
       save: (value) => saveCheckpoint(task, value, () => this.checkpoints, this.#warn),
-      fail: (reason, options) => {
-        if (Object(options).exact && enqueuedMs === undefined)
-          throw new CodedError('conflict', "cannot use fail()'s exact: upgrade the cluster to 0.17", {
-            reason: 'upgrade-pending',
-          });
-        warnOfDelay('the retry delay', options?.retry, this.#warn);
-        return failWork(reason, options);
-      },
-      snooze: (delay) => {
-        warnOfDelay('the snooze delay', delay, this.#warn);
-        return snoozeWork(delay);
-      },
+      fail: enqueuedMs === undefined ? failOnOlderCluster : failWork,
+      snooze: snoozeWork,
     };
     if (task.type !== undefined) context.type = task.type;
     if (task.checkpoint !== undefined) context.checkpoint = task.checkpoint;
@@ -260,6 +255,8 @@ export class Attempt {
   #failureOf(error: unknown, log: (description: string) => void): string {
     try {
       if (isAttemptFailure(error)) {
+        for (const text of error.warnings ?? [])
+          this.#warn({ kind: text.includes('shortened') ? 'long delay' : 'capital M', text });
         // The reason is shortened, so the output gets the whole text.
         if (error.message.length > REASON_CHARACTERS_MAX) this.#print(`${error.message}\n`);
         return deliberateFailure(error);
@@ -282,9 +279,18 @@ function isSuccess(end: string): boolean {
   return end === SUCCEEDED || end === RESULT_OMITTED || end.startsWith(WITH_RESULT);
 }
 
-function deliberateFailure({ reason, how, retryInMs }: AttemptFailure): string {
+/** A cluster that does not send `enqueued_ms` would ignore `exact`. */
+function failOnOlderCluster(reason: string, options?: FailOptions): never {
+  if (!options?.exact) return failWork(reason, options);
+  throw new CodedError('conflict', 'cannot use exact in fail(): upgrade the cluster to 0.17', {
+    reason: 'upgrade-pending',
+  });
+}
+
+function deliberateFailure({ reason, how, retryInMs, isExact }: AttemptFailure): string {
   return endWith({
     error: reason,
+    ...(isExact && { exact: true }),
     ...(how === 'snoozed' ? { snooze: `${retryInMs}ms` } : {}),
     ...(retryInMs === undefined ? {} : { retry: retryInMs === null ? false : `${retryInMs}ms` }),
   });

@@ -39,7 +39,6 @@ export class Attempts {
   #finishedEarlier = new Set<string>();
   #hasHeartbeat = false;
   #highestFence = 0;
-  #slotsChangedMs = Number.NEGATIVE_INFINITY;
   /** When the latest request that renewed the lease was sent, and until when its response is valid. */
   #renewedMs = Number.NEGATIVE_INFINITY;
   #validUntilMs = Number.NEGATIVE_INFINITY;
@@ -96,8 +95,7 @@ export class Attempts {
       if (this.#active.has(execution) || this.#finished.has(execution) || this.#finishedEarlier.has(execution))
         continue;
       // An older server cannot take an attempt back, so a closing worker still runs it.
-      if ((this.isLeaving && task.lease_ms !== undefined) || this.#exceedsNewSlots(sentMs))
-        this.#add(task).handBack('unstarted');
+      if (this.isLeaving && task.lease_ms !== undefined) this.#add(task).handBack('unstarted');
       // Check for each task, because the previous handler may have blocked the event loop.
       else if (this.#clock.monotonic() < sentMs + validMs) this.#start(task);
       else return false;
@@ -108,7 +106,6 @@ export class Attempts {
   setSlots(slots: number): void {
     if (slots === this.identity.slots || this.isLeaving) return;
     this.identity = { ...this.identity, slots };
-    this.#slotsChangedMs = this.#clock.monotonic();
     this.onChange('report');
   }
 
@@ -137,12 +134,6 @@ export class Attempts {
     this.#changed.clear();
     for (const attempt of attempts) attempt.abandon();
     this.onChange('end');
-  }
-
-  /** The response to an earlier request may fill slots that the worker no longer has. */
-  #exceedsNewSlots(sentMs: number): boolean {
-    if (sentMs > this.#slotsChangedMs) return false;
-    return [...this.#active.values()].filter(({ end }) => end === null).length >= (this.identity.slots ?? 1);
   }
 
   #noteUnserved(reasons: readonly string[]): void {

@@ -14,7 +14,7 @@ const EXPIRED_REQUESTS_MAX = 20;
 export function workerPort(client: Client, note: (text: string) => void, warn: (text: string) => void): WorkerPort {
   let expiredInRow = 0;
   const call: WorkerPort['call'] = async (body, timeoutMs) => {
-    if ('types' in body) await requireLevel(client, "a worker's types");
+    if (body.types !== undefined) await requireLevel(client, "a worker's types");
     const reply = await client.call({ operation: 'work', body: JSON.stringify(body), timeoutMs });
     expiredInRow = reply.status === 408 ? expiredInRow + 1 : 0;
     if (expiredInRow === EXPIRED_REQUESTS_MAX)

@@ -43,8 +43,6 @@ export interface WorkContext
     | 'enqueued_ms'
     | 'retries_used'
   > {
-  /** The type of the run, if it has one. */
-  readonly type?: string;
   /** Unlike `attempt`, it does not count snoozes and deploys. Null with a cluster older than 0.17. */
   readonly retriesUsed?: number | null;
   /** When the run was enqueued. Null with a cluster older than 0.17. */

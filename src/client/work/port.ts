@@ -4,11 +4,11 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { ConnectLimit } from './connect-limit.ts';
 
-export type Task = WrittenWorkerAnswer['start'][number] & { readonly type?: string };
+export type Task = WrittenWorkerAnswer['start'][number];
 export type Identity = Pick<
   WrittenWorkerCall,
-  'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills' | 'partial'
-> & { readonly types?: Readonly<Record<string, readonly string[]>> };
+  'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills' | 'partial' | 'types'
+>;
 
 /** `body` is that of `work-checkpoint`. Throws a `CodedError`. */
 export type SendCheckpoint = (body: string, timeoutMs: number) => Promise<void>;

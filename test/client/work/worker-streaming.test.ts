@@ -389,3 +389,23 @@ test('an invalid server message closes the stream, and the poll that follows rep
     await assert.rejects(worker.ended, { code: 'unauthorized' });
   }
 });
+
+test('new slots are sent once, and a task that is already on its way still starts', async () => {
+  const { worker, first, advance } = await startWorker(neverFinish);
+  await first.answer({ start: [task('a')] });
+
+  await worker.setSlots(1);
+  await first.answer({ start: [task('b')] });
+  await advance(1_000);
+
+  assert.deepEqual(
+    first.sent.flatMap(({ slots }) => slots ?? []),
+    [100, 1],
+  );
+  // A server would take a worker that hands a task back for one that is leaving.
+  assert.deepEqual(
+    first.sent.flatMap(({ runs = [] }) => runs),
+    [],
+  );
+  for (const slots of [0, 1.5, 1_001]) await assert.rejects(worker.setSlots(slots), /from 1 to 1000/);
+});
