@@ -1,7 +1,7 @@
 import { connect } from '@carillon/client';
 
 const carillon = await connect();
-const welcome = await carillon.queue('welcome', { retries: 5 });
+const welcome = await carillon.queue('welcome', { retries: 5, retry: { jitter: 0.5 } });
 
 const worker = welcome.work(
   async ({ email }, { log }) => {
