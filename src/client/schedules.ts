@@ -12,7 +12,10 @@ import { requestParts } from './request-parts.ts';
 import type { OperationCaller } from './typed-call.ts';
 
 export interface ScheduleOptions<Payload = unknown>
-  extends Pick<RunOptions, 'priority' | 'concurrency_key' | 'headers' | 'attempt_timeout' | 'retries' | 'type'>,
+  extends Pick<
+      RunOptions,
+      'priority' | 'concurrency_key' | 'headers' | 'attempt_timeout' | 'retries' | 'type' | 'retry' | 'start_within'
+    >,
     Partial<Pick<JobDocument, 'calendars' | 'on_closed' | 'clock_change' | 'catch_up'>> {
   /** Words such as `daily at 8am`, a cron expression such as `0 8 * * *`, or `@every 1h`, or `@at` and a time. */
   readonly schedule: string;

@@ -257,6 +257,23 @@ describe('workers in processes', { concurrency: 4 }, () => {
     assert.deepEqual(result, ['second', { tenant: 'a' }, 60_000, 0, true]);
   });
 
+  test('the worker command serves only the types of its module, and prints warnings', async () => {
+    const queue = await carillon.queue('typed');
+    await writeFile(
+      join(cwd, 'typed.mjs'),
+      `import { createClient } from '@carillon/client';
+      const handler = (_, { type, retriesUsed, enqueuedAt }) => [type, retriesUsed, enqueuedAt instanceof Date, new Set()];
+      export default { queues: [createClient().getQueue('typed').types({ a: { handler } }).queueHandler()] };`,
+    );
+    await queue.enqueue(null, { type: 'b' });
+    const { printed } = launch(COMMAND, 'typed.mjs');
+
+    const result = await queue.run(null, { type: 'a' });
+
+    assert.deepEqual([result, (await queue.counts()).waiting], [['a', 0, true, {}], 1]);
+    await printed('a handler of typed: the Set in result.3');
+  });
+
   test('the worker command exits on invalid arguments, on a broken module, and when the server rejects the worker', async () => {
     await writeFile(join(cwd, 'enum.mts'), "import './other'; enum Kind { Mail }");
     for (const [{ ended }, status, message] of [

@@ -53,6 +53,71 @@ ${[
   .join('\n')}
 }`;
 
+const NAMED_TYPES = `
+import { createClient, runType, type WorkContext, type WorkerDefinition } from '@carillon/client';
+
+enum Name { Resize = 'resize', Work = 'work' }
+const queue = createClient().getQueue('media');
+const photos = { thumbnail: { handler: async (photo: { id: number }) => String(photo.id), retries: 2 } };
+const media = queue.types({
+  ...photos,
+  transcode: runType<{ file: string }, number>({ retry: { delay: 500, jitter: 0.5 }, start_within: 500 }),
+  tick: runType<void>(),
+  inline: { handler: (text: string, { log }) => log(text), on_same_key: 'update', retry: { on: ['lost'] } },
+  name: runType<boolean>(),
+  then: runType<boolean>(),
+});
+const named = queue.types({ [Name.Resize]: runType<number>(), [Name.Work]: runType<string>() });
+interface Payloads { a: number; b: string }
+const mapped = queue.types({} as { [Key in keyof Payloads]: ReturnType<typeof runType<Payloads[Key]>> });
+
+export const definition: WorkerDefinition = { queues: [media.queueHandler({ weight: 2 })] };
+export async function use(name: 'name' | 'then', context: WorkContext): Promise<void> {
+  (await media.thumbnail.run({ id: 1 })) satisfies string;
+  (await media.transcode.result(await media.transcode.enqueue({ file: '' }))) satisfies number;
+  await media.tick.enqueue();
+  await (await Promise.resolve(media)).type(name).enqueue(true);
+  await media.then.enqueueMany([{ payload: true }], { then: media.tick.followUp() });
+  await media.enqueueMany([{ type: 'thumbnail', payload: { id: 1 } }, { type: 'inline', payload: '', delay: 1 }]);
+  await media.inline.schedule('a', { schedule: '@daily', payload: '' });
+  await named[Name.Resize].enqueue(1);
+  await named.type(Name.Work).enqueue('');
+  await named.enqueueMany([{ type: Name.Work, payload: '' }]);
+  await mapped.b.enqueue('');
+  await media.work({ types: ['transcode'], handlers: { transcode: ({ file }) => file.length }, slots: 2 }).setSlots(1);
+  media.work({ untyped: (old: { kind: string }) => old.kind });
+  media.name satisfies string;
+  context.enqueuedAt?.getTime();
+${[
+  'media.thumbnial',
+  "media.type('thumbnial')",
+  "media.thumbnail.enqueue({ id: '1' })",
+  'media.transcode.enqueue({ id: 1 })',
+  'media.inline.enqueue(1)',
+  'media.type(name).enqueue(1)',
+  "media.thumbnail.enqueue({ id: 1 }, { type: 'transcode' })",
+  'media.thumbnail.enqueueMany([{ payload: 1 }])',
+  "media.thumbnail.schedule('a', { schedule: '@daily', payload: 1 })",
+  'media.thumbnail.followUp(1)',
+  "media.enqueueMany([{ type: 'transcode', payload: { id: 1 } }])",
+  '(await media.thumbnail.run({ id: 1 })) satisfies number',
+  "media.work({ types: ['other'] })",
+  'media.work({ handlers: { other: () => 1 } })',
+  'media.work({ handlers: { transcode: (id: number) => id } })',
+  "media.work({ handlers: { transcode: () => 'text' } })",
+  'named.type(Name.Work).enqueue(1)',
+  'mapped.a.enqueue("")',
+  'queue.types({ a: { handler: () => 1, retrys: 2 } })',
+  'runType({ retrys: 2 })',
+]
+  .map((invalidCall) => `  // @ts-expect-error\n  ${invalidCall};`)
+  .join('\n')}
+}`;
+
+test('a wrong name, payload or handler of a named type does not compile', async () => {
+  assert.equal(await compile(new Map([['named.mts', NAMED_TYPES]])), '');
+});
+
 test('wrong payloads, results and options do not compile, in a project without the types of Node.js', async () => {
   const files = new Map(['types.mts', 'types.cts'].map((name) => [name, TYPES]));
 
