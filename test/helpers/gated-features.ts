@@ -19,7 +19,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['job-descriptions', { description: 'Sends the invoices.' }],
   ['nats-streams', { nats_stream: 'ORDERS' }],
   ['overlapping-subjects', { nats_subjects: ['orders.*', 'orders.new'] }],
-  ['run-policies', { retry: { delay: '1s', factor: 2, max_delay: '30s', on: ['failed'], node: 'any', jitter: 0.5 } }],
+  ['run-policies', { retry: { delay: '1s', factor: 2, max_delay: '30s', on: ['lost'], node: 'any', jitter: 0.5 } }],
   ['stream-ranges', { nats_subjects: ['files.new'], nats_encoding: 'base64' }],
 ];
 
@@ -117,6 +117,14 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
         ...{ worker: 'e'.repeat(32), jobs: ['mail'], place: 'none', wait: '0s', leaving: true },
         runs: [{ execution: '0-1-s1-0-1', ended: true, error: 'busy', retry: '1m', exact: true }],
       }),
+    },
+  ],
+  [
+    'run-policies',
+    {
+      operation: 'job-restore',
+      name: 'mail',
+      body: JSON.stringify({ restore: restoreStep('1-0', { runs: [restoredRun({ options: { startWithinMs: 1 } })] }) }),
     },
   ],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],

@@ -5,6 +5,7 @@ import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { checkBodySize, parseBody } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
+import { OptionGate } from '../runs/check-options.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readJobRestoreStep } from './job-restore-step.ts';
 
@@ -32,6 +33,8 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
   if (runs.some(({ checkpoint }) => checkpoint !== undefined))
     await requireFeatureLevel(context, 'restoring checkpoints', levelOf('checkpoints'));
+  const gate = new OptionGate(context);
+  await Promise.all(runs.map(({ options }) => gate.check(options)));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
   const { job } = expectResult(result, 'job');
   const undoesDeletion = isLast === true && backupMs < job.createdMs;
