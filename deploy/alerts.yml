@@ -520,7 +520,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job_name }}: full queues"
-          description: "Add workers, or raise max_backlog. See `carillon run failures`."
+          description: "Add workers, or raise max_backlog. If large payloads are refused, add disk space or retry or discard its failed runs. See `carillon run failures`."
           runbook: docs/queue.md#backpressure
 
       - alert: CarillonProblemSnoozedRuns

@@ -42,7 +42,7 @@ const JOBS_ONLY = KIND_NAMES.filter((kind) => ROW_KINDS[kind].backup === 'jobs-o
   .map(prefixOf)
   .sort();
 const WITH_ATTEMPTS = [prefixOf('execution'), prefixOf('run')];
-const ROWS_PER_PAGE = 200;
+const PAGE = { limit: 200, enoughBytes: 512 * 1024 } as const;
 const OUTPUT_CONCURRENCY = 8;
 /** The throttle's rate. A 1 GB backup then takes about a minute, and uses a quarter of a CPU core. */
 const BYTES_PER_MS = 16 * 1024;
@@ -124,14 +124,14 @@ async function* pagesOf(snapshot: StorageSnapshot, prefix: string): AsyncGenerat
     const rows = await page(snapshot, from, endOfPrefix(prefix));
     if (rows.length > 0) yield rows;
     const last = rows.at(-1);
-    if (last === undefined || rows.length < ROWS_PER_PAGE) return;
+    if (last === undefined) return;
     from = `${last.key}\0`;
   }
 }
 
 function page(snapshot: StorageSnapshot, from: string, to: string): Promise<readonly Row[]> {
   return new Promise((resolve, reject) => {
-    snapshot.scan({ from, to, limit: ROWS_PER_PAGE }, (error, rows) => {
+    snapshot.scan({ ...PAGE, from, to }, (error, rows) => {
       if (error === null) resolve(rows);
       else reject(error);
     });

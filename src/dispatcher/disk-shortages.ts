@@ -22,6 +22,7 @@ export interface DiskShortagesOptions {
 interface DiskReport {
   readonly shortage: Shortage | null;
   readonly budget: WriteBudget;
+  readonly headroomBytes: number;
   readonly atMs: number;
 }
 
@@ -32,6 +33,11 @@ const SUCCESSOR_REPORT_MS = 2_500;
 /** By this time a new leader has heard from all live servers. */
 const SETTLE_MS = 3_000;
 const WARNINGS_PER_MINUTE = 1;
+/**
+ * What large payloads leave free above `min-free-mib`: `bytes` for the log, compaction and other jobs, and room for two
+ * more `copies` of the pinned payloads, in a received snapshot and a local backup. A shortage ends `hysteresisBytes` higher.
+ */
+const PAYLOAD_RESERVE = { bytes: 2 ** 30, copies: 2, hysteresisBytes: 2 ** 27 } as const;
 
 export class DiskShortages {
   readonly #options: DiskShortagesOptions;
@@ -52,11 +58,21 @@ export class DiskShortages {
     this.#logged = null;
   }
 
-  record(node: string, shortage: Shortage | undefined, spareBytes = Number.POSITIVE_INFINITY): void {
+  record(
+    node: string,
+    shortage: Shortage | undefined,
+    spareBytes = Number.POSITIVE_INFINITY,
+    headroomBytes = Number.POSITIVE_INFINITY,
+  ): void {
     if (!this.#options.voters().includes(node)) return;
     const budget = this.#reports.get(node)?.budget ?? new WriteBudget();
     budget.measured(spareBytes);
-    this.#reports.set(node, { shortage: shortage ?? null, budget, atMs: this.#options.clock.monotonic() });
+    this.#reports.set(node, {
+      shortage: shortage ?? null,
+      budget,
+      headroomBytes,
+      atMs: this.#options.clock.monotonic(),
+    });
   }
 
   /** Budgets a large result. Returns false if it does not fit on a server that the quorum needs. */
@@ -93,6 +109,21 @@ export class DiskShortages {
     return found === undefined || isSameShortage(found, recorded) ? undefined : found;
   }
 
+  /**
+   * Returns the names of the servers without room for more large payloads, or undefined if `recorded` still holds. One
+   * server is enough, since a backlog must not fill the disk of any.
+   */
+  updateForPayloads(pinnedBytes: number, recorded: readonly string[]): readonly string[] | undefined {
+    // Nothing is refused then, so a change is not worth a log entry.
+    if (pinnedBytes === 0) return undefined;
+    const { bytes, copies, hysteresisBytes } = PAYLOAD_RESERVE;
+    const names = this.#freshReports().flatMap(({ name, headroomBytes }) =>
+      headroomBytes < bytes + copies * pinnedBytes + (recorded.includes(name) ? hysteresisBytes : 0) ? [name] : [],
+    );
+    const found = [...new Set(this.#isSettled ? names : [...names, ...recorded])].sort();
+    return found.join() === recorded.join() ? undefined : found;
+  }
+
   /** Logs the recorded status whenever it changes, because an operator must act on it. */
   report(recorded: ClusterShortage | null): void {
     const { log } = this.#options;
@@ -105,18 +136,24 @@ export class DiskShortages {
     log.warn(`the servers are low on disk space (free: ${shortageText(recorded)}): ${what} until space is freed`);
   }
 
-  #assess(): ClusterShortage | null | undefined {
+  get #isSettled(): boolean {
+    return this.#options.clock.monotonic() - this.#sinceMs >= SETTLE_MS;
+  }
+
+  #freshReports(): readonly (DiskReport & { readonly name: string })[] {
     const { clock, voters, nameOf } = this.#options;
     const nowMs = clock.monotonic();
-    const electorate = voters();
-    const reports = electorate.flatMap((node) => {
+    return voters().flatMap((node) => {
       const [latest, name] = [this.#reports.get(node), nameOf(node)];
       if (latest === undefined || name === undefined || nowMs - latest.atMs > REPORT_TTL_MS) return [];
-      return [{ name, shortage: latest.shortage }];
+      return [{ ...latest, name }];
     });
-    const isSettled = nowMs - this.#sinceMs >= SETTLE_MS;
+  }
+
+  #assess(): ClusterShortage | null | undefined {
+    const reports = this.#freshReports();
     const grades = reports.map(({ shortage }) => gradeOf(shortage));
-    const grade = quorumGrade(grades, electorate.length, isSettled);
+    const grade = quorumGrade(grades, this.#options.voters().length, this.#isSettled);
     if (grade === undefined) return undefined;
     if (grade === ENOUGH) return null;
     const servers = reports

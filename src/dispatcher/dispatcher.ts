@@ -203,7 +203,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'hello':
       case 'heartbeat':
         this.#options.time.heard(node, message.wallMs, message.pendingJumpMs);
-        this.#shortages.record(node, message.shortage, message.spareBytes);
+        this.#shortages.record(node, message.shortage, message.spareBytes, message.headroomBytes);
         if (message.type === 'hello') this.#sessions.hello(message);
         else {
           this.#sessions.heartbeat(message);
@@ -334,6 +334,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (isConfirmed && (this.#beats <= INITIAL_BEACONS || this.#beats % 2 === 0)) this.#sendBeacon();
     this.#options.time.report(this.#options.state.meta.loggedMs);
     this.#recordShortage();
+    this.#recordPayloadShortage();
     this.#pollLiveness();
     // A quorum's confirmation is valid for `marginMs`. The next must arrive by then, or heartbeats go unanswered.
     this.#leader.after(Math.min(BEAT_MS, this.#options.marginMs / 2), () => this.#beat(), BEAT_LOOSE_MS);
@@ -345,6 +346,14 @@ export class Dispatcher implements Dispatching<FromNode> {
     const changed = this.#shortages.update(noted);
     if (changed === undefined) return;
     this.#leader.propose({ type: 'note-shortage', nowMs: this.#leader.nowMs, shortage: changed });
+  }
+
+  #recordPayloadShortage(): void {
+    // No payload is pinned below feature level 17, so this proposes nothing there.
+    const { pinnedPayloadBytes = 0, payloadShortage = [] } = this.#options.state.meta;
+    const servers = this.#shortages.updateForPayloads(pinnedPayloadBytes, payloadShortage);
+    if (servers === undefined) return;
+    this.#leader.propose({ type: 'note-payload-shortage', nowMs: this.#leader.nowMs, servers });
   }
 
   #onReadIndex(askedMs: number, outcome: AskOutcome<RaftAnswer>): void {

@@ -22,7 +22,7 @@ import { resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/refere
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
+import { payloadParts } from '../scheduler/state/events/payload-store.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';

@@ -87,7 +87,7 @@ export interface ExecutorActorOptions
   /** Checks free disk space and returns null if there is enough. Default: always enough. */
   readonly pollDiskSpace?: () => Shortage | null;
   /** Default: no limit. */
-  readonly diskBudget?: Pick<DiskSpaceMonitor, 'isSettled' | 'spareBytes' | 'takeSpace'>;
+  readonly diskBudget?: Pick<DiskSpaceMonitor, 'isSettled' | 'spareBytes' | 'headroomBytes' | 'takeSpace'>;
   /** How long after sending an answered heartbeat the node may start attempts. Default 5,000. */
   readonly leaseMs?: number;
   /** Maximum number of queued attempts. Default 10,000. */

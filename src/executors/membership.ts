@@ -188,12 +188,14 @@ export class Membership {
   #state(): NodeState {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
-    const { spareBytes = Number.POSITIVE_INFINITY } = this.#options.diskBudget ?? {};
+    const { spareBytes = Number.POSITIVE_INFINITY, headroomBytes = Number.POSITIVE_INFINITY } =
+      this.#options.diskBudget ?? {};
     const spare = this.#options.isServer && Number.isFinite(spareBytes) ? { spareBytes } : {};
+    const headroom = this.#options.isServer && Number.isFinite(headroomBytes) ? { headroomBytes } : {};
     const wallMs = clock.now();
     const pendingJumpMs = this.#jumpGuard.pendingMs(wallMs);
     const clocks = { sentAtMs: clock.monotonic(), wallMs, ...(pendingJumpMs > 0 && { pendingJumpMs }) };
-    return { isDraining: this.#isDraining, ...shortage, ...spare, ...clocks };
+    return { isDraining: this.#isDraining, ...shortage, ...spare, ...headroom, ...clocks };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

@@ -4,12 +4,12 @@
  * process. A finish is the report of how an attempt ended, and a tail is the last part of its output.
  */
 
-import type { WorkerTypes } from '../jobs/placement/worker-types.ts';
 import { crc32Of } from '../base/hash.ts';
 import type { Finish, ResultPart } from '../jobs/execution.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import type { PackedFinish } from '../jobs/packed-finish.ts';
 import type { Sharing } from '../jobs/placement/queue-shares.ts';
+import type { WorkerTypes } from '../jobs/placement/worker-types.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { OutputPart, OutputRange, Task } from './executor.ts';
 import type { OrderedPayload } from './ordered-payload.ts';
@@ -137,6 +137,8 @@ export interface NodeState {
   readonly shortage?: Shortage;
   /** The disk space that a server has for large results. Absent if there is no limit, and in older builds. */
   readonly spareBytes?: number;
+  /** A server's free disk space above `min-free-mib`. Absent if unknown, and in older builds. */
+  readonly headroomBytes?: number;
   /** A worker that takes no new work for now. Older leaders ignore this, and their assignments are refused. */
   readonly isAway?: true;
   /** The node's monotonic clock. Opaque to the leader, which echoes it back. */

@@ -18,6 +18,7 @@ export class DiskSpaceMonitor {
   readonly #budget = new WriteBudget();
   /** Infinity if writes need no limit, and undefined before the first measurement. */
   #freeBytes: number | undefined;
+  #headroomBytes: number | undefined;
   #isMeasuring = false;
   /** The number of polls to skip, set when there is so much free space that it cannot run out in the meantime. */
   #pollsToSkip = 0;
@@ -34,6 +35,11 @@ export class DiskSpaceMonitor {
   /** The space that the leader may fill with large results; Infinity if there is no limit. */
   get spareBytes(): number {
     return Math.max(0, (this.#freeBytes ?? 0) - this.#marginBytes('log'));
+  }
+
+  /** The free space above the minimum; undefined before the first measurement. */
+  get headroomBytes(): number | undefined {
+    return this.#headroomBytes;
   }
 
   /** False while recent writes may count twice: in the budget, and in the measurement. */
@@ -65,6 +71,7 @@ export class DiskSpaceMonitor {
       if (space.sizeBytes !== undefined) metrics.gauge('carillon_disk_size_bytes', space.sizeBytes);
       if (space.freeFiles !== undefined) metrics.gauge('carillon_disk_free_files', space.freeFiles);
       this.#update(space);
+      this.#headroomBytes = Math.max(0, space.freeBytes - minFreeBytes);
       const isAmple = shortageOf(space, minFreeBytes + AMPLE_BYTES, null) === null;
       if (isAmple) this.#pollsToSkip = SKIPPED_POLLS;
       this.#freeBytes = isAmple || minFreeBytes === 0 ? Number.POSITIVE_INFINITY : space.freeBytes;

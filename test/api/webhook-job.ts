@@ -12,6 +12,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { complete } from '../../src/scheduler/leader/complete.ts';
 import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
 import { callOf } from '../../src/scheduler/state/core/idempotency.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { Machine } from '../scheduler/machine.ts';
@@ -26,8 +27,9 @@ export const INPUTS = {
   note: { type: 'text', default: '' },
 } as const;
 
-export function webhookFixture(fields: Partial<Job> = {}) {
+export function webhookFixture(fields: Partial<Job> = {}, featureLevel = KNOWN_LEVEL) {
   const machine = new Machine();
+  machine.state.meta = { ...machine.state.meta, featureLevel };
   const { nowMs, clock } = machine;
   machine.apply({ type: 'genesis', nowMs, cluster: 'c', settings: DEFAULT_CLUSTER_SETTINGS });
   const target = machine.node('n1', { knownLevel: 10 });
@@ -97,7 +99,7 @@ export function webhookFixture(fields: Partial<Job> = {}) {
       return JSON.parse(text) as { answer: string; refused_deliveries?: Record<string, unknown>[] };
     },
     stdin: (run: string) => Buffer.from(String(start(run).config['payload']), 'base64').toString(),
-    payloadRows: () => [...machine.rows().keys()].filter((key) => key.startsWith('payload')),
+    payloadRows: () => [...machine.rows().keys()].filter((key) => /^(page\/)?(pinned-)?payload/.test(key)),
     end: (run: string, outcome: 'failed' | 'succeeded') => machine.finish(`${run}-0-1`, outcome),
     retry(run: string) {
       const result = machine.submit({ type: 'settle-failures', name: 'deploy', action: 'replay', runs: [run] });

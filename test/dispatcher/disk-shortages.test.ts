@@ -149,3 +149,26 @@ test('large results are budgeted by what a quorum can store, until later reports
 
   assert.deepEqual(admitted, [true, false, false, false, true]);
 });
+
+test('a server lacks room for payloads below a gibibyte plus twice their size, until it has clearly more again', () => {
+  const { clock, shortages } = setup(['enough', 'enough', 'enough']);
+  clock.advance(SETTLED_MS);
+  const update = (freeMib: number, recorded: readonly string[], pinnedMib = 500) => {
+    shortages.record('s2', undefined, undefined, freeMib * MIB);
+    return shortages.updateForPayloads(pinnedMib * MIB, recorded);
+  };
+  const short = ['name-of-s2'];
+
+  const updates = [update(2_024, []), update(2_023, []), update(2_100, short), update(2_200, short), update(0, [], 0)];
+
+  assert.deepEqual(updates, [undefined, short, undefined, [], undefined]);
+});
+
+test('a new leader keeps a payload shortage until it has had time to hear from the server', () => {
+  const { clock, shortages } = setup(['enough', 'silent', 'enough']);
+
+  const early = shortages.updateForPayloads(MIB, ['name-of-s2']);
+  clock.advance(SETTLED_MS);
+
+  assert.deepEqual([early, shortages.updateForPayloads(MIB, ['name-of-s2'])], [undefined, []]);
+});

@@ -77,3 +77,20 @@ test("each change of a node's full disk is recorded once, but not at level 13", 
 
   assert.deepEqual([recordedAt(13), recordedAt(14)], [[], [true, false]]);
 });
+
+test('the leader records which servers lack room for payloads, once some are pinned', () => {
+  const { server } = setup();
+  const report = (headroomBytes: number) => {
+    for (let second = 0; second < 4; second += 1) {
+      server.heartbeat('s1', { headroomBytes });
+      server.advance(1_000);
+    }
+    return server.machine.state.meta.payloadShortage;
+  };
+  const unused = report(0);
+  const storedPayload = { id: 'a', bytes: 3, upload: { staged: 0, last: 'AAAA' } };
+
+  server.submit({ type: 'run-job', name: 'job', change: { storedPayload }, terms: { delayMs: 3_600_000 } });
+
+  assert.deepEqual([unused, report(0), report(2 ** 31)], [undefined, ['s1'], undefined]);
+});

@@ -89,7 +89,7 @@ test('a large start record is never postponed', async () => {
 test('a result that does not fit on the disk is sent anyway, and stored with its output once it fits', async () => {
   let spareBytes = 50_000;
   const world = await ExecutorWorld.welcomed({
-    diskBudget: { spareBytes, isSettled: true, takeSpace: (bytes) => bytes <= spareBytes },
+    diskBudget: { spareBytes, headroomBytes: spareBytes, isSettled: true, takeSpace: (bytes) => bytes <= spareBytes },
   });
   const result = JSON.stringify('x'.repeat(60_000));
   world.execute(world.item('kept'), world.item('acknowledged'));

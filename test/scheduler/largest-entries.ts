@@ -5,9 +5,9 @@
  */
 
 import { WRITES_MAX } from '../../src/api/incidents/report-intents.ts';
+import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import { NOTES_MAX } from '../../src/api/problems/attention-watch.ts';
 import { TEXT_MAX } from '../../src/api/problems/find-problems.ts';
-import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
@@ -343,6 +343,7 @@ export const LARGEST: Entries = {
     return { type: 'forget-nodes', nowMs: machine.nowMs, nodes: departedNodes };
   },
   'raise-level': ({ nowMs }) => ({ type: 'raise-level', nowMs, level: NEXT_LEVEL, version: '' }),
+  'note-payload-shortage': ({ nowMs }) => ({ type: 'note-payload-shortage', nowMs, servers: ['s1'] }),
   'note-shortage': ({ nowMs }) => ({ type: 'note-shortage', nowMs, shortage: { isScarce: true, servers: [] } }),
   'note-wishes': ({ nowMs }) => ({ type: 'note-wishes', nowMs, wishes: SUBSCRIPTIONS }),
   'settle-messages': (machine) => {

@@ -39,6 +39,8 @@ interface Range {
 
 const COLUMNS: Partial<Record<KindName, Column>> = {
   payload: 'payload_bytes',
+  pinnedPayload: 'payload_bytes',
+  pinnedPayloads: 'payload_bytes',
   fire: 'schedule_bytes',
   schedule: 'schedule_bytes',
   schedulesDue: 'schedule_bytes',

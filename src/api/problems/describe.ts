@@ -12,6 +12,7 @@ import { describeOwedJoin, logicalDateOf, stepKindOf } from '../../jobs/workflow
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import { attemptsOfTarget } from '../../scheduler/state/history/large-run.ts';
+import { lacksPayloadSpace } from '../../scheduler/state/limits/backpressure.ts';
 import { newestMiss, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
@@ -98,8 +99,15 @@ async function describeKind(
         cause: 'the pause has no end time',
         placement: 'paused',
       };
-    case 'full-queue':
+    case 'full-queue': {
+      const meta = reader.get(keys.meta);
+      if (meta !== undefined && lacksPayloadSpace({ ...reader.asSource(), meta }, job.uid))
+        return {
+          summary: 'its queue refuses large payloads',
+          cause: `too little disk space on ${meta.payloadShortage?.join(', ')}`,
+        };
       return { summary: 'its queue is full and refuses new runs', cause: `${pluralize(count, 'run')} in the backlog` };
+    }
     case 'snoozed-runs':
       return {
         summary: `${pluralize(count, 'run')} unfinished`,

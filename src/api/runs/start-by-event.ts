@@ -135,7 +135,7 @@ export async function startByEvents(
       if (outcome?.type === 'failed') throw outcome.error;
       return outcome as EventOutcome;
     } catch (error) {
-      if (isNoRoom(job.name, messageOf(error))) uploads.delete(event);
+      if (isNoRoom(messageOf(error))) uploads.delete(event);
       return { type: 'failed', error };
     }
   };

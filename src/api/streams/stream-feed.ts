@@ -231,7 +231,7 @@ export class StreamFeed {
     const intent = { type: 'run-jobs', name: job.name, runs: [], isLast: true, checkedIndex, events } as const;
     const result = await submit(this.#context, { by: { door: 'nats' } }, { ...intent, afterCursor: this.#cursor });
     const { runs } = expectResult(result, 'runs');
-    if (runs.some((run) => run.type === 'refused' && isNoRoom(job.name, run.message))) this.#overrides = new WeakMap();
+    if (runs.some((run) => run.type === 'refused' && isNoRoom(run.message))) this.#overrides = new WeakMap();
     return runs.filter((run) => run.type === 'run' || run.removedRun !== undefined).length;
   }
 }

@@ -9,7 +9,7 @@
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import type { Entry } from '../../raft/model/raft-protocol.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
-import { payloadParts } from '../../scheduler/state/events/stored-payloads.ts';
+import { payloadParts } from '../../scheduler/state/events/payload-store.ts';
 import type { Command } from '../../scheduler/state/model/command.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import type { Result } from '../../scheduler/state/model/intent.ts';

@@ -49,8 +49,9 @@ const KINDS = {
   'full-queue': {
     title: 'full queues',
     meaning:
-      'its [full backlog](../queue.md#backpressure) has refused a run in the last two minutes, or has stayed full since',
-    remedy: 'Add workers, or raise max_backlog.',
+      'its [full backlog](../queue.md#backpressure) or a lack of [disk space for its large payloads](limits.md#large-payloads-and-results) has refused a run in the last two minutes, or it has stayed full since',
+    remedy:
+      'Add workers, or raise max_backlog. If large payloads are refused, add disk space or retry or discard its failed runs.',
     command: 'queue show JOB',
     section: 'queue#backpressure',
     afterMs: 0,

@@ -1,5 +1,5 @@
 /** Invariants of batches: their counters, parts and timers. */
-import { FOLLOW_UP } from '../state/events/stored-payloads.ts';
+import { FOLLOW_UP } from '../state/model/payload-rows.ts';
 import type { BatchMemberRow, BatchRow, FollowUp } from '../state/model/queue-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { RunRow } from '../state/model/run-row.ts';

@@ -48,6 +48,7 @@ function checkMeta(inspection: Inspection, meta: MetaRow): void {
     'queues with schedules': meta.scheduledQueues,
     waits: meta.waits,
     lanes: meta.lanes,
+    'bytes of pinned payloads': meta.pinnedPayloadBytes,
     timers: meta.later,
     'stored responses': meta.requests,
     'due notifications': due,

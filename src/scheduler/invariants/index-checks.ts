@@ -16,6 +16,7 @@ export const INDEX_CHECKS = {
   history: checkPage,
   ended: checkPage,
   joins: checkPage,
+  pinnedPayloads: checkPage,
   schedulesDue: checkPage,
   timers: checkTimers,
   later: owned,

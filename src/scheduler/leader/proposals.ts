@@ -29,6 +29,7 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'open-session',
   'close-session',
   'note-disk',
+  'note-payload-shortage',
   'note-executors',
   'note-stalls',
   'forget-nodes',

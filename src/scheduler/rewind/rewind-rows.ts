@@ -77,6 +77,8 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   }),
   open: timestamps,
   payloads: timestamps,
+  pinnedPayload: timestamps,
+  ...none('pinnedPayloads'),
   failed: timestamps,
   failure: timestamps,
   errors: timestamps,

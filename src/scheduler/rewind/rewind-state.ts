@@ -28,7 +28,15 @@ export async function rewindState(state: State, zones: Zones, nowMs: number): Pr
     if (step === null) continue;
     for await (const key of keysOf(state, kind)) {
       const [uid = '', suffix = ''] = [jobOfKey(key), key.split('/').at(-1)];
-      step(state.get(key) as StateRow, { state, events: [], future, schedules, key, uid, suffix });
+      step((kind === 'payload' ? state.peek(key) : state.get(key)) as StateRow, {
+        state,
+        events: [],
+        future,
+        schedules,
+        key,
+        uid,
+        suffix,
+      });
       await endStep(state);
     }
   }

@@ -38,7 +38,7 @@ import { discardUpload, stagePayload } from './events/stored-payloads.ts';
 import { recordActivity } from './history/activity.ts';
 import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
 import { forgetRuns, importResults } from './jobs/job-results.ts';
-import { setShortage } from './limits/backpressure.ts';
+import { setPayloadShortage, setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
@@ -318,6 +318,8 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
     }
     case 'note-shortage':
       return setShortage(state, command.shortage);
+    case 'note-payload-shortage':
+      return setPayloadShortage(state, command.servers);
     case 'note-wishes':
       return setSubscriptions(state, command.wishes);
     case 'settle-messages':

@@ -56,6 +56,8 @@ const FLUSH_ROWS_MAX = 60_000;
 const ENCODED_PER_TURN = 1_000;
 /** Applying pauses at this many dirty rows beyond those that start a flush. */
 const EXCESS_ROWS_MAX = 20_000;
+/** Large payloads and results are few rows, so their bytes also start a flush, or pause applying. */
+const PART_BYTES = { flush: 4 * 2 ** 20, max: 16 * 2 ** 20 } as const;
 /** Maximum reads waiting for the disk. If it hangs, abandoned reads also stay until it responds. */
 const WAITING_MAX = 20_000;
 
@@ -97,7 +99,8 @@ export class Flusher {
 
   /** Backpressure: applying pauses while too many rows are unflushed, which makes Raft slow down proposals. */
   get isBehind(): boolean {
-    return this.#options.state.unflushed >= this.#flushRows + EXCESS_ROWS_MAX;
+    const { unflushed, unflushedPartBytes } = this.#options.state;
+    return unflushed >= this.#flushRows + EXCESS_ROWS_MAX || unflushedPartBytes >= PART_BYTES.max;
   }
 
   get #flushRows(): number {
@@ -134,7 +137,8 @@ export class Flusher {
     const index = state.meta.appliedIndex;
     if (this.#isFlushing || index === this.#storedIndex) return;
     const nowMs = clock.monotonic();
-    const isHurried = this.#isHurried || this.#waiting.length > 0 || state.unflushed >= this.#flushRows;
+    const isLarge = state.unflushed >= this.#flushRows || state.unflushedPartBytes >= PART_BYTES.flush;
+    const isHurried = this.#isHurried || this.#waiting.length > 0 || isLarge;
     const fromMs = Math.max(
       this.#flushedMs + (state.unflushed >= BURST_ROWS ? BURST_FLUSH_MS : FLUSH_EVERY_MS),
       this.#postponedUntilMs,

@@ -15,7 +15,7 @@ const CLEAN_STOP_FILE = 'clean-stop';
 /** If not empty, the state is verified even after a clean shutdown. Released builds ignore it, so a rollback still starts. */
 const SUSPECT_FILE = 'suspect-state';
 const NO_BYTES: Uint8Array = new Uint8Array(0);
-const ROWS_PER_PAGE = 2_000;
+const PAGE = { to: '\x7f', limit: 2_000, enoughBytes: 2 ** 20 } as const;
 
 /** Returns a description of the corruption, or null if there is none. Call it before the state is used. */
 export async function findCorruption(
@@ -79,7 +79,7 @@ async function sumRows(snapshot: StorageSnapshot, lookups: Storage | null): Prom
     const lost = lookups && rows.find(({ key, value }) => Buffer.compare(lookups.get(key) ?? NO_BYTES, value) !== 0);
     if (lost) throw new DamageError(`row ${JSON.stringify(lost.key)} cannot be found by its key`);
     const last = rows.at(-1);
-    if (last === undefined || rows.length < ROWS_PER_PAGE) return sum;
+    if (last === undefined) return sum;
     from = `${last.key}\0`;
   }
 }
@@ -89,7 +89,7 @@ function page(
   from: string,
 ): Promise<readonly { readonly key: string; readonly value: Uint8Array }[]> {
   return new Promise((resolve, reject) => {
-    snapshot.scan({ from, to: '\x7f', limit: ROWS_PER_PAGE }, (error, rows) => {
+    snapshot.scan({ ...PAGE, from }, (error, rows) => {
       if (error === null) resolve(rows);
       else reject(error);
     });

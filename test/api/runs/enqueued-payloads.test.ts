@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { PAYLOAD_BYTES_MAX } from '../../../src/jobs/run.ts';
-import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
+import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
@@ -102,14 +102,14 @@ test('a follow-up that only_if skips frees its large payload', async () => {
   assert.deepEqual(fixture.payloadRows(), []);
 });
 
-test('a full payload quota rejects only new large payloads, and evicts the payloads of failed runs last', {
+test('below level 17, a full payload quota rejects only new large payloads, and evicts those of failed runs last', {
   slow: true,
 }, async () => {
-  const fixture = webhookFixture({ gatherPayloads: 'all' });
+  const fixture = webhookFixture({ gatherPayloads: 'all' }, 16);
   const largeRun = { payload: noise(300_000), delay };
   const failed = idOf(await fixture.call('POST', RUN_URL, largeRun, IDEMPOTENT));
   let succeeded = '';
-  for (let count = 1; count < STORED_PAYLOADS_MAX; count += 1) succeeded = (await fixture.deliver('x')).run;
+  for (let count = 1; count < PAYLOAD_QUOTA.count; count += 1) succeeded = (await fixture.deliver('x')).run;
 
   const smallReply = await fixture.call('POST', RUN_URL, { payload: '"'.repeat(65_536), delay });
   const [repeated, refused] = [

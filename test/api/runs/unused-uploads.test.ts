@@ -1,7 +1,7 @@
-/** Uploads that create no run, and the evictions of those that do. */
+/** Uploads that create no run, and the evictions of those that do below feature level 17. */
 import assert from 'node:assert/strict';
 import { MessageBuffer } from '../../../src/api/transports/nats-buffer.ts';
-import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
+import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
 import { HeldAttempts } from '../held-attempts.ts';
@@ -16,7 +16,7 @@ const KEYED = { ...LARGE, key: 'k' };
 
 /** A failed run and a delayed run have payloads. An entry without rows stands for the rest of a full quota. */
 async function fullQuota(limit: 'bytes' | 'count') {
-  const fixture = webhookFixture({ maxBacklog: 1 });
+  const fixture = webhookFixture({ maxBacklog: 1 }, 16);
   const { machine, uid, call } = fixture;
   const failed = String(at((await call('POST', RUN_URL, LARGE)).json, 'run.id'));
   fixture.start(failed);
@@ -25,7 +25,7 @@ async function fullQuota(limit: 'bytes' | 'count') {
   const payloads = () => machine.state.get(keys.payloads(uid))?.payloads ?? [];
   const active = payloads()[1] ?? assert.fail();
   const storedBytes = limit === 'bytes' ? 128 * 1024 * 1024 - 2 * active.storedBytes : 0;
-  const length = limit === 'bytes' ? 1 : STORED_PAYLOADS_MAX - 2;
+  const length = limit === 'bytes' ? 1 : PAYLOAD_QUOTA.count - 2;
   const rest = Array.from({ length }, (_, id) => ({ ...active, id: String(id), parts: 0, storedBytes }));
   machine.state.put(keys.payloads(uid), { type: 'payloads', payloads: [...payloads(), ...rest] });
   return { ...fixture, failed, payloads };
@@ -132,5 +132,6 @@ test('the upload of a NATS message is freed when the message is dropped or is a 
   await fixture.until(() => fates.length === 3, 20_000);
   await fixture.runFor(1_000);
 
-  assert.equal(cluster.state.get(keys.payloads(view.uid))?.payloads.length, 1);
+  const { payloads, pinned } = cluster.state.get(keys.payloads(view.uid)) ?? assert.fail();
+  assert.equal(payloads.length + (pinned?.count ?? 0), 1);
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type EventOutcome, startByEvents } from '../../../src/api/runs/start-by-event.ts';
 import { taskOfItem } from '../../../src/executors/task-of-item.ts';
 import { EVENT_BYTES_MAX } from '../../../src/jobs/runs/stored-payload.ts';
-import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
+import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { BEARER, FUNCTION, githubHeaders, INPUTS, inputOf, noise, REFERENCE, webhookFixture } from '../webhook-job.ts';
 
@@ -133,10 +133,10 @@ test("a retry shares the original run's stored payload, which is deleted with th
   assert.deepEqual(hook.payloadRows(), []);
 });
 
-test('a full payload quota evicts the payload of the oldest finished run, or else rejects the delivery', async () => {
-  const hook = webhookFixture({ gatherPayloads: 'all' });
+test('below level 17, a full payload quota evicts the payload of the oldest finished run, or else rejects the delivery', async () => {
+  const hook = webhookFixture({ gatherPayloads: 'all' }, 16);
   const runs: string[] = [];
-  for (let count = 0; count < STORED_PAYLOADS_MAX; count += 1) runs.push((await hook.deliver('x')).run);
+  for (let count = 0; count < PAYLOAD_QUOTA.count; count += 1) runs.push((await hook.deliver('x')).run);
   const finishedRun = runs[5] as string;
 
   const refused = await hook.deliver('y');
@@ -176,7 +176,7 @@ test('when `gather` combines several deliveries into one run, the run gets the n
     for (const body of [...bodies, '']) runs.add((await hook.deliver(body)).run);
 
     assert.ok(runs.size === 1 && hook.stdin([...runs].join()) === bodies[1]);
-    assert.equal(hook.payloadRows().length, bodies[1] === 'b' ? 0 : 3);
+    assert.equal(hook.payloadRows().length, bodies[1] === 'b' ? 0 : 5);
   }
 });
 
@@ -190,7 +190,7 @@ test('`gather_payloads: all` gives the run every payload in order, each once', a
 
   const expected = [{ a: 1 }, 'two\nlines', null, bodies[3], ...Array.from({ length: 300 }, (_, n) => [n])];
   assert.deepEqual(JSON.parse(hook.stdin([...runs].join())), expected);
-  assert.ok(hook.payloadRows().length < 8);
+  assert.ok(hook.payloadRows().filter((key) => key.startsWith('payload/')).length < 7);
 });
 
 test("an event whose payload would exceed the size limit of a run's combined payloads starts a new run", async () => {

@@ -46,5 +46,6 @@ export function payloadIn(config: Job['executorConfig'] | undefined): string {
 }
 
 export function payloadOf(change: RunOverrides | undefined): string {
-  return String(JSON.parse(change?.payload ?? '""'));
+  const { id = '' } = change?.storedPayload ?? {};
+  return id.startsWith('payload-') ? id : String(JSON.parse(change?.payload ?? '""'));
 }

@@ -3,9 +3,11 @@
  * attempt of its run unchanged, unless a later request for the same key replaces it, and a run that never delivers its
  * payload ends with a reason.
  */
+import { crc32Of } from '../../../src/base/hash.ts';
 import { parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
+import { packPayload } from '../../../src/jobs/runs/stored-payload.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import type { ClientResult, Intent, ManyRuns, RunOutcome } from '../../../src/scheduler/state/model/intent.ts';
 import { BASE64_EVENT_PREFIX, EVENT_PREFIX, payloadOf } from './event-checks.ts';
@@ -22,6 +24,7 @@ interface TrackedRun {
 }
 
 const PREFIX = 'payload-';
+const LARGE_BYTES = 70_000;
 
 export class PayloadChecks {
   readonly #runs = new Map<string, TrackedRun>();
@@ -103,10 +106,20 @@ export function withPayloads(intent: Intent, id: string, executorOf: (job: strin
   const add = <Run extends { readonly change?: RunOverrides }>(run: Run, position: number): Run => {
     const payload = `${PREFIX}${id}-${position}`;
     const acceptedFor = run.change?.executor ?? executorOf(intent.name);
-    return { ...run, change: { ...run.change, payload: JSON.stringify(payload), acceptedFor } };
+    const json = JSON.stringify(payload);
+    if (acceptedFor !== 'worker' || !isStored(payload))
+      return { ...run, change: { ...run.change, payload: json, acceptedFor } };
+    const { payload: _drawn, ...others } = run.change ?? {};
+    const upload = { staged: 0, last: packPayload(json)[0] as string };
+    return { ...run, change: { ...others, storedPayload: { id: payload, bytes: LARGE_BYTES, upload }, acceptedFor } };
   };
   if (intent.type === 'run-job') return add(intent, 0);
   return { ...intent, runs: intent.runs.map(add), ...(intent.events && { events: intent.events.map(add) }) };
+}
+
+/** Two in three of the workers' payloads are stored as large ones are. Their ID is their text (`payloadOf`). */
+function isStored(payload: string): boolean {
+  return crc32Of(payload) % 3 !== 0;
 }
 
 function requestsOf(intent: Intent): readonly RequestedRun[] {

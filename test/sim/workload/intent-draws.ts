@@ -8,8 +8,8 @@ import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { ATTENTION_KINDS } from '../../../src/jobs/attention.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../../src/jobs/runs/enqueue-options.ts';
-import type { RetryPolicy } from '../../../src/jobs/runs/retry.ts';
 import { PURGED_KINDS } from '../../../src/jobs/runs/queue-purge.ts';
+import type { RetryPolicy } from '../../../src/jobs/runs/retry.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
@@ -376,7 +376,7 @@ const RUN_OVERRIDES: { readonly [Name in keyof Required<RunOverrides>]: Draw<Non
   scope: { draw: ({ random }) => pick(random, TEAMS) },
   /** Simulated nodes cannot decrypt secrets. */
   hasReferences: { draw: () => undefined },
-  /** Only events have one: `event-senders.ts` sends them to jobs with `gather_payloads`. */
+  /** `withPayloads` adds it for workers, and `event-senders.ts` sends events to jobs with `gather_payloads`. */
   storedPayload: { draw: () => undefined },
 };
 

@@ -65,7 +65,7 @@ export const QUEUE_METRICS: Readonly<Record<string, MetricDefinition>> = {
   carillon_queue_evicted_payloads_total: {
     ...counter(
       "Large payloads of finished runs that were deleted to stay within the queue's quota.",
-      '`failed`: a retry of the run needs a new payload; `other`: the run had succeeded or was cancelled',
+      '`failed`: a retry of the run needs a new payload; `other`: the run had succeeded, or was cancelled or discarded',
       'job_name',
       'outcome',
     ),

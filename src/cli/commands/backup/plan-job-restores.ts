@@ -16,7 +16,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
 import { jobNamed, statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { readMeta } from '../../../scheduler/state/core/state.ts';
-import { payloadParts } from '../../../scheduler/state/events/stored-payloads.ts';
+import { payloadParts } from '../../../scheduler/state/events/payload-store.ts';
 import {
   PLACEHOLDER_PREFIX,
   placeholderName,

@@ -72,6 +72,8 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   purging: 'backup',
   applyFailedMs: 'own',
   shortage: 'own',
+  pinnedPayloadBytes: 'backup',
+  payloadShortage: 'own',
   pauses: 'backup',
   limits: 'backup',
   goneLimits: 'backup',

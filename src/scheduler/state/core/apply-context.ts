@@ -10,9 +10,9 @@ import type { Latency } from '../model/activity-rows.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import type { JobResult, Refusal, Result, WaitingCap } from '../model/intent.ts';
-import type { RequestRow } from '../model/request-row.ts';
 import { padded } from '../model/key-parts.ts';
 import { jobView } from '../model/reader.ts';
+import type { RequestRow } from '../model/request-row.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -46,6 +46,8 @@ export interface ApplyContext {
     dropped: number;
     /** Rows that retention has touched, roughly. */
     retentionRows?: number;
+    /** The ID of the payload that a retry is about to share. The runs that the retry cancels must not evict it. */
+    admittedPayload?: string;
     /** Runs examined or given a turn in serial queues, and batches that were told of a run's end. */
     linedUp: number;
     /** The job whose active runs were last scanned for long waits. A catch-up has many scheduled times per job. */

@@ -48,6 +48,8 @@ export abstract class Overlay {
   /** Sum of all rows' hashes modulo 2^32, and so independent of write order. */
   #rowHash: number;
   #scans = 0;
+  /** The length of the payload and result parts that were stored since the last flush started. */
+  unflushedPartBytes = 0;
   abstract meta: MetaRow;
 
   constructor(storage: Storage) {
@@ -72,6 +74,7 @@ export abstract class Overlay {
     this.#cells.clear();
     this.#cache.clear();
     this.#dirty = [];
+    this.unflushedPartBytes = 0;
     this.#flushed = [];
     this.#rowHash = readRowHash(storage);
   }
@@ -114,6 +117,7 @@ export abstract class Overlay {
     const cells = this.#dirty;
     for (const cell of cells) cell.isAwaited = true;
     this.#dirty = [];
+    this.unflushedPartBytes = 0;
     this.#flushed.push(cells);
     this.#flushing += 1;
     this.#encoding = { storage: this.#storage, cells, next: 0, batch: [], meta: this.meta, done };

@@ -80,6 +80,13 @@ export class State extends Overlay {
     return (rowOf(this.cell(key)) ?? undefined) as RowAt<Key> | undefined;
   }
 
+  /** Like `get`, but adds nothing to the cache, which only a flush shrinks. For large rows that are read once. */
+  peek<Key extends string>(key: Key): RowAt<Key> | undefined {
+    if (this.cachedCell(key) !== undefined) return this.get(key);
+    const bytes = this.read(key);
+    return bytes && (decodeStored(key, bytes) as RowAt<Key>);
+  }
+
   has(key: string): boolean {
     return this.cell(key).row !== null;
   }
@@ -203,6 +210,9 @@ export class State extends Overlay {
   #change(cell: Cell, row: StateRow | null): void {
     this.markDirty(cell);
     const { row: before, bytes } = cell;
+    // A part that grows by a gathered payload counts only with its growth.
+    if (row?.type === 'payload')
+      this.unflushedPartBytes += row.data.length - (before?.type === 'payload' ? before.data.length : 0);
     this.onRollback(() => setRow(cell, before === undefined ? decodeStored(cell.key, bytes as Uint8Array) : before));
     setRow(cell, row);
   }

@@ -3,42 +3,32 @@
  *
  *   stage-payload … ──► run-job, with the last part ──► used by the run and its retries ──► deleted with the last one
  *
- * A job's payloads have a quota. To stay within it, those of the oldest ended runs are deleted early, failures last,
- * and such a run cannot be retried. If active runs, and those that a restore has interrupted, use the whole quota, new
- * payloads are refused.
- * Only an accepted payload evicts others, so uploads in progress can take up to the same space again.
+ * `payload-quota.ts` decides which payloads a job keeps, and `payload-store.ts` writes their rows.
  */
 
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
-import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
-import { type Applied, type ApplyContext, jobNamed, patchStatus, refused, statusRow } from '../core/apply-context.ts';
+import type { RunOverrides, StoredPayload } from '../../../jobs/run.ts';
+import { EVENT_BYTES_MAX } from '../../../jobs/runs/stored-payload.ts';
+import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { keptFailure } from '../failures/kept-failures.ts';
+import { noteRefusal } from '../limits/backlog-caps.ts';
+import { lacksPayloadSpace } from '../limits/backpressure.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
-import type { PayloadEntry, PayloadPartRow } from '../model/payload-rows.ts';
-import { keys } from '../model/row-keys.ts';
+import { FOLLOW_UP, PAYLOAD_QUOTA } from '../model/payload-rows.ts';
 import type { JobRow } from '../model/rows.ts';
-import { hasEnded, type RunRow } from '../model/run-row.ts';
+import type { RunRow } from '../model/run-row.ts';
+import { evictForLegacyQuota, makeRoomInLegacyQuota } from './legacy-payload-quota.ts';
+import { isAbandoned, makeRoomForUpload, reviewPayload } from './payload-quota.ts';
+import { addPart, appendPart, deletePayload, entryOf, listedEntries, payloadParts, putEntry } from './payload-store.ts';
 
-const STORED_BYTES_MAX = 128 * 1024 * 1024;
-export const STORED_PAYLOADS_MAX = 1_000;
-/** An upload that no run has claimed after this long was abandoned: its server could not discard it. */
-const ABANDONED_MS = 300_000;
 const ABANDONED_PER_ENTRY = 2;
-/** Gathered payloads share a part up to this length, so that a long list has few rows. */
-const JOINED_LENGTH_MAX = 64 * 1024;
 /** Evicting a smaller payload would hardly shrink its run's row. */
 const SPARED_BYTES_MAX = 256;
 /** The ID of every payload that a purge has deleted. */
 const PURGED_ID = 'evicted';
-/** Deleting a part costs about as much as deleting this many ordinary rows. */
-export const ROWS_PER_PART = 20;
-
-/** Takes the place of a run in `PayloadEntry.runs` until a batch's follow-up is started or refused. */
-export const FOLLOW_UP = 'follow-up';
+const QUOTA_TEXT = `${PAYLOAD_QUOTA.count} payloads or ${PAYLOAD_QUOTA.bytes / 1024 / 1024} MiB compressed`;
 
 type Owner = Pick<RunRow, 'id' | 'change'>;
 
@@ -79,7 +69,10 @@ export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOv
       deletePayload(applying, row.uid, id);
     return refusal;
   }
-  if (entryOf(applying.state, row.uid, id) !== undefined) return undefined;
+  if (entryOf(applying.state, row.uid, id) !== undefined) {
+    applying.work.admittedPayload = id;
+    return undefined;
+  }
   const why = id === PURGED_ID ? 'by a purge' : 'to make room for newer ones';
   const message = `the payload of the run was deleted ${why}: send it again`;
   return { type: 'refused', code: 'conflict', message };
@@ -90,7 +83,7 @@ export function completePayload(applying: ApplyContext, uid: string, change: Run
   if (change.storedPayload?.upload === undefined) return change;
   const { upload, ...storedPayload } = change.storedPayload;
   addPart(applying, uid, storedPayload.id, upload.last);
-  evictFor(applying, uid, storedPayload.id);
+  evictForLegacyQuota(applying, uid, storedPayload.id);
   return { ...change, storedPayload };
 }
 
@@ -111,7 +104,7 @@ export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOve
     const parts = [...payloadParts(state, uid, added.id), added.upload.last];
     deletePayload(applying, uid, added.id);
     for (const part of parts) appendPart(applying, uid, list.id, part);
-    evictFor(applying, uid, list.id);
+    evictForLegacyQuota(applying, uid, list.id);
     return { id: list.id, bytes: list.bytes + added.bytes, count: list.count + 1 };
   }
   if (list?.id !== added?.id) releasePayload(applying, run);
@@ -150,7 +143,9 @@ export function releaseForFollowUp(applying: ApplyContext, uid: string, change: 
 
 function hold(state: State, uid: string, key: string, { id }: StoredPayload): void {
   const entry = entryOf(state, uid, id);
-  if (entry !== undefined && !entry.runs.includes(key)) putEntry(state, uid, { ...entry, runs: [...entry.runs, key] });
+  if (entry === undefined || entry.runs.includes(key)) return;
+  const { isOfFailure: _outdated, ...others } = entry;
+  putEntry(state, uid, { ...others, runs: [...entry.runs, key] }, hasFeature(state, 'payload-backlogs'));
 }
 
 function release(applying: ApplyContext, uid: string, key: string, { id }: StoredPayload): void {
@@ -159,20 +154,7 @@ function release(applying: ApplyContext, uid: string, key: string, { id }: Store
   const runs = entry.runs.filter((run) => run !== key);
   if (runs.length === 0) deletePayload(applying, uid, entry.id);
   else putEntry(applying.state, uid, { ...entry, runs });
-}
-
-/** Deletes one payload of a deleted job. Returns the work in rows, or 0 if none is left. */
-export function purgePayload(applying: ApplyContext, uid: string): number {
-  const [entry] = entriesOf(applying.state, uid);
-  if (entry === undefined) return 0;
-  deletePayload(applying, uid, entry.id);
-  return entry.parts * ROWS_PER_PART;
-}
-
-/** Returns no parts if the payload has been deleted. */
-export function payloadParts(state: Pick<State, 'get'>, uid: string, id: string): readonly string[] {
-  const length = entryOf(state, uid, id)?.parts ?? 0;
-  return Array.from({ length }, (_, index) => (state.get(keys.payload(uid, id, index)) as PayloadPartRow).data);
+  reviewPayload(applying, uid, id);
 }
 
 function admitPart(
@@ -180,138 +162,39 @@ function admitPart(
   row: JobRow,
   { id, index, data }: Omit<StagedPart, 'name'>,
 ): Refusal | undefined {
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   const { uid } = row;
-  const isAbandoned = ({ runs, createdMs }: PayloadEntry): boolean =>
-    runs.length === 0 && createdMs + ABANDONED_MS <= loggedMs;
-  for (const entry of entriesOf(state, uid).filter(isAbandoned).slice(0, ABANDONED_PER_ENTRY))
-    deletePayload(applying, uid, entry.id);
+  const abandoned = listedEntries(state, uid).filter((entry) => isAbandoned(applying, entry));
+  for (const entry of abandoned.slice(0, ABANDONED_PER_ENTRY)) deletePayload(applying, uid, entry.id);
   if ((entryOf(state, uid, id)?.parts ?? 0) !== index)
     return { type: 'refused', code: 'conflict', message: 'the upload of the payload was interrupted: send it again' };
-  const isLate = hasFeature(state, 'late-eviction');
-  const excess = excessOf(entriesOf(state, uid), data.length, index === 0 ? 1 : 0);
-  // An upload takes its place in the count with its first part.
-  if (index > 0) excess.count = 0;
-  for (const entry of evictionOrder(state, uid, excess, isAbandoned))
-    if (!isLate || entry.runs.length === 0) deletePayload(applying, uid, entry.id);
-  return isOver(excess) ? noRoom(state, row) : undefined;
-}
-
-/** Brings the payloads of runs back within the quota, now that the payload `id` is among them. */
-function evictFor(applying: ApplyContext, uid: string, id: string): void {
-  const { state, events } = applying;
-  if (!hasFeature(state, 'late-eviction')) return;
-  const excess = excessOf(entriesOf(state, uid).filter((entry) => entry.runs.length > 0 || entry.id === id));
-  for (const entry of evictionOrder(state, uid, excess, () => false)) {
-    const key = entry.runs.at(-1) as string;
-    const last = state.get(keys.run(uid, key));
-    const isFailed = last !== undefined && hasEnded(last) && isProblem(last.phase);
-    const counter = isFailed ? 'evictedFailedPayloads' : 'evictedOtherPayloads';
-    deletePayload(applying, uid, entry.id);
-    patchStatus(state, uid, { [counter]: statusRow(state, uid)[counter] + 1 });
-    if (isFailed) events.push({ type: 'payload-evicted', job: last.job, run: last.id });
+  if (lacksPayloadSpace(state, uid)) {
+    noteRefusal(applying, row);
+    return noRoom(state, row);
   }
+  const makeRoom = hasFeature(state, 'payload-backlogs') ? makeRoomForUpload : makeRoomInLegacyQuota;
+  return makeRoom(applying, uid, index, data.length) ? undefined : noRoom(state, row);
 }
 
-/** How far a job is above its quota. */
-interface Excess {
-  bytes: number;
-  count: number;
+function noRoom(state: State, row: JobRow): Refusal {
+  return { type: 'refused', code: 'overloaded', message: noRoomMessage(state, row) };
 }
 
-function excessOf(entries: readonly PayloadEntry[], addedBytes = 0, addedCount = 0): Excess {
-  const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, addedBytes);
-  return { bytes: bytes - STORED_BYTES_MAX, count: entries.length + addedCount - STORED_PAYLOADS_MAX };
-}
-
-function isOver({ bytes, count }: Excess): boolean {
-  return bytes > 0 || count > 0;
-}
-
-/** Returns the payloads to delete, oldest first and failures last, and subtracts them from `excess`. */
-function evictionOrder(
-  state: State,
-  uid: string,
-  excess: Excess,
-  isAbandoned: (upload: PayloadEntry) => boolean,
-): ReadonlySet<PayloadEntry> {
-  const chosen = new Set<PayloadEntry>();
-  for (const sparesFailures of [true, false]) {
-    const isEvictable = (key: string): boolean => {
-      const run = state.get(keys.run(uid, key));
-      if (run === undefined) return key !== FOLLOW_UP;
-      return hasEnded(run) && !(sparesFailures ? isProblem(run.phase) : isInterrupted(state, uid, run));
-    };
-    for (const entry of entriesOf(state, uid)) {
-      if (!isOver(excess)) return chosen;
-      if (chosen.has(entry) || !(entry.runs.length === 0 ? isAbandoned(entry) : entry.runs.every(isEvictable)))
-        continue;
-      chosen.add(entry);
-      excess.bytes -= entry.storedBytes;
-      excess.count -= 1;
-    }
-  }
-  return chosen;
-}
-
-function isInterrupted(state: State, uid: string, { failure }: RunRow): boolean {
-  return keptFailure(state, uid, statusRow(state, uid), failure)?.isInterrupted === true;
-}
-
-function noRoom(state: State, { uid, job }: JobRow): Refusal {
+function noRoomMessage(state: State, { uid, job: { name } }: JobRow): string {
+  if (lacksPayloadSpace(state, uid))
+    return (
+      `job '${name}' has no room for large payloads: it holds at least ${QUOTA_TEXT}, and the remaining disk space of ` +
+      `${state.meta.payloadShortage?.join(', ')} is reserved for other work. Add disk space or workers, or retry or ` +
+      'discard its failed runs; `carillon cluster disk` lists the largest jobs'
+    );
+  if (hasFeature(state, 'payload-backlogs'))
+    return `job '${name}' has no room for large payloads: uploads in progress are limited to ${QUOTA_TEXT}. Try again later`;
   const hasInterrupted = statusRow(state, uid).interruptedRuns > 0;
   const hint = hasInterrupted ? ', or retry or discard the runs that a restore has interrupted' : '';
-  return { type: 'refused', code: 'overloaded', message: noRoomMessage(job.name) + hint };
+  return `the active runs of job '${name}' use all its room for large payloads (${QUOTA_TEXT}): try again when some have ended${hint}`;
 }
 
 /** After this refusal, the payload must be uploaded again. */
-export function isNoRoom(name: string, message: string): boolean {
-  return message.startsWith(noRoomMessage(name));
-}
-
-function noRoomMessage(name: string): string {
-  const quota = `${STORED_PAYLOADS_MAX} payloads or ${STORED_BYTES_MAX / 1024 / 1024} MiB compressed`;
-  return `the active runs of job '${name}' use all its room for large payloads (${quota}): try again when some have ended`;
-}
-
-function addPart({ state, loggedMs }: ApplyContext, uid: string, id: string, data: string): void {
-  const entry = entryOf(state, uid, id) ?? { id, parts: 0, storedBytes: 0, createdMs: loggedMs, runs: [] };
-  state.put(keys.payload(uid, id, entry.parts), { type: 'payload', data });
-  putEntry(state, uid, { ...entry, parts: entry.parts + 1, storedBytes: entry.storedBytes + data.length });
-}
-
-function appendPart(applying: ApplyContext, uid: string, id: string, data: string): void {
-  const { state } = applying;
-  const entry = entryOf(state, uid, id) as PayloadEntry;
-  const key = keys.payload(uid, id, entry.parts - 1);
-  const last = (state.get(key) as PayloadPartRow).data;
-  if (last.length + data.length > JOINED_LENGTH_MAX) return addPart(applying, uid, id, data);
-  const joined = joinParts(last, data);
-  state.put(key, { type: 'payload', data: joined });
-  putEntry(state, uid, { ...entry, storedBytes: entry.storedBytes - last.length + joined.length });
-}
-
-function deletePayload({ state, work }: ApplyContext, uid: string, id: string): void {
-  const parts = entryOf(state, uid, id)?.parts;
-  if (parts === undefined) return;
-  for (let index = 0; index < parts; index += 1) state.delete(keys.payload(uid, id, index));
-  work.retentionRows = (work.retentionRows ?? 0) + parts * ROWS_PER_PART;
-  const payloads = entriesOf(state, uid).filter((entry) => entry.id !== id);
-  if (payloads.length === 0) state.delete(keys.payloads(uid));
-  else state.put(keys.payloads(uid), { type: 'payloads', payloads });
-}
-
-function putEntry(state: State, uid: string, entry: PayloadEntry): void {
-  const entries = entriesOf(state, uid);
-  const index = entries.findIndex(({ id }) => id === entry.id);
-  const payloads = index === -1 ? [...entries, entry] : entries.with(index, entry);
-  state.put(keys.payloads(uid), { type: 'payloads', payloads });
-}
-
-function entryOf(state: Pick<State, 'get'>, uid: string, id: string): PayloadEntry | undefined {
-  return entriesOf(state, uid).findLast((entry) => entry.id === id);
-}
-
-function entriesOf(state: Pick<State, 'get'>, uid: string): readonly PayloadEntry[] {
-  return state.get(keys.payloads(uid))?.payloads ?? [];
+export function isNoRoom(message: string): boolean {
+  return message.includes(' room for large payloads');
 }

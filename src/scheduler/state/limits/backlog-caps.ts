@@ -14,6 +14,7 @@ import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
+import { lacksPayloadSpace } from './backpressure.ts';
 
 /** The cap on a job's delayed runs if it has no `max_backlog`. */
 const DELAYED_MAX = 2_000_000;
@@ -40,8 +41,9 @@ export function backlogRefusal(state: State, owner: Owner, run: NewRun): Refusal
   return message === undefined ? undefined : { type: 'refused', code: 'overloaded', message };
 }
 
-/** Whether the job's own cap refuses waiting or delayed runs. */
+/** Whether the job's own cap refuses waiting or delayed runs, or the disks have no room for its large payloads. */
 export function isBacklogFull(source: StateSource, owner: Owner): boolean {
+  if (owner.uid !== undefined && lacksPayloadSpace(source, owner.uid)) return true;
   const backlog = backlogOf(source, owner);
   return [false, true]
     .map((isDelayed) => capOf(source, owner, backlog, isDelayed))

@@ -6,6 +6,8 @@
  *
  *   low      requests that add, enable or run jobs are refused; updates, disabling and deletions are accepted
  *   scarce   in addition, due runs are missed (`shed`) and waiting runs are not assigned
+ *
+ * Long before that, a payload shortage refuses further large payloads of the jobs that hold a quota's worth of them.
  */
 
 import { storedResponse } from '../core/idempotency.ts';
@@ -14,10 +16,24 @@ import { intentRules } from '../core/writes.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { WriteCall } from '../model/intent.ts';
 import { type ClusterShortage, shortageText } from '../model/meta-fields.ts';
+import { PAYLOAD_QUOTA } from '../model/payload-rows.ts';
+import type { StateSource } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
 
 export function setShortage(state: State, found: ClusterShortage | null): void {
   const { shortage: _past, ...meta } = state.meta;
   state.meta = found === null ? meta : { ...meta, shortage: found };
+}
+
+export function setPayloadShortage(state: State, servers: readonly string[]): void {
+  const { payloadShortage: _past, ...meta } = state.meta;
+  state.meta = servers.length === 0 ? meta : { ...meta, payloadShortage: servers };
+}
+
+/** Whether the job's new large payloads are refused. Its pinned payloads may always fill the quota. */
+export function lacksPayloadSpace(source: StateSource, uid: string): boolean {
+  const pinned = source.meta.payloadShortage && source.get(keys.payloads(uid))?.pinned;
+  return pinned !== undefined && (pinned.count >= PAYLOAD_QUOTA.count || pinned.bytes >= PAYLOAD_QUOTA.bytes);
 }
 
 export function isDiskScarce({ meta }: Pick<State, 'meta'>): boolean {

@@ -281,6 +281,7 @@ type InternalChange =
   /** Records low disk space on the servers; null clears it. */
   | (Target & { readonly type: 'note-disk'; readonly isDiskFull: boolean })
   | { readonly type: 'note-shortage'; readonly shortage: ClusterShortage | null }
+  | { readonly type: 'note-payload-shortage'; readonly servers: readonly string[] }
   /** The subscriptions from the leader's notification rules. */
   | { readonly type: 'note-wishes'; readonly wishes: readonly NotificationSubscription[] }
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */

@@ -87,6 +87,8 @@ export const ROW_KINDS = {
   line: ofJob('line', 'expires', (uid: string, hash: string) => `line/${uidKey(uid)}/${hash}`),
   key: ofJob('key', 'expires', (uid: string, hash: string) => `key/${uidKey(uid)}/${hash}`),
   payloads: ofJob('payloads', 'purged', (uid: string) => `payloads/${uidKey(uid)}`),
+  pinnedPayloads: ofJob('index', 'purged', (uid: string) => `pinned-payloads/${uidKey(uid)}`),
+  pinnedPayload: ofJob('pinned-payload', 'purged', (uid: string, id: string) => `pinned-payload/${uidKey(uid)}/${id}`),
   payload: ofJob(
     'payload',
     'purged',

@@ -6,7 +6,6 @@
  * `apply` never scans: it reaches rows by key, or in order through a sorted index (`sorted-index.ts`).
  */
 
-import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { ExecutionState, ReasonCode } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
@@ -15,6 +14,7 @@ import type { MachineStart } from '../../../jobs/machine-boot.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Sharing } from '../../../jobs/placement/queue-shares.ts';
+import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AgentCounts } from './agent-rows.ts';
@@ -74,6 +74,10 @@ export interface MetaRow extends ClusterLevel {
   readonly applyFailedMs?: number;
   /** Absent while the servers have enough disk space. */
   readonly shortage?: ClusterShortage;
+  /** The stored size of all jobs' pinned payloads; absent until first used. */
+  readonly pinnedPayloadBytes?: number;
+  /** The names of the servers that lack the disk space for more pinned payloads; absent if none. */
+  readonly payloadShortage?: readonly string[];
   /** Pauses by label or of all jobs, including recently ended ones; absent until first used. */
   readonly pauses?: readonly SharedPause[];
   /** Absent until first used. */

@@ -7,9 +7,8 @@ import type { BackfillRows } from './backfill-rows.ts';
 import type { CheckpointRow } from './checkpoint-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
 import type { IncidentRow } from './incident-rows.ts';
-import type { RequestRow } from './request-row.ts';
 import type { CheckRow, MessageRow, ProblemsRow } from './notification-rows.ts';
-import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
+import type { PayloadPartRow, PayloadsRow, PinnedPayloadRow } from './payload-rows.ts';
 import type {
   AdmittedRow,
   BatchMemberRow,
@@ -21,6 +20,7 @@ import type {
   TimerRow,
 } from './queue-rows.ts';
 import type { RecordRow } from './record-rows.ts';
+import type { RequestRow } from './request-row.ts';
 import type {
   DueRow,
   ExecutionRow,
@@ -78,6 +78,7 @@ export type StateRow =
   | ActivityRow
   | ActivityPageRow
   | PayloadsRow
+  | PinnedPayloadRow
   | PayloadPartRow
   | MessageRow
   | CheckRow

@@ -33,6 +33,7 @@ import type { RunRow } from '../model/run-row.ts';
 import type { QueuePurge } from '../model/status-row.ts';
 import { cancelActiveRun } from './apply-ends.ts';
 import { removeIfSpent } from './ephemeral-jobs.ts';
+import { hasDropBudget } from './retention.ts';
 
 export const CANCELLED_PER_ENTRY = 80;
 const VISITED_PER_ENTRY = 1_000;
@@ -115,8 +116,10 @@ function cancelSome(applying: ApplyContext, uid: string): void {
     const id = entry && (index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0]);
     const run = id === undefined ? undefined : findRun(state, id);
     if (run === undefined || !cancelIfPurged(applying, run)) continue;
-    // Deleting a large payload is enough work for one entry.
-    if (purge.evictsPayloads && run.change?.storedPayload !== undefined) return;
+    if (run.change?.storedPayload !== undefined) {
+      // Below feature level 17, deleting one large payload is enough work for an entry.
+      if (hasFeature(state, 'payload-backlogs') ? !hasDropBudget(applying) : purge.evictsPayloads) return;
+    }
     cancelled += 1;
   }
 }

@@ -6,6 +6,7 @@ import { isClaimed } from '../../../jobs/runs/work-state.ts';
 import { type ApplyContext, findStatus, patchStatus, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
+import { reviewPayloadOf } from '../events/payload-quota.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { activeBackfills, keyOfPart, pendingPosition } from '../model/backfill-lookup.ts';
 import { hasFeature } from '../model/feature-level.ts';
@@ -71,9 +72,11 @@ export function markSettled(
   const [uid, key] = partsOfRun(id);
   // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
   if (!state.has(keys.run(uid, key)) || !state.has(keys.status(uid))) return;
-  const { failure } = patchRun(state, uid, key, mark);
+  const run = patchRun(state, uid, key, mark);
+  const { failure } = run;
   if (failure !== undefined && keptFailure(state, uid, statusRow(state, uid), failure) !== undefined)
     releaseFailure(applying, uid, failure);
+  else if (run.wasPurged) reviewPayloadOf(applying, run);
 }
 
 /** Leaves the unit of an ended run with at most one open failure. Call before retention. Returns the run's row. */

@@ -15,6 +15,7 @@ import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply
 import { retentionTimeMs, retentionTimerMs } from '../core/retention-time.ts';
 import { setRetentionTimer } from '../core/retention-timer.ts';
 import type { State } from '../core/state.ts';
+import { reviewPayloadOf } from '../events/payload-quota.ts';
 import {
   addFailure,
   isSubmitted,
@@ -57,6 +58,7 @@ export function retainRun(applying: ApplyContext, row: JobRow, status: StatusRow
     };
   state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
   if (isWorthKeeping(state, row.job, run)) addFailure(applying, run, number);
+  reviewPayloadOf(applying, run);
   trim(applying, row, status, TRIMMED_PER_RUN);
 }
 
@@ -166,6 +168,9 @@ function dropFailure(applying: ApplyContext, uid: string, number: number, limit:
 export function releaseFailure(applying: ApplyContext, uid: string, number: number): number {
   const { state } = applying;
   const failure = removeFailure(state, uid, number);
+  // Only a run that stays needs a review, and only if the job has stored payloads.
+  if (failure.isUnlisted !== true && state.has(keys.payloads(uid)))
+    reviewPayloadOf(applying, state.get(keys.run(uid, failure.run)));
   const run = failure.isUnlisted === true ? state.get(keys.run(uid, failure.run)) : undefined;
   spend(applying, run);
   if (run === undefined) return failure.atMs;

@@ -8,7 +8,7 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
-import { ROWS_PER_PART } from '../events/stored-payloads.ts';
+import { ROWS_PER_PART } from '../events/payload-store.ts';
 import { keys } from '../model/row-keys.ts';
 import { findAttempt } from '../model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
