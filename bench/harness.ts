@@ -32,6 +32,7 @@ export const FULL_SCALE: Scale = {
   jobsAtOnce: 10_000,
   jobsPutSeconds: 30,
   backlogs: [10_000, 500_000, 5_000_000],
+  largePayloads: 20_000,
   archivedSegments: 28_800,
   searchedRuns: 1_000_000,
   dueSchedules: 30_000,

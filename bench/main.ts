@@ -4,6 +4,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { readArguments } from '../test/helpers/arguments.ts';
 import { agents } from './agents/agents.ts';
+import { ARCHIVE_TARGETS, archive } from './archive.ts';
+import { ARCHIVE_S3_TARGETS, archiveS3 } from './archive-s3.ts';
 import { backlog } from './backlog/backlog.ts';
 import { RECLAIM_TARGETS, reclaim } from './backlog/reclaim.ts';
 import { bulk } from './bulk.ts';
@@ -38,6 +40,7 @@ import { startNode } from './node.ts';
 import { page } from './page/page.ts';
 import { PATTERNS } from './patterns/loads.ts';
 import { patterns } from './patterns/patterns.ts';
+import { PAYLOAD_BACKLOG_TARGETS, payloadBacklog } from './payloads/payload-backlog.ts';
 import { PAYLOAD_LOADS, PAYLOAD_TARGETS, payloads } from './payloads/payloads.ts';
 import { PRODUCTION_LOADS, PRODUCTION_TARGETS, production } from './production/production.ts';
 import { SOAK_TARGETS, soak } from './production/soak.ts';
@@ -56,8 +59,6 @@ import { runAndWait } from './run-and-wait.ts';
 import type { Scale } from './scale.ts';
 import { outage } from './schedules/outage.ts';
 import { DUE_AT_ONCE_TARGET, SCHEDULE_LOADS, SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
-import { ARCHIVE_TARGETS, archive } from './archive.ts';
-import { ARCHIVE_S3_TARGETS, archiveS3 } from './archive-s3.ts';
 import { SCRUB_TARGETS, scrub } from './scrub.ts';
 import { SEARCH_TARGETS, search } from './search.ts';
 import { measureWakeUp } from './wake-up.ts';
@@ -98,6 +99,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['dkron', dkron],
   ['queues', queues],
   ['payloads', payloads],
+  ['payload-backlog', payloadBacklog],
   ['patterns', patterns],
   ['celery', celery],
   ['production', production],
@@ -164,6 +166,7 @@ const targets = [
   ...LATENESS_TARGETS,
   ...QUEUE_TARGETS,
   ...PAYLOAD_TARGETS,
+  ...PAYLOAD_BACKLOG_TARGETS,
   ...CELERY_TARGETS,
   ...PRODUCTION_TARGETS,
   ...SCHEDULE_TARGETS,
@@ -261,6 +264,7 @@ function readScale(): Scale {
     jobCounts: parseSizes('stored', values.stored) ?? FULL_SCALE.jobCounts,
     backlogs: parseSizes('backlogs', values.backlogs) ?? FULL_SCALE.backlogs,
     searchedRuns: parseInteger('runs', values.runs, FULL_SCALE.searchedRuns, 10_000_000),
+    largePayloads: parseInteger('runs', values.runs, FULL_SCALE.largePayloads, 10_000_000),
     archivedSegments: parseInteger('runs', values.runs, FULL_SCALE.archivedSegments, 10_000_000),
     dueSchedules: parseInteger('runs', values.runs, FULL_SCALE.dueSchedules, 10_000_000),
     switchRuns: parseInteger('runs', values.runs, FULL_SCALE.switchRuns, 10_000_000),

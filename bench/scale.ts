@@ -31,6 +31,8 @@ export interface Scale {
   readonly jobsPutSeconds: number;
   /** Waiting runs of one job. `backlog` compares each size with no backlog. */
   readonly backlogs: readonly number[];
+  /** The runs of `payload-backlog`. */
+  readonly largePayloads: number;
   readonly archivedSegments: number;
   readonly searchedRuns: number;
   /** Queue schedules in the load `due-at-once`. */

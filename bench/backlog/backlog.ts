@@ -20,7 +20,7 @@ const SLOW_PACE: Pace = { slots: 8, handlerMs: 200, runsPerRequest: 4 };
 /** CPU time per run is measured this many times longer than a latency, to include LevelDB's compactions. */
 const DRAIN_FACTOR = 4;
 const RUN_MANY_RUNS = 10;
-const EVERY_SECOND_JOB = 'every-second';
+export const EVERY_SECOND_JOB = 'every-second';
 const START_MS_MAX = 600_000;
 const PROBE_MS = 50;
 const FAILOVER_MS_MAX = 30_000;
@@ -162,7 +162,7 @@ function memoryOf({ name, pid }: MeasuredProcess): Measurement {
   return { label: `peak resident, ${name}`, measures: { megabytes: peakResidentBytes(pid) / 1e6 }, note };
 }
 
-async function countMissed(connection: HttpConnection, sinceMs: number): Promise<Measurement> {
+export async function countMissed(connection: HttpConnection, sinceMs: number): Promise<Measurement> {
   const [first, last] = [Math.ceil(sinceMs / 1_000), Math.floor(Date.now() / 1_000) - 2];
   const fires = await firesOf(connection, EVERY_SECOND_JOB, first * 1_000, last * 1_000);
   const started = fires.filter(({ outcome }) => outcome === 'ran' || outcome === 'open');
@@ -171,7 +171,7 @@ async function countMissed(connection: HttpConnection, sinceMs: number): Promise
   return { label: 'missed times of a job due every second', measures: { count }, note: `of ${due}` };
 }
 
-async function withConnection<Result>(
+export async function withConnection<Result>(
   url: string,
   use: (connection: HttpConnection) => Promise<Result>,
 ): Promise<Result> {
