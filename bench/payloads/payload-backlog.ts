@@ -142,7 +142,7 @@ async function handleAll(carillon: Connection, count: number, outcome: 'fail' | 
     if (text === textOf(number)) intact.add(number);
     if (outcome === 'fail') throw new Error('the converter is down');
   };
-  const worker = carillon.work(QUEUE, handle, { slots: SLOTS });
+  const worker = carillon.work(QUEUE, handle, { slots: SLOTS, logErrors: false });
   const counts = () => carillon.call('queue', { name: QUEUE, query: { consistent: true } });
   const isDrained = async (): Promise<boolean> => {
     const { waiting, running } = await counts();
