@@ -107,8 +107,9 @@ export class Connection {
     this.#gatherer = new Gatherer({
       send: async (call) => {
         const reply = throwIfError(await client.call(call), client);
-        const text = warningOf(reply);
-        if (text !== undefined) this.#warnOnce({ kind: text.replace(/\d+/g, ''), text: `enqueue: ${text}` });
+        // The other warnings summarise the outcomes, which each call gets itself.
+        const text = warningOf(reply)?.match(/[^; ][^;]* for months/)?.[0];
+        if (text !== undefined) this.#warnOnce({ kind: 'capital M', text: `enqueue: ${text}` });
         return reply;
       },
       requireLevel: (option) => this.#requireLevel(option),

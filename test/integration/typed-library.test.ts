@@ -91,6 +91,7 @@ for (const [transport, url] of Object.entries({ http: node.url, nats: nats.url }
     queue.work((_payload, { attempt, progress }) => progress(String(attempt) as unknown as number));
     notes.length = 0;
 
+    await assert.rejects(queue.enqueue(1, { priority: 10 }), { code: 'invalid' });
     for (const delay of ['3M', '4M']) await queue.enqueue(1, { delay });
     for (const payload of [1, 2]) await queue.run(payload);
     await queue.pause();
