@@ -238,9 +238,11 @@ function retryOptions(state: State, nowMs: number, run: RunRow, timing?: RetryTi
   const holder = own.key === undefined ? undefined : state.get(keys.key(uid, hashKey(own.key)));
   // A reservation by the failed run itself (`key_for`) passes to its retry.
   const keyForMs = holder?.run === runKey ? reservedUntilMs(holder, nowMs) - nowMs : 0;
+  // Otherwise most of a large backlog of failures would expire when it is retried, and would no longer be kept.
+  const { startWithinMs: _forFirstAttempt, ...lasting } = run.options ?? {};
   return {
     delayMs: 0,
-    ...run.options,
+    ...((run.hasStarted ?? run.failure) === undefined ? run.options : lasting),
     ...own,
     ...timing,
     ...(keyForMs > 0 ? { keyForMs, onSameKey: 'replace' } : {}),

@@ -125,8 +125,8 @@ test('a run on all nodes does not start on a node that has refused it until it w
   assert.deepEqual([hasExpired(id), machine.openAttempts()], [true, []]);
 });
 
-test('it does not apply to a retry, and a manual retry counts from its own due time', () => {
-  const { machine, enqueue, advance, assign, expectExpiryIn } = queue({ retries: 1 });
+test('it does not apply to a retry, or to the manual retry of a failure', () => {
+  const { machine, enqueue, advance, assign } = queue({ retries: 1 });
   const id = enqueue(WITHIN);
   assign(id);
   machine.finish(`${id}-0-1`, 'failed');
@@ -139,7 +139,18 @@ test('it does not apply to a retry, and a manual retry counts from its own due t
   machine.submit({ type: 'settle-failures', name: 'job', action: 'retry', runs: [id] });
 
   const retry = machine.run(id)?.retriedAs ?? assert.fail('the run was not retried');
-  expectExpiryIn(retry, MINUTE_MS);
+  advance(HOUR_MS);
+  assert.equal(machine.run(retry)?.state, 'pending');
+});
+
+test('the manual retry of an expired run counts from its own due time', () => {
+  const { machine, enqueue, advance, expectExpiryIn } = queue();
+  const id = enqueue(WITHIN);
+  advance(HOUR_MS);
+
+  machine.submit({ type: 'settle-failures', name: 'job', action: 'replay', runs: [id] });
+
+  expectExpiryIn(machine.run(id)?.retriedAs ?? assert.fail('the run was not retried'), MINUTE_MS);
 });
 
 test('postponing a run or making it due now moves its expiry, and an update moves it only with a start_within', () => {
