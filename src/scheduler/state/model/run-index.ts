@@ -142,6 +142,8 @@ export interface QueueHead extends WaitId {
   readonly fromMs: number;
 }
 
+const HEADS_PER_DISK_READ = 32;
+
 /** Yields the head of each of the job's lanes or keys, starting at `from`. */
 export function* headsOf(
   source: IndexSource,
@@ -150,10 +152,21 @@ export function* headsOf(
   from = '',
 ): Iterable<QueueHead> {
   const prefix = SECTION[section];
-  for (let entry = firstIn(source, uid, prefix, `${prefix}${from}`); entry !== undefined; ) {
-    const [, queue = '', order = ''] = entry.split('/');
-    yield { queue, fromMs: timeOfText(order), ...waitIdOfEntry(uid, entry) };
-    entry = firstIn(source, uid, prefix, `${prefix}${queue}/${LAST}`);
+  // Reading from disk starts at the root page each time, and a queue may have thousands of types.
+  const count = source.index === undefined ? HEADS_PER_DISK_READ : 1;
+  for (let start = `${prefix}${from}`; ; ) {
+    const heads = readIndex(source, keys.runs(uid), (index) => {
+      const found: QueueHead[] = [];
+      for (let entry = index.first(prefix, start); entry !== undefined; ) {
+        const [, queue = '', order = ''] = entry.split('/');
+        if (found.push({ queue, fromMs: timeOfText(order), ...waitIdOfEntry(uid, entry) }) === count) break;
+        entry = index.first(prefix, `${prefix}${queue}/${LAST}`);
+      }
+      return found;
+    });
+    yield* heads;
+    if (heads.length < count) return;
+    start = `${prefix}${heads.at(-1)?.queue}/${LAST}`;
   }
 }
 
