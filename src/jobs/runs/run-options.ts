@@ -6,6 +6,8 @@ import { DEFAULT_RETRY, mergeRetry } from './retry.ts';
 export function withRunOptions<Own extends Job>(job: Own, options: RunOptions | undefined): Own {
   if (options === undefined) return job;
   const { retries = job.retries, timeoutMs, retry } = options;
+  // Copying a job is expensive, and many runs have only a type.
+  if (retries === job.retries && (timeoutMs ?? retry) === undefined) return job;
   const own = { ...job, retries, ...(retry && retryFields(job, retry)) };
   if (timeoutMs === undefined) return own;
   // Otherwise the executor's timeout would apply if it is shorter.
