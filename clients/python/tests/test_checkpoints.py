@@ -55,6 +55,8 @@ class WorkerTest(ServerTest):
             context.save(state, wait=True)
             return "done"
 
+        self.client = self.connect(self.server.url, retry_for=0)
+        self.mail = self.client.get_queue("mail")
         self.start(handler)
 
         self.take_save(1, {"page": 1}).refuse(503, "no-leader")

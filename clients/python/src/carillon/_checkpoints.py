@@ -15,6 +15,8 @@ from ._context import Context, attempt_ended_error
 from ._errors import CarillonError, UnavailableError
 
 INTERVAL_SECONDS = 5.0
+# Not the client's `retry_for`, which a web application may have set too short for a failover.
+_RETRY_SECONDS = 300.0
 
 
 class CheckpointWriter:
@@ -101,8 +103,12 @@ class CheckpointWriter:
         fields = dumps({"execution": self._context.execution_id, "fence": self._context.fence, "seq": seq})
         body = b'%b,"checkpoint":%b}' % (fields[:-1], data)
         self._sent_at = self._loop.time()
+
+        def keep_trying(_error: CarillonError) -> bool:
+            return self._loop.time() < self._sent_at + _RETRY_SECONDS
+
         try:
-            await self._cluster.request("POST", "/v1/work/checkpoint", body)
+            await self._cluster.request("POST", "/v1/work/checkpoint", body, keep_trying=keep_trying)
         except CarillonError as error:
             if not self._release(seq, error):
                 self._warn(error)
