@@ -64,14 +64,14 @@ class DecoratorTest(FakeTest):
         handle.using(delay=5).enqueue(Image(1), retry={"delay": 3}, retries=0, priority=None)
         handle.enqueue_many([Image(2), Item(Image(3), priority=7)])
         self.client.get_queue("media").enqueue({"id": 4}, type="small")
-        handle.schedule("daily", "@daily", payload=Image(5))
+        handle.schedule("daily", "@daily", payload=Image(5), start_within=60)
 
         typed = {**defaults, "type": "small"}
         first = {**typed, "delay": 5, "retries": 0, "retry": {"delay": 3, "jitter": 0.5}}
         options = [run.options for run in self.cluster.enqueued()]
         self.assertEqual(options, [first, typed, {**typed, "priority": 7}, typed])
         [schedule] = self.media.schedules()
-        stored = {**typed, "retry": {"delay": "10000ms", "jitter": 0.5}}
+        stored = {**typed, "retry": {"delay": "10000ms", "jitter": 0.5}, "start_within": "60000ms"}
         self.assertEqual(schedule.options, stored)
 
     def test_a_name_is_declared_once_for_all_handles_of_a_queue(self):
@@ -308,6 +308,7 @@ class FakeValidationTest(FakeTest):
     def test_a_strict_fake_refuses_what_a_server_refuses(self):
         for options in (
             {"type": "a b"},
+            {"start_within": 0},
             {"retry": {"jitter": 2}},
             {"retry": {"delay": timedelta(days=2)}},
             {"retry": {"on": ["crashed"]}},
