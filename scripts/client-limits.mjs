@@ -32,7 +32,7 @@ export function limitFiles() {
   return {
     'src/client/fake-limits.ts': `/** ${NOTICE} */\n\n// biome-ignore format: generated\nexport const LIMITS = ${json};\n`,
     'clients/python/src/carillon/_limits.py': `# ${NOTICE}\n# ruff: noqa: E501\nfrom typing import Any\n\n# fmt: off\nLIMITS: dict[str, dict[str, dict[str, Any]]] = ${json}\n\nEQUIVALENTS: dict[str, dict[str, str]] = ${equivalents('job', 'run', 'schedule')}\n\nRETRY_PARTS: dict[str, dict[str, Any]] = {\n${retryRules().join(',\n')}\n}\n`,
-    'clients/go/carillontest/limits.go': `// ${NOTICE}\n\npackage carillontest\n\nconst limitsJSON = \`${json}\`\n\nconst equivalentsJSON = \`${equivalents('job', 'schedule')}\`\n`,
+    'clients/go/carillontest/limits.go': `// ${NOTICE}\n\npackage carillontest\n\nconst limitsJSON = \`${json}\`\n\nconst equivalentsJSON = \`${equivalents('job', 'schedule')}\`\n\nconst retryLimitsJSON = \`{"retry": {\n${retryRules().join(',\n')}\n}}\`\n`,
   };
 }
 

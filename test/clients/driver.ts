@@ -17,11 +17,16 @@ export interface Outcome {
 }
 
 export interface DriverEvent {
-  readonly event: 'started' | 'aborted' | 'caught' | 'warning' | 'ended';
+  readonly event: 'started' | 'saved' | 'aborted' | 'caught' | 'warning' | 'ended';
   readonly queue?: string;
   readonly run?: string;
   readonly attempt?: number;
   readonly omitted?: boolean;
+  readonly type?: string;
+  readonly checkpoint?: unknown;
+  readonly retries_used?: number | null;
+  readonly enqueued_ms?: number | null;
+  readonly message?: string;
   readonly error?: DriverError | null;
 }
 

@@ -75,6 +75,12 @@ export class ScenarioContext {
     return driver;
   }
 
+  /** Kills a driver, which then need not exit cleanly. */
+  crash(driver: Driver): void {
+    this.#drivers.splice(this.#drivers.indexOf(driver), 1);
+    driver.kill();
+  }
+
   /** Closes the proxy when the scenario finishes. */
   async use<Opened extends Address>(opening: Promise<Opened>): Promise<Opened> {
     const address = await opening;

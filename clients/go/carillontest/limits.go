@@ -234,3 +234,12 @@ const equivalentsJSON = `{
     "expires": "start_within for each run, or expires_at for the schedule"
   }
 }`
+
+const retryLimitsJSON = `{"retry": {
+  "delay": {"allowed":"a duration of at most one day","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[0,86400000]},
+  "factor": {"allowed":"a number from 1 to 100","range":[1,100]},
+  "max_delay": {"allowed":"a duration of at most one day","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","ms":[0,86400000]},
+  "on": {"allowed":"a list of failed, timed-out, lost","pattern":".*(failed|timed.?out|lost).*"},
+  "node": {"allowed":"same, other, any","pattern":"same|other|any"},
+  "jitter": {"allowed":"a number from 0 to 1","range":[0,1]}
+}}`

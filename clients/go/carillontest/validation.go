@@ -34,6 +34,7 @@ func (p *pattern) matches(text string) bool { return p == nil || p.whole.MatchSt
 
 var (
 	limits      = tablesOf[rule](limitsJSON)
+	retryLimits = tablesOf[rule](retryLimitsJSON)
 	equivalents = tablesOf[string](equivalentsJSON)
 	separators  = strings.NewReplacer("_", "", "-", "", " ", "")
 )
@@ -92,6 +93,26 @@ func refusalOf(kind string, fields map[string]any) *carillon.Error {
 		}
 		if problem != "" {
 			return invalid("%s: %s; allowed: %s", name, problem, rule.Allowed)
+		}
+	}
+	policy, _ := fields["retry"].(map[string]any)
+	return retryRefusal(policy)
+}
+
+func retryRefusal(policy map[string]any) *carillon.Error {
+	for _, name := range slices.Sorted(maps.Keys(policy)) {
+		rule, known := retryLimits()["retry"][strings.ToLower(name)]
+		if !known {
+			return invalid("retry.%s: is not a field of a retry policy", name)
+		}
+		values, isList := policy[name].([]any)
+		if !isList {
+			values = []any{policy[name]}
+		}
+		for _, value := range values {
+			if problem := rule.problem(value); problem != "" && value != nil && value != "" {
+				return invalid("retry.%s: %s; allowed: %s", name, problem, rule.Allowed)
+			}
 		}
 	}
 	return nil

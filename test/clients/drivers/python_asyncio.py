@@ -21,7 +21,12 @@ def spawn(work: Coroutine[Any, Any, None]) -> None:
 
 
 async def handle(payload: Any, context: carillon.Context) -> Any:
-    if shared.begin(payload, context):
+    must_wait = shared.begin(payload, context)
+    for value, is_awaited in shared.saves(payload, context):
+        saved = context.save(value)
+        if is_awaited:
+            await saved
+    if must_wait:
         try:
             await released.wait()
         except asyncio.CancelledError:
@@ -46,9 +51,10 @@ async def execute(command: dict[str, Any]) -> Any:
     queue = client.get_queue(name)
 
     async def enqueue(run: dict[str, Any]) -> str:
-        options, request_id = shared.run_options(run), run.get("request_id")
+        options, request_id = shared.given_options(run), run.get("request_id")
         deadline = shared.duration(command, "deadline_ms")
-        return (await queue.enqueue(run.get("payload"), request_id=request_id, request_timeout=deadline, **options)).id
+        target = shared.enqueue_target(queue, command, handle)
+        return (await target.enqueue(run.get("payload"), request_id=request_id, request_timeout=deadline, **options)).id
 
     match command["op"]:
         case "queue":
@@ -103,8 +109,13 @@ async def execute(command: dict[str, Any]) -> Any:
                 client.get_queue(member["queue"]).handler(handle, weight=member.get("weight"))
                 for member in command.get("pool", [])
             ]
-            workers[name] = client.work(pool, **options) if pool else queue.work(handle, **options)
+            if "types" in command:
+                workers[name] = shared.work_on_types(queue, command, handle)
+            else:
+                workers[name] = client.work(pool, **options) if pool else queue.work(handle, **options)
             spawn(watch(name, workers[name]))
+        case "set_slots":
+            await workers[name].set_slots(command["slots"])
         case "close":
             await workers[name].close(shared.duration(command, "timeout_ms"))
         case "release":

@@ -101,7 +101,33 @@ def run_options(run: dict[str, Any]) -> carillon.RunOptions:
         "attempt_timeout": duration(run, "timeout_ms"),
         "retries": run.get("retries"),
         "headers": run.get("headers"),
+        "type": run.get("type"),
+        "retry": run.get("retry"),
+        "start_within": duration(run, "start_within_ms"),
     }
+
+
+def given_options(run: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in run_options(run).items() if value is not None}
+
+
+_types: dict[tuple[str, str], Any] = {}
+
+
+def declare(queue: Any, name: str, handle: Callable[..., Any], defaults: dict[str, Any]) -> Any:
+    """A client accepts each type only once, so later commands get the first declaration."""
+    if (queue.name, name) not in _types:
+        _types[queue.name, name] = queue.type(name, **given_options(defaults))(handle)
+    return _types[queue.name, name]
+
+
+def enqueue_target(queue: Any, command: dict[str, Any], handle: Callable[..., Any]) -> Any:
+    return declare(queue, command["type"], handle, command.get("defaults", {})) if "type" in command else queue
+
+
+def work_on_types(queue: Any, command: dict[str, Any], handle: Callable[..., Any]) -> Any:
+    types = [declare(queue, name, handle, {}) for name in command["types"] if name]
+    return queue.work(types=types, slots=command["slots"], untyped=handle if "" in command["types"] else None)
 
 
 def items(command: dict[str, Any]) -> list[carillon.Item[Any]]:
@@ -111,7 +137,17 @@ def items(command: dict[str, Any]) -> list[carillon.Item[Any]]:
 def begin(payload: Any, context: carillon.Context) -> bool:
     """Returns whether the handler must wait for the release."""
     omitted = any(parent.get("result_omitted") for parent in context.parents)
-    emit(event="started", queue=context.queue, run=context.run_id, attempt=context.attempt, omitted=omitted)
+    emit(
+        event="started",
+        queue=context.queue,
+        run=context.run_id,
+        attempt=context.attempt,
+        omitted=omitted,
+        type=context.type or "",
+        checkpoint=context.checkpoint,
+        retries_used=context.retries_used,
+        enqueued_ms=context.enqueued_at and round(context.enqueued_at.timestamp() * 1000),
+    )
     if not isinstance(payload, dict) or "do" not in payload or not (payload["do"] == "wait" or payload.get("wait")):
         return False
     if "log" in payload:
@@ -119,6 +155,14 @@ def begin(payload: Any, context: carillon.Context) -> bool:
     if "percent" in payload:
         context.progress(payload["percent"], payload.get("text", ""))
     return True
+
+
+def saves(payload: Any, context: carillon.Context) -> Iterator[tuple[Any, bool]]:
+    """Yields each checkpoint to save, and whether to wait for it."""
+    if isinstance(payload, dict) and "save" in payload and context.attempt == 1:
+        for value in payload["save"]:
+            yield value, payload.get("awaited", False)
+        emit(event="saved", run=context.run_id)
 
 
 def finish(payload: Any, context: carillon.Context) -> Any:
@@ -133,10 +177,12 @@ def finish(payload: Any, context: carillon.Context) -> Any:
             return "x" * payload["bytes"]
         case {"do": "unserializable"}:
             return object()
-        case {"do": "snooze" | "throw"} if context.attempt > 1:
+        case {"do": "snooze" | "exact" | "throw"} if context.attempt > 1:
             return context.attempt
         case {"do": "snooze"}:
             raise carillon.Snooze(timedelta(milliseconds=payload["ms"]))
+        case {"do": "exact"}:
+            raise carillon.Fail(payload["message"], retry=timedelta(milliseconds=payload["ms"]), exact=True)
         case {"do": "throw"}:
             raise RuntimeError(payload["message"])
         case {"do": "wrap"}:

@@ -17,7 +17,10 @@ released = threading.Event()
 
 
 def handle(payload: Any, context: carillon.Context) -> Any:
-    if shared.begin(payload, context):
+    must_wait = shared.begin(payload, context)
+    for value, is_awaited in shared.saves(payload, context):
+        context.save(value, wait=is_awaited)
+    if must_wait:
         try:
             while not released.is_set():
                 context.sleep(0.02)
@@ -43,9 +46,10 @@ def execute(command: dict[str, Any]) -> Any:
     queue = client.get_queue(name)
 
     def enqueue(run: dict[str, Any]) -> str:
-        options, request_id = shared.run_options(run), run.get("request_id")
+        options, request_id = shared.given_options(run), run.get("request_id")
         deadline = shared.duration(command, "deadline_ms")
-        return queue.enqueue(run.get("payload"), request_id=request_id, request_timeout=deadline, **options).id
+        target = shared.enqueue_target(queue, command, handle)
+        return target.enqueue(run.get("payload"), request_id=request_id, request_timeout=deadline, **options).id
 
     match command["op"]:
         case "queue":
@@ -101,8 +105,13 @@ def execute(command: dict[str, Any]) -> Any:
                 client.get_queue(member["queue"]).handler(handle, weight=member.get("weight"))
                 for member in command.get("pool", [])
             ]
-            workers[name] = client.work(pool, **options) if pool else queue.work(handle, **options)
+            if "types" in command:
+                workers[name] = shared.work_on_types(queue, command, handle)
+            else:
+                workers[name] = client.work(pool, **options) if pool else queue.work(handle, **options)
             threading.Thread(target=watch, args=(name, workers[name])).start()
+        case "set_slots":
+            workers[name].set_slots(command["slots"])
         case "close":
             workers[name].close(shared.duration(command, "timeout_ms"))
         case "release":

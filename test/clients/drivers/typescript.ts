@@ -23,6 +23,9 @@ interface Run {
   readonly headers?: Readonly<Record<string, string>>;
   readonly concurrency_key?: string;
   readonly request_id?: string;
+  readonly type?: string;
+  readonly retry?: object;
+  readonly start_within_ms?: number;
 }
 
 interface Command {
@@ -56,6 +59,9 @@ interface Command {
   readonly by?: string;
   readonly preview?: boolean;
   readonly as_scheduled?: boolean;
+  readonly type?: string;
+  readonly defaults?: Omit<Run, 'payload'>;
+  readonly types?: readonly string[];
 }
 
 interface Task {
@@ -67,6 +73,8 @@ interface Task {
   readonly bytes: number;
   readonly ms: number;
   readonly message: string;
+  readonly save?: readonly unknown[];
+  readonly awaited?: boolean;
 }
 
 const middleware = process.env['MIDDLEWARE']?.split(' ').map(observer);
@@ -123,8 +131,10 @@ async function manage(verb: string, { queue: name, options }: Command): Promise<
 async function execute(command: Command): Promise<unknown> {
   const queue = carillon.getQueue(command.queue);
   const deadline = command.deadline_ms === undefined ? {} : { signal: AbortSignal.timeout(command.deadline_ms) };
+  const { type, defaults = {} } = command;
+  const target = type === undefined ? queue : queue.types({ [type]: optionsOf(defaults) }).type(type);
   const enqueue = (run: Run) =>
-    queue.enqueue(run.payload, { ...optionsOf(run), ...deadline, requestId: run.request_id });
+    target.enqueue(run.payload, { ...optionsOf(run), ...deadline, requestId: run.request_id });
   switch (command.op) {
     case 'queue':
       return void (await carillon.queue(queue.name, {
@@ -169,13 +179,13 @@ async function execute(command: Command): Promise<unknown> {
     case 'runs':
       return select(command);
     case 'work': {
-      const options = { slots: command.slots, tags: command.tags ?? {} };
-      const pool = command.pool?.map((member) => ({ ...member, handler: handle }));
-      const worker = pool === undefined ? queue.work(handle, options) : carillon.workMany(pool, options);
+      const worker = startWorker(command);
       workers.set(queue.name, worker);
       void outcomeOf(worker.ended).then(({ error = null }) => emit({ event: 'ended', queue: queue.name, error }));
       return;
     }
+    case 'set_slots':
+      return workers.get(queue.name)?.setSlots(command.slots);
     case 'close':
       return workers.get(queue.name)?.close(command.timeout_ms === undefined ? {} : { timeout: command.timeout_ms });
     case 'release':
@@ -185,8 +195,33 @@ async function execute(command: Command): Promise<unknown> {
   }
 }
 
-function optionsOf({ delay_ms: delay, key, concurrency_key, timeout_ms: timeout, priority, retries, headers }: Run) {
-  return { delay, key, priority, concurrency_key, attempt_timeout: timeout, retries, ...(headers && { headers }) };
+function startWorker({ queue: name, slots, tags = {}, pool, types }: Command): Worker {
+  const [queue, options] = [carillon.getQueue(name), { slots, tags }];
+  if (pool !== undefined)
+    return carillon.workMany(
+      pool.map((member) => ({ ...member, handler: handle })),
+      options,
+    );
+  if (types === undefined) return queue.work(handle, options);
+  const declared = Object.fromEntries(types.filter((type) => type !== '').map((type) => [type, { handler: handle }]));
+  return queue.types(declared).work({ ...options, untyped: types.includes('') ? handle : undefined });
+}
+
+function optionsOf(run: Omit<Run, 'payload'>) {
+  const { delay_ms: delay, key, concurrency_key, timeout_ms: timeout, priority, retries, headers } = run;
+  const { type, retry, start_within_ms: start_within } = run;
+  // Released libraries refuse these names, even without a value.
+  const newer = { ...(type && { type }), ...(retry && { retry }), ...(start_within !== undefined && { start_within }) };
+  return {
+    delay,
+    key,
+    priority,
+    concurrency_key,
+    attempt_timeout: timeout,
+    retries,
+    ...(headers && { headers }),
+    ...newer,
+  };
 }
 
 function observer(name: string): Middleware {
@@ -214,8 +249,19 @@ async function handle(payload: unknown, context: WorkContext): Promise<unknown> 
     run,
     attempt,
     omitted: context.parents?.some((parent) => parent.result_omitted) ?? false,
+    type: context.type ?? '',
+    checkpoint: context.checkpoint ?? null,
+    retries_used: context.retriesUsed,
+    enqueued_ms: context.enqueuedAt?.getTime(),
   });
   const task = Object(payload) as Task;
+  if (task.save !== undefined && attempt === 1) {
+    for (const value of task.save) {
+      const saved = context.save?.(value);
+      if (task.awaited) await saved;
+    }
+    emit({ event: 'saved', run });
+  }
   switch (task.do) {
     case 'wait':
       if (task.log !== undefined) context.log(task.log);
@@ -236,6 +282,8 @@ async function handle(payload: unknown, context: WorkContext): Promise<unknown> 
     }
     case 'snooze':
       return attempt === 1 ? context.snooze(task.ms) : attempt;
+    case 'exact':
+      return attempt === 1 ? context.fail(task.message, { retry: task.ms, exact: true }) : attempt;
     case 'throw':
       if (attempt === 1) throw new Error(task.message);
       return attempt;

@@ -1,6 +1,6 @@
 /** One set of valid and invalid calls, for a server and for the fake of each library. */
 import assert from 'node:assert/strict';
-import { LIBRARY_VERSION } from '../driver-programs.ts';
+import { IS_LIBRARY_BEFORE_17, LIBRARY_VERSION } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 type Call = readonly [op: string, fields: object];
@@ -36,6 +36,21 @@ const IN_WORDS: readonly Call[] = [schedule('daily'), schedule('Weekdays at 9am 
 const CYCLES: readonly Call[] = [
   schedule('0 9 * * 1 every 2 weeks from 2090-01-02'),
   schedule('0 0 7 * * * every 3 days'),
+];
+
+/** Released libraries do not have these options. */
+const ACCEPTED_SINCE_17: readonly Call[] = [
+  enqueue({ type: 'Az09_.:/-'.padEnd(128, 'x'), start_within_ms: 60_000 }),
+  enqueue({ retry: { delay: '24h', factor: 1.5, jitter: 1, on: ['lost', 'timed-out'], node: 'any' } }),
+  schedule('@daily', { type: 'mail', retry: { jitter: 0.5 } }),
+  ['queue', { fields: { retry: { jitter: 0.5 } } }],
+];
+const REFUSED_SINCE_17: readonly Call[] = [
+  ...[{ type: 'a b' }, { type: 'x'.repeat(129) }, { start_within_ms: 0 }].map(enqueue),
+  ...[{ jitter: 1.5 }, { factor: 0.5 }, { on: ['crashed'] }, { delay: '25h' }].map((retry) => enqueue({ retry })),
+  schedule('@daily', { type: 'a b' }),
+  schedule('@daily', { retry: { jitter: 2 } }),
+  ['queue', { fields: { retry: { jitter: 2 } } }],
 ];
 
 const REFUSED: readonly Call[] = [
@@ -74,10 +89,12 @@ export const REFUSAL_SCENARIOS: Scenarios = {
       const isFakeOf = (...versions: string[]): boolean => name === 'fake' && versions.includes(LIBRARY_VERSION);
       const refused = [
         ...REFUSED,
+        ...REFUSED_SINCE_17,
         ...(isFakeOf('0.15.0') ? IN_WORDS : []),
         ...(isFakeOf('0.15.0', '0.16.0') ? CYCLES : []),
       ];
-      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED]) {
+      const newer = IS_LIBRARY_BEFORE_17 ? [] : [...ACCEPTED_SINCE_17, ...REFUSED_SINCE_17];
+      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED, ...newer]) {
         const { error } = await driver.try(call[0], { queue, ...call[1] });
         if (error?.code !== (refused.includes(call) ? 'invalid' : undefined))
           wrong.push(`${name}: ${JSON.stringify(call).slice(0, 150)}: ${JSON.stringify(error) ?? 'accepted'}`);

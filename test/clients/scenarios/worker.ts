@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
 import { openTcpProxy } from '../proxies.ts';
-import type { Scenarios } from '../scenario-context.ts';
+import { range, type Scenarios } from '../scenario-context.ts';
 
 export const WORKER_SCENARIOS: Scenarios = {
   async 'a worker for a missing job warns, and works once the job exists'(context) {
@@ -97,5 +97,33 @@ export const WORKER_SCENARIOS: Scenarios = {
 
     assert.equal((await driver.untilEvent({ event: 'ended', queue })).error?.code, 'unauthorized');
     assert.equal((await driver.try('enqueue', { queue, run: { payload: 1 } })).error?.code, 'unauthorized');
+  },
+};
+
+export const SLOT_SCENARIOS: Scenarios = {
+  async 'a running worker gets more slots, and then fewer'(context) {
+    const { queue } = context;
+    const driver = await context.worker({ slots: 1 });
+    const runs = await driver.call('enqueue_many', { queue, runs: range(5).map(() => ({ payload: { do: 'wait' } })) });
+    const [first, second, third, fourth] = runs as string[];
+    await driver.untilEvent({ event: 'started' });
+
+    await driver.call('set_slots', { queue, slots: 3 });
+    await driver.untilEvent({ event: 'started' }, 3);
+    await driver.call('set_slots', { queue, slots: 1 });
+    await until(
+      'the cluster sees one slot',
+      async () => (await context.counts()).slots === 1 || undefined,
+      WAIT_MS_MAX,
+    );
+
+    for (const run of [first, second, third]) {
+      assert.equal(driver.events({ event: 'started' }).length, 3);
+      await driver.call('cancel', { queue, run });
+      await driver.try('result', { queue, run });
+    }
+    assert.equal((await driver.untilEvent({ event: 'started' }, 4)).run, fourth);
+    const { running, waiting } = await context.counts();
+    assert.deepEqual([running, waiting], [1, 1]);
   },
 };

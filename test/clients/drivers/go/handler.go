@@ -17,6 +17,8 @@ type instruction struct {
 	Percent                *int
 	Bytes, Ms              int
 	Wait                   bool
+	Save                   []json.RawMessage
+	Awaited                bool
 }
 
 // wrapped does not include its cause in its text, unlike the errors of fmt.Errorf.
@@ -27,10 +29,20 @@ func (w wrapped) Unwrap() error { return w.cause }
 
 func handle(ctx context.Context, task *carillon.Task[json.RawMessage]) (any, error) {
 	omitted := slices.ContainsFunc(task.Parents, func(parent carillon.Parent) bool { return parent.ResultOmitted })
-	emit(object{"event": "started", "queue": task.Queue, "run": task.RunID, "attempt": task.Attempt, "omitted": omitted})
+	started := object{"event": "started", "queue": task.Queue, "run": task.RunID, "attempt": task.Attempt, "omitted": omitted}
+	started["type"], started["checkpoint"] = task.Type, task.Checkpoint
+	if !task.EnqueuedAt.IsZero() {
+		started["enqueued_ms"], started["retries_used"] = task.EnqueuedAt.UnixMilli(), task.RetriesUsed
+	}
+	emit(started)
 	var given instruction
 	if json.Unmarshal(task.Payload, &given) != nil || given.Do == "" {
 		return task.Payload, nil
+	}
+	if given.Save != nil && task.Attempt == 1 {
+		if err := save(ctx, task, given); err != nil {
+			return nil, err
+		}
 	}
 	if given.Do == "wait" || given.Wait {
 		if err := wait(ctx, task, given); err != nil {
@@ -48,12 +60,15 @@ func handle(ctx context.Context, task *carillon.Task[json.RawMessage]) (any, err
 		return strings.Repeat("x", given.Bytes), nil
 	case "unserializable":
 		return make(chan int), nil
-	case "snooze", "throw":
+	case "snooze", "exact", "throw":
 		if task.Attempt > 1 {
 			return task.Attempt, nil
 		}
 		if given.Do == "snooze" {
 			return nil, carillon.Snooze(milliseconds(given.Ms))
+		}
+		if given.Do == "exact" {
+			return nil, carillon.RetryExactly(milliseconds(given.Ms), errors.New(given.Message))
 		}
 		return nil, errors.New(given.Message)
 	case "wrap":
@@ -67,6 +82,21 @@ func handle(ctx context.Context, task *carillon.Task[json.RawMessage]) (any, err
 		return "unblocked", nil
 	}
 	return nil, fmt.Errorf("unknown instruction %q", given.Do)
+}
+
+func save(ctx context.Context, task *carillon.Task[json.RawMessage], given instruction) (err error) {
+	for _, value := range given.Save {
+		if given.Awaited {
+			err = task.SaveAndWait(ctx, value)
+		} else {
+			err = task.Save(value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	emit(object{"event": "saved", "run": task.RunID})
+	return nil
 }
 
 func wait(ctx context.Context, task *carillon.Task[json.RawMessage], given instruction) error {

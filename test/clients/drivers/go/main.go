@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
-	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -45,18 +44,24 @@ type command struct {
 	Verb, By    string
 	Preview     bool
 	AsScheduled bool `json:"as_scheduled"`
+	Type        string
+	Types       []string
+	Defaults    run
 }
 
 type run struct {
-	Payload        json.RawMessage   `json:"payload"`
-	Priority       *int              `json:"priority"`
-	DelayMs        *int              `json:"delay_ms"`
-	Key            string            `json:"key"`
-	TimeoutMs      *int              `json:"timeout_ms"`
-	Retries        *int              `json:"retries"`
-	Headers        map[string]string `json:"headers"`
-	RequestID      string            `json:"request_id"`
-	ConcurrencyKey string            `json:"concurrency_key"`
+	Payload        json.RawMessage       `json:"payload"`
+	Priority       *int                  `json:"priority"`
+	DelayMs        *int                  `json:"delay_ms"`
+	Key            string                `json:"key"`
+	TimeoutMs      *int                  `json:"timeout_ms"`
+	Retries        *int                  `json:"retries"`
+	Headers        map[string]string     `json:"headers"`
+	RequestID      string                `json:"request_id"`
+	ConcurrencyKey string                `json:"concurrency_key"`
+	Type           string                `json:"type"`
+	Retry          *carillon.RetryPolicy `json:"retry"`
+	StartWithinMs  *int                  `json:"start_within_ms"`
 }
 
 func (r run) options() []carillon.Option {
@@ -74,12 +79,22 @@ func (r run) options() []carillon.Option {
 	if r.Retries != nil {
 		options = append(options, carillon.Retries(*r.Retries))
 	}
+	if r.Type != "" {
+		options = append(options, carillon.OfType(r.Type))
+	}
+	if r.Retry != nil {
+		options = append(options, carillon.Retry(*r.Retry))
+	}
+	if r.StartWithinMs != nil {
+		options = append(options, carillon.StartWithin(milliseconds(*r.StartWithinMs)))
+	}
 	return options
 }
 
 func milliseconds(count int) time.Duration { return time.Duration(count) * time.Millisecond }
 
 type worker struct {
+	*carillon.Worker
 	shutDown, abort context.CancelFunc
 	ended           chan struct{}
 }
@@ -174,7 +189,8 @@ func execute(ctx context.Context, c command) (any, error) {
 	switch c.Op {
 	case "queue":
 		if c.Fields != nil {
-			return nil, client.Do(ctx, http.MethodPut, "/v1/queues/"+c.Queue, c.Fields, nil)
+			_, err := carillon.OpenQueue[any, any](ctx, client, c.Queue, &carillon.QueueOptions{Fields: c.Fields})
+			return nil, err
 		}
 		options := &carillon.QueueOptions{Lease: milliseconds(c.LeaseMs)}
 		if c.Retries != nil {
@@ -195,6 +211,9 @@ func execute(ctx context.Context, c command) (any, error) {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, milliseconds(c.DeadlineMs))
 			defer cancel()
+		}
+		if c.Type != "" {
+			return carillon.NewType[json.RawMessage, any](c.Queue, c.Type, c.Defaults.options()...).Enqueue(ctx, client, r.Payload, r.options()...)
 		}
 		return queue.Enqueue(ctx, r.Payload, r.options()...)
 	case "enqueue_each":
@@ -244,7 +263,10 @@ func execute(ctx context.Context, c command) (any, error) {
 	case "runs":
 		return selectRuns(ctx, c)
 	case "work":
-		startWorker(ctx, c)
+		return nil, startWorker(ctx, c)
+	case "set_slots":
+		w, _ := workers.Load(c.Queue)
+		return nil, w.(*worker).SetSlots(ctx, c.Slots)
 	case "close":
 		if w, found := workers.Load(c.Queue); found {
 			w.(*worker).close(c.TimeoutMs)
@@ -257,24 +279,34 @@ func execute(ctx context.Context, c command) (any, error) {
 	return nil, nil
 }
 
-func startWorker(ctx context.Context, c command) {
-	ctx, shutDown := context.WithCancel(ctx)
+func startWorker(ctx context.Context, c command) error {
+	w := &worker{ended: make(chan struct{})}
+	ctx, w.shutDown = context.WithCancel(ctx)
 	aborted, abort := context.WithCancel(context.Background())
-	w := &worker{shutDown, abort, make(chan struct{})}
-	workers.Store(c.Queue, w)
+	w.abort = abort
 	options := &carillon.WorkOptions{Slots: c.Slots, Tags: c.Tags, ShutdownTimeout: time.Hour, Abort: aborted.Done()}
+	var err error
+	if w.Worker, err = client.NewWorker(routes(c), options); err != nil {
+		return err
+	}
+	workers.Store(c.Queue, w)
 	go func() {
 		defer close(w.ended)
-		emit(object{"event": "ended", "queue": c.Queue, "error": describe(work(ctx, c, options))})
+		emit(object{"event": "ended", "queue": c.Queue, "error": describe(w.Work(ctx))})
 	}()
+	return nil
 }
 
-func work(ctx context.Context, c command, options *carillon.WorkOptions) error {
-	if c.Pool == nil {
-		return carillon.NewQueue[json.RawMessage, any](client, c.Queue).Work(ctx, handle, options)
+func routes(c command) []carillon.Route {
+	routes := c.Pool
+	for index := range routes {
+		routes[index].Handler = handle
 	}
-	for index := range c.Pool {
-		c.Pool[index].Handler = handle
+	for _, name := range c.Types {
+		routes = append(routes, carillon.NewType[json.RawMessage, any](c.Queue, name).Route(handle))
 	}
-	return client.Work(ctx, c.Pool, options)
+	if routes == nil {
+		routes = append(routes, carillon.NewQueue[json.RawMessage, any](client, c.Queue).Route(handle))
+	}
+	return routes
 }
