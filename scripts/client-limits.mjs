@@ -4,7 +4,8 @@ const load = (path) => import(new URL(`../dist/src/${path}.js`, import.meta.url)
 
 const { READ_ONLY_FIELDS } = await load('api/job-json');
 const { ENQUEUE_PARAMS } = await load('api/operation-definition');
-const { RUN_TERMS, SCHEDULE_FIELDS } = await load('api/queue-schedules/schemas');
+const { SCHEDULE_FIELDS } = await load('api/queue-schedules/schemas');
+const { RUN_TERMS } = await load('api/runs/run-terms');
 const { ENTRY_NAME } = await load('api/runs/check-options');
 const { EQUIVALENTS } = await load('base/text/foreign-names');
 const { JOB_NAME_BYTES_MAX } = await load('jobs/ids');

@@ -78,7 +78,10 @@ export const FEATURES = {
   'row-checksums': [14, 'Each server stores a checksum with each row, and verifies it on every read'],
   'row-parts': [13, 'A restore accepts a large row in parts'],
   'running-peaks': [13, 'Queue history does not count a run as running once its slot is reused'],
-  'run-policies': [17, '`retry` and `start_within` of a run, `retry.jitter`, exact retry delays, and `then.only_if`'],
+  'run-policies': [
+    17,
+    '`retry` and `start_within` of a run, `retry.jitter`, exact retry delays, and the options of `then`',
+  ],
   'run-search': [12, 'Run search'],
   'run-types': [17, 'The `type` of a run, workers that take only some types, and changing the slots of a worker'],
   'schedule-backfills': [13, 'Missed times of queue schedules need attention until they are backfilled'],

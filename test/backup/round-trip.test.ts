@@ -252,3 +252,14 @@ test('a row in parts is stored only when complete and valid, also after repeated
   assertSame(key, rows.get(key), row);
   assert.ok([...rows.values()].every(({ type }) => type !== 'payload'));
 });
+
+test('the options of a waiting follow-up survive backup and restore', async () => {
+  const { cluster, callOk } = await startCluster();
+  await callOk('PUT', 'queues/mail', QUEUE);
+  await callOk('POST', 'jobs/mail/runs', '{"runs":[{}],"then":{"job":"mail","type":"digest","retries":0}}');
+
+  const restored = await roundTrip(cluster, ['batch', 'batch-part']);
+
+  const terms = [...restored.values()].flatMap((row) => (row.type === 'batch-part' ? [row.terms] : []));
+  assert.deepEqual(terms, [{ retries: 0, type: 'digest' }]);
+});

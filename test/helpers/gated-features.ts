@@ -129,6 +129,7 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],
   ['run-policies', call('run-many', JSON.parse('{"runs":[],"then":{"job":"mail","only_if":"succeeded"}}'), 'mail')],
+  ['run-policies', call('run-many', JSON.parse('{"runs":[],"then":{"job":"mail","retries":0}}'), 'mail')],
   ['run-types', call('run-many', JSON.parse('{"runs":[],"then":{"job":"mail","type":"digest"}}'), 'mail')],
   ['run-types', call('work', { worker: 'b'.repeat(32), jobs: ['mail'], types: { mail: ['none'] }, wait: '0s' })],
   ['schedule-backfills', { operation: 'queue-schedule-backfill', name: 'mail', query: { from: '1h' } }],

@@ -25,9 +25,9 @@ export function scopedRuns({ unscoped, own, job, requireOwner, scopedRead }: Sco
       if (found !== undefined) requireOwner(await jobAt(unscoped, found.job, found.createdMs), `batch ${id}`);
       if (found?.followUp === undefined || own.fits(await jobAt(unscoped, found.followUp.job, found.createdMs)))
         return found;
-      const { refusal, runType: _runType, ...shown } = found.followUp;
+      const { refusal, ...shown } = found.followUp;
       const hidden = refusal && { refusal: { ...refusal, message: 'job *** did not start' } };
-      return { ...found, followUp: { ...shown, job: '***', ...hidden } };
+      return { ...found, followUpType: undefined, followUp: { ...shown, job: '***', ...hidden } };
     },
     async untilEnded(run, waitMs) {
       const found = await unscoped.runs.untilEnded(run, waitMs);

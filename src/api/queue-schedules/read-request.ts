@@ -25,9 +25,10 @@ import { invalidField, listProblem, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type Query, wallClockIn } from '../request.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from '../runs/overrides.ts';
 import { changeField } from '../runs/prepare-run.ts';
+import { RUN_TERMS } from '../runs/run-terms.ts';
 import { inlinePayload } from '../runs/store-payload.ts';
 import { SCHEDULE_KEY } from './definitions.ts';
-import { RUN_TERMS, SCHEDULE_FIELDS, SCHEDULES_MAX, TIMING } from './schemas.ts';
+import { SCHEDULE_FIELDS, SCHEDULES_MAX, TIMING } from './schemas.ts';
 
 const FIELD_NAMES = Object.keys(SCHEDULE_FIELDS);
 const WARNINGS_MAX = 5;

@@ -1,11 +1,9 @@
 /** The shapes of a queue's schedules. Their fields are those of jobs and of enqueue requests. */
 import {
   anything,
-  as,
   bool,
   integer,
   listOf,
-  mapOf,
   object,
   optional,
   orNull,
@@ -15,9 +13,8 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { ENQUEUE_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
-import { retryParts } from '../../jobs/runs/retry.ts';
 import { JOB_DOCUMENT, type JobDocument } from '../job-schemas.ts';
+import { RUN_TERMS } from '../runs/run-terms.ts';
 
 /** In one request or page. */
 export const SCHEDULES_MAX = 1_000;
@@ -37,17 +34,6 @@ export const TIMING = {
   expires_at: asInJob('expires_at'),
   catch_up: asInJob('catch_up'),
   catch_up_within: asInJob('catch_up_within'),
-};
-
-export const RUN_TERMS = {
-  priority: optional(integer('the priority of its runs; default: that of the queue')),
-  concurrency_key: optional(text(ENQUEUE_OPTIONS.concurrencyKey.meaning)),
-  headers: optional(mapOf(text(), ENQUEUE_OPTIONS.headers.meaning)),
-  attempt_timeout: optional(text(ENQUEUE_OPTIONS.timeoutMs.meaning)),
-  retries: optional(integer(ENQUEUE_OPTIONS.retries.meaning)),
-  type: optional(text(ENQUEUE_OPTIONS.type.meaning)),
-  retry: optional(as(retryParts.shape, ENQUEUE_OPTIONS.retry.meaning)),
-  start_within: optional(text(ENQUEUE_OPTIONS.startWithinMs.meaning)),
 };
 
 export const INHERIT_MEANING =

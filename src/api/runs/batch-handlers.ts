@@ -2,7 +2,7 @@
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
-import type { BatchRow, FollowUp } from '../../scheduler/state/model/queue-rows.ts';
+import type { FollowUp } from '../../scheduler/state/model/queue-rows.ts';
 import { isFollowUpDue } from '../../scheduler/state/queue/batches.ts';
 import type { JsonOut } from '../json.ts';
 import { problem } from '../problem.ts';
@@ -21,27 +21,26 @@ async function getBatch(context: ApiContext, request: ApiRequest): Promise<ApiRe
   const { clock } = context;
   const { wait: waitMs = 0 } = readFields(RUN_OPERATIONS.batch.query, request.query);
   const untilMs = clock.monotonic() + waitMs;
-  const poll = async (): Promise<BatchRow> => {
+  const poll = async (): Promise<FoundBatch> => {
     for (;;) {
       const found = await findBatch(context, request.id);
       if ((found.endedMs !== null && !isFollowUpDue(found)) || clock.monotonic() >= untilMs) return found;
       await pauseOn(clock, POLL_MS);
     }
   };
-  const { job, runs, succeeded, failed, cancelled, missed, createdMs, endedMs, followUp } = await (waitMs === 0
-    ? poll()
-    : whileWaiting(context, poll));
+  const batch = await (waitMs === 0 ? poll() : whileWaiting(context, poll));
+  const { job, runs, succeeded, failed, cancelled, missed, createdMs, endedMs, followUp } = batch;
   const body = {
     ...{ id: request.id, job, runs, succeeded, failed, cancelled, missed },
     refused: followUp?.refusedRuns,
     created_at: writeInstantOrNull(createdMs),
     ended_at: writeInstantOrNull(endedMs),
-    follow_up: followUp && writeFollowUp(followUp),
+    follow_up: followUp && writeFollowUp(followUp, batch.followUpType),
   };
   return { status: 200, headers: {}, body };
 }
 
-function writeFollowUp({ job, run, refusal, runType: type, needsSuccess, isSkipped: skipped }: FollowUp): JsonOut {
+function writeFollowUp({ job, run, refusal, needsSuccess, isSkipped: skipped }: FollowUp, type?: string): JsonOut {
   const wanted = { job, type, only_if: needsSuccess && 'succeeded' };
   if (refusal !== undefined)
     return { ...wanted, state: 'refused', skipped, run: null, problem: problem(refusal.code, refusal.message).body };

@@ -27,13 +27,16 @@ export interface BatchRange {
 }
 
 export interface FoundBatch extends BatchRow {
+  readonly followUpType?: string | undefined;
   /** Present if a range was requested. It may end early, and is empty unless the batch has a follow-up. */
   readonly outcomes?: readonly BatchOutcome[];
 }
 
 export function readBatch(reader: DiskReader, id: string, range?: BatchRange): FoundBatch | undefined {
   const row = reader.get(keys.batch(id));
-  return row === undefined || range === undefined ? row : { ...row, outcomes: batchOutcomes(reader, id, range) };
+  if (row === undefined) return undefined;
+  if (range !== undefined) return { ...row, outcomes: batchOutcomes(reader, id, range) };
+  return { ...row, followUpType: row.followUp && reader.get(keys.batchPart(id, 0))?.terms?.type };
 }
 
 function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): readonly BatchOutcome[] {

@@ -140,7 +140,7 @@ export const RUN_OPERATIONS = {
       // biome-ignore lint/suspicious/noThenProperty: its value is not a function
       then: param(
         plain,
-        'a job to start once when all runs have ended: its name, or an object with `job`, `payload`, `inputs`, `type` and `only_if` (`succeeded`: only if every run was accepted and has succeeded). `runs` may then be empty',
+        'a job to start once when all runs have ended: its name, or an object with `job`, `payload`, `inputs`, `only_if` (`succeeded`: only if every run was accepted and has succeeded) and the options `type`, `priority`, `concurrency_key`, `headers`, `attempt_timeout`, `retries`, `retry` and `start_within`. `runs` may then be empty',
       ),
     },
     answer: MANY_RUNS,

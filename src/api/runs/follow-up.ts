@@ -1,16 +1,19 @@
 /** Reads and checks the field `then` of a batch: the job that starts when all its runs have ended. */
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
-import { isRunType, RUN_TYPE_SYNTAX } from '../../jobs/runs/run-type.ts';
-import { invalidField } from '../query.ts';
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
+import type { EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
+import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import { offsetAt } from '../../jobs/schedule/time/zone.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { FollowUpRequest } from '../../scheduler/state/model/intent.ts';
 import { checkJson } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
+import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, requireFeatureLevel, wallClockIn } from '../request.ts';
+import { type RequestFields, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { changeField, prepareNestedRun } from './prepare-run.ts';
+import { RUN_TERMS } from './run-terms.ts';
 import { storePayload } from './store-payload.ts';
 
 export interface WrittenFollowUp {
@@ -20,7 +23,8 @@ export interface WrittenFollowUp {
   readonly text: string;
 }
 
-const ALLOWED = 'the name of a job, or an object with job, payload, inputs, type and only_if';
+const FIELDS = ['job', 'payload', 'inputs', 'only_if', ...Object.keys(RUN_TERMS)];
+const ALLOWED = `the name of a job, or an object with ${FIELDS.join(', ')}`;
 
 /** `text` is the original JSON text of `given`, since parsing may round numbers. */
 export async function readFollowUp(
@@ -30,33 +34,44 @@ export async function readFollowUp(
 ): Promise<WrittenFollowUp> {
   checkJson(given);
   const fields = isJsonMap(given) ? given : { job: given };
-  const { job: name, payload: _payload, inputs: _inputs, type = null, only_if: onlyIf = null, ...others } = fields;
-  const [unknown] = Object.keys(others);
+  const { job: name, only_if: onlyIf = null } = fields;
+  const unknown = Object.keys(fields).find((field) => !FIELDS.includes(field));
   if (typeof name !== 'string' || name === '' || unknown !== undefined) {
     const field = unknown === undefined ? 'then' : `then.${unknown}`;
     const message = unknown === undefined && name === undefined ? 'has no job' : 'is not allowed';
     throw invalid('the body', [{ field, value: null, allowed: ALLOWED, message }]);
   }
-  const terms = await readTerms(context, type, onlyIf);
+  // An empty option is none, but an empty condition is refused, because ignoring it would start the job.
+  if (onlyIf !== null && onlyIf !== 'succeeded')
+    throw invalidField('then.only_if', onlyIf, 'succeeded', 'is not allowed');
+  const options = rawEnqueueOptions(fields);
+  const gated = Object.keys(options)[0] ?? (onlyIf && 'only_if');
+  if (gated !== null) await requireFeatureLevel(context, `then.${gated}`, levelOf('run-policies'));
   const found = await context.backend.jobs.toRun(name, true);
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
   const job = fullJob(found.job);
+  const clock = wallClockIn(context, found.zone);
+  const terms = readTerms(options, clock, job, request);
   const change = await storePayload(context, job, prepareNestedRun(context, request, job, fields, text));
-  const { zone, nowMs } = wallClockIn(context, found.zone);
-  return { job, text, wanted: { name, offsetMs: offsetAt(zone, nowMs), ...changeField(change), ...terms } };
+  const wanted: WrittenFollowUp['wanted'] = {
+    name,
+    offsetMs: offsetAt(clock.zone, clock.nowMs),
+    ...changeField(change),
+    ...(Object.keys(terms).length > 0 && { terms }),
+    ...(onlyIf !== null && { needsSuccess: true }),
+  };
+  return { job, text, wanted };
 }
 
-async function readTerms(
-  context: ApiContext,
-  type: Json,
-  onlyIf: Json,
-): Promise<Pick<FollowUpRequest, 'runType' | 'needsSuccess'>> {
-  // As for a run, an empty type is none. An empty condition is refused, because ignoring it would start the job.
-  if (type !== null && type !== '' && !isRunType(type))
-    throw invalidField('then.type', type, RUN_TYPE_SYNTAX, 'is not allowed');
-  if (onlyIf !== null && onlyIf !== 'succeeded')
-    throw invalidField('then.only_if', onlyIf, 'succeeded', 'is not allowed');
-  if (isRunType(type)) await requireFeatureLevel(context, 'then.type', levelOf('run-types'));
-  if (onlyIf !== null) await requireFeatureLevel(context, 'then.only_if', levelOf('run-policies'));
-  return { ...(isRunType(type) && { runType: type }), ...(onlyIf !== null && { needsSuccess: true }) };
+function readTerms(given: RequestFields, clock: WallClock, job: Job, { rights }: ApiRequest): EnqueueOptions {
+  // The reader would take the first item, as it does for a repeated query parameter.
+  const list = Object.keys(given).find((field) => Array.isArray(given[field]));
+  if (list !== undefined) throw invalidField(`then.${list}`, null, 'a single value', 'is a list');
+  try {
+    return readEnqueueOptions(given, clock, job, rights);
+  } catch (error) {
+    if (!(error instanceof CodedError && error.faults?.length)) throw error;
+    const faults = error.faults.map((fault) => ({ ...fault, field: `then.${fault.field}` }));
+    throw invalid('', faults);
+  }
 }

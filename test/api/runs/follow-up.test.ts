@@ -32,13 +32,17 @@ for (const [what, followUp, token, status, detail] of [
   ['a command', { job: 'report', command: 'true' }, 'admin', 400, 'then.command'],
   ['a malformed type', { job: 'report', type: 'a b' }, 'runner', 400, 'then.type'],
   ['a type that is a list', { job: 'report', type: ['a'] }, 'runner', 400, 'then.type'],
+  ['a negative number of retries', { job: 'report', retries: -1 }, 'runner', 400, 'a whole number from 0'],
+  ['a malformed retry policy', { job: 'report', retry: { jitter: 2 } }, 'runner', 400, 'then.retry.jitter'],
+  ['a deduplication key', { job: 'report', key: 'a' }, 'runner', 400, 'then.key'],
+  ['a longer timeout from a runner', { job: 'report', attempt_timeout: '2h' }, 'runner', 403, 'attempt_timeout'],
   ['another condition', { job: 'report', only_if: 'failed' }, 'runner', 400, 'allowed: succeeded'],
   ['an empty condition', { job: 'report', only_if: '' }, 'runner', 400, 'allowed: succeeded'],
   ['a list of jobs', ['report'], 'runner', 400, 'the name of a job'],
   ['an empty name', '', 'runner', 400, 'the name of a job'],
 ] as const)
   test(`a batch follow-up with ${what} fails the whole request`, async () => {
-    const { post, activeRuns } = await setup({ report: { inputs: { album: '' } } });
+    const { post, activeRuns } = await setup({ report: { inputs: { album: '' }, timeout: '1h' } });
 
     const reply = await post([{}], followUp, token);
 
@@ -102,6 +106,25 @@ test('a batch shows the type of its follow-up, and why only_if has kept it from 
     ['refused', true, null, 'only_if requires that all runs succeed, but 1 did not (1 refused)'],
   );
   assert.doesNotMatch((await get(`/v1/batches/${ids[0]}`, 'scoped-runner')).text, /monthly/);
+});
+
+test('a follow-up run has the options that then specifies', async () => {
+  const { post, get, machine } = await setup();
+  const limits = { retries: 0, retry: { on: ['lost'] }, attempt_timeout: '5s', start_within: '1m' };
+  const followUp = { job: 'report', ...limits, priority: 7, concurrency_key: 'album', headers: { tenant: 'a' } };
+  const batch = String(at((await post([], followUp)).json, 'batch'));
+
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [batch] });
+
+  const run = machine.storedRun(String(at((await get(`/v1/batches/${batch}`)).json, 'follow_up.run')));
+  assert.deepEqual(
+    [run.priority, run.line, run.options],
+    [
+      7,
+      'album',
+      { retries: 0, retry: { on: ['lost'] }, timeoutMs: 5_000, startWithinMs: 60_000, headers: { tenant: 'a' } },
+    ],
+  );
 });
 
 test('the results of a batch stored in several chunks are returned in request order, in pages that fit in a NATS message', async () => {

@@ -1,5 +1,7 @@
 /** Checks that a batch's follow-up job starts once, after the batch's last run, and receives its counts and results. */
+import { isDeepStrictEqual } from 'node:util';
 import { partsOfRun } from '../../../src/jobs/ids.ts';
+import { runOptionsOf } from '../../../src/jobs/runs/enqueue-options.ts';
 import { jobRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
@@ -39,7 +41,8 @@ export class FollowUpChecks {
     if (before === null && started?.createdMs === state.meta.loggedMs) this.#checkStart(state, id, row, started);
   }
 
-  #checkStart(state: State, id: string, { followUp }: BatchRow, { afterBatch, options }: RunRow): void {
+  #checkStart(state: State, id: string, { followUp }: BatchRow, run: RunRow): void {
+    const { afterBatch } = run;
     const runs = Array.from({ length: (followUp as FollowUp).parts }, (_, number) =>
       keys.batchPart(id, number),
     ).flatMap((key) => state.get(key)?.runs ?? []);
@@ -52,7 +55,12 @@ export class FollowUpChecks {
       rows.every((row) => row === undefined || hasEnded(row)),
       () => `the follow-up of ${id} starts before its runs have ended`,
     );
-    check(options?.type === followUp?.runType, () => `the follow-up of ${id} has the wrong type`);
+    const { terms = {} } = state.get(keys.batchPart(id, 0)) ?? {};
+    const { priority = run.priority, concurrencyKey } = terms;
+    check(
+      isDeepStrictEqual([run.options, run.priority, run.line], [runOptionsOf(terms).options, priority, concurrencyKey]),
+      () => `the follow-up of ${id} has the wrong options`,
+    );
     check(
       followUp?.needsSuccess !== true || (afterBatch.succeeded === runs.length && afterBatch.refused === 0),
       () => `the follow-up of ${id} starts despite only_if`,

@@ -442,8 +442,10 @@ function drawRunOverrides(context: DrawContext): RunOverrides {
   return drawSome(context, RUN_OVERRIDES);
 }
 
+const { atMs: _at, delayMs: _delay, key: _key, keyForMs: _for, onSameKey: _same, ...FOLLOW_UP_TERMS } = ENQUEUE_OPTIONS;
+
 const FOLLOW_UP_FIELDS: Readonly<Record<string, Draw<unknown>>> = {
-  runType: ENQUEUE_OPTIONS.type,
+  terms: { level: 17, draw: (context) => drawSome(context, FOLLOW_UP_TERMS) },
   needsSuccess: { level: 17, draw: () => true },
 };
 

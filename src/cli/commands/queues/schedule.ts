@@ -3,11 +3,11 @@ import type { Command } from 'commander';
 import {
   INHERIT_MEANING,
   type QueueSchedules,
-  RUN_TERMS,
   type SavedSchedules,
   SCHEDULES_MAX,
   TIMING,
 } from '../../../api/queue-schedules/schemas.ts';
+import { RUN_TERMS } from '../../../api/runs/run-terms.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';

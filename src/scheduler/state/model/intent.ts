@@ -208,7 +208,7 @@ export interface FollowUpRequest {
   /** Runs of the request that failed validation, and are in no part. */
   readonly invalidRuns: number;
   /** From feature level 17, as is `needsSuccess`. */
-  readonly runType?: string;
+  readonly terms?: EnqueueOptions;
   /** It starts only if every run of the request was accepted and has succeeded. */
   readonly needsSuccess?: true;
   /** The UTC offset of the job's time zone, for the logical date of a workflow run that it starts. Default: 0. */

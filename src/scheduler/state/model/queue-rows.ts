@@ -4,6 +4,7 @@ import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { StartCounts } from '../../../jobs/placement/rate-limit.ts';
 import type { RunOverrides, RunState } from '../../../jobs/run.ts';
+import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { PendingJump } from './run-row.ts';
 import type { RunView } from './views.ts';
 
@@ -40,7 +41,6 @@ export interface FollowUp {
   readonly parts: number;
   /** Runs of the request that were refused, and so are not in the batch. */
   readonly refusedRuns: number;
-  readonly runType?: string;
   /** It starts only if every run of the request was accepted and has succeeded. */
   readonly needsSuccess?: true;
   /** With `needsSuccess`: the request's duplicates of runs that had already ended without success. */
@@ -66,12 +66,13 @@ export interface BatchHold {
 
 /**
  * `batch-part/<id>/<n>`: the runs that one part of the request added to a batch with a follow-up. The first also has the
- * caller and the follow-up's overrides, which are too large for a row that changes with each run.
+ * caller and the follow-up's overrides and options, which are too large for a row that changes with each run.
  */
 export interface BatchPartRow extends Attributed {
   readonly type: 'batch-part';
   readonly runs: readonly string[];
   readonly change?: RunOverrides;
+  readonly terms?: EnqueueOptions;
 }
 
 export const MEMBER_PREFIX = 'j';

@@ -6,7 +6,7 @@
 import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
+import { isProblem, type RunState } from '../../../jobs/run.ts';
 import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
 import { releaseResponse } from '../core/response-expiry.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
@@ -50,7 +50,7 @@ export function newBatch(applying: ApplyContext, { uid, job }: JobRow, wanted?: 
 
 function newFollowUp(
   applying: ApplyContext,
-  { name, change, invalidRuns, offsetMs = 0, runType, needsSuccess }: FollowUpRequest,
+  { name, change, invalidRuns, offsetMs = 0, needsSuccess }: FollowUpRequest,
 ): FollowUp | Refusal {
   const { state } = applying;
   const row = jobNamed(state, name);
@@ -63,7 +63,7 @@ function newFollowUp(
       offsetMs,
       parts: 0,
       refusedRuns: invalidRuns,
-      ...definedFields({ runType, needsSuccess }),
+      ...definedFields({ needsSuccess }),
     }
   );
 }
@@ -74,8 +74,8 @@ export interface BatchPart {
   readonly refusedRuns: number;
   readonly failedDuplicates: number;
   readonly isLast: boolean;
-  /** The overrides of the follow-up run, in the first part. */
-  readonly change?: RunOverrides | undefined;
+  /** In the first part. */
+  readonly followUp?: Pick<FollowUpRequest, 'change' | 'terms'> | undefined;
 }
 
 /** Adds one part of the request. */
@@ -94,8 +94,9 @@ export function addToBatch(applying: ApplyContext, id: string, part: BatchPart):
 function listPart(applying: ApplyContext, id: string, followUp: FollowUp, part: BatchPart): FollowUp {
   const { state, signature } = applying;
   const { added: runs } = part;
-  const change = part.change && holdForFollowUp(applying, followUp.uid, part.change);
-  const first = followUp.parts === 0 ? { ...signature, ...(change === undefined ? {} : { change }) } : {};
+  const { change: given, terms } = part.followUp ?? {};
+  const change = given && holdForFollowUp(applying, followUp.uid, given);
+  const first = followUp.parts === 0 ? { ...signature, ...definedFields({ change, terms }) } : {};
   state.create(keys.batchPart(id, followUp.parts), { type: 'batch-part', runs, ...first });
   const failedDuplicates = followUp.needsSuccess ? (followUp.failedDuplicates ?? 0) + part.failedDuplicates : 0;
   return {

@@ -205,7 +205,7 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
     return outcome;
   });
   const refusedRuns = runs.filter(({ type }) => type === 'refused').length;
-  addToBatch(applying, batch, { added, refusedRuns, failedDuplicates, isLast, change: followUp?.change });
+  addToBatch(applying, batch, { added, refusedRuns, failedDuplicates, isLast, followUp });
   return appliedRuns(batch, runs);
 }
 

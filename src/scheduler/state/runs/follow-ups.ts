@@ -36,7 +36,7 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
   if (unmet !== undefined) return conflict(unmet);
   const target = jobRow(state, followUp.uid);
   if (target === undefined) return { type: 'refused', code: 'not-found', message: `job '${followUp.job}' was deleted` };
-  const { change, by } = state.get(keys.batchPart(id, 0)) as BatchPartRow;
+  const { change, terms, by } = state.get(keys.batchPart(id, 0)) as BatchPartRow;
   const afterBatch = { id, job, runs, succeeded, failed, cancelled, missed, refused: followUp.refusedRuns };
   return (
     followUpRefusal(state, target) ??
@@ -47,7 +47,7 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
       {
         targets: [],
         afterBatch,
-        ...(followUp.runType === undefined ? {} : { terms: { type: followUp.runType } }),
+        ...(terms === undefined ? {} : { terms }),
         ...(change === undefined ? {} : { change }),
         ...(followUp.offsetMs === 0 ? {} : { offsetMs: followUp.offsetMs }),
       },
