@@ -1,6 +1,7 @@
 package carillon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -32,12 +33,27 @@ func (f FollowUp) IfSucceeded() FollowUp {
 
 func (f FollowUp) newerOption() string {
 	switch {
-	case f.Type != "":
+	case f.Type != "" || f.defaults != nil:
 		return "then.type"
 	case f.OnlyIf != "":
 		return "then.only_if"
 	}
 	return ""
+}
+
+// withTerms returns the follow-up as it is sent, with the defaults of its type.
+func (f FollowUp) withTerms() any {
+	d := cmp.Or(f.defaults, &EnqueueRequest{})
+	return struct {
+		FollowUp
+		ConcurrencyKey string            `json:"concurrency_key,omitempty"`
+		Priority       *int              `json:"priority,omitempty"`
+		AttemptTimeout *duration         `json:"attempt_timeout,omitempty"`
+		Retries        *int              `json:"retries,omitempty"`
+		Headers        map[string]string `json:"headers,omitempty"`
+		Retry          *RetryPolicy      `json:"retry,omitempty"`
+		StartWithin    *duration         `json:"start_within,omitempty"`
+	}{f, d.ConcurrencyKey, d.Priority, (*duration)(d.AttemptTimeout), d.Retries, d.Headers, d.Retry, (*duration)(d.StartWithin)}
 }
 
 // BatchResult is the outcome of one run of a batch.
@@ -79,10 +95,10 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 		return nil, err
 	}
 	if then.defaults != nil {
-		q.client.warnOfDropped(ctx, "a follow-up", then.defaults, "Inputs")
+		q.client.warnOfDropped(ctx, "a follow-up", then.defaults, slices.Concat(runTerms, []string{"Inputs"})...)
 	}
 	var answer struct{ Runs []runOutcome }
-	if err := q.client.Do(ctx, http.MethodPost, path+"/runs", map[string]any{"runs": runs, "then": then}, &answer); err != nil {
+	if err := q.client.Do(ctx, http.MethodPost, path+"/runs", map[string]any{"runs": runs, "then": then.withTerms()}, &answer); err != nil {
 		return nil, err
 	}
 	if len(answer.Runs) != len(runs) {

@@ -37,6 +37,9 @@ type EnqueueRequest struct {
 	StartWithin *time.Duration
 }
 
+// runTerms are the fields of an EnqueueRequest that a schedule or a follow-up can have too, besides Type.
+var runTerms = []string{"ConcurrencyKey", "Priority", "Retries", "Headers", "Retry", "AttemptTimeout", "StartWithin"}
+
 // Apply sets options, in place of their earlier values.
 func (r *EnqueueRequest) Apply(options ...Option) {
 	for _, option := range options {

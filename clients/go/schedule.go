@@ -95,7 +95,7 @@ func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P])
 		if q.runType != nil {
 			defaults := q.runType.request(schedule.Payload, nil)
 			schedule = schedule.withDefaults(defaults)
-			q.client.warnOfDropped(ctx, "a schedule", defaults, scheduleOptions...)
+			q.client.warnOfDropped(ctx, "a schedule", defaults, runTerms...)
 		}
 		var err error
 		if encoded[index], err = q.encodeSchedule(ctx, schedule); err != nil {
@@ -177,9 +177,6 @@ func (q *Queue[P, R]) callSchedules(ctx context.Context, method string, query ur
 	}
 	return q.client.Do(ctx, method, path, body, result)
 }
-
-// scheduleOptions are the fields of an EnqueueRequest that withDefaults applies.
-var scheduleOptions = []string{"ConcurrencyKey", "Priority", "Retries", "Headers", "Retry", "AttemptTimeout", "StartWithin"}
 
 func (s Schedule[P]) withDefaults(defaults *EnqueueRequest) Schedule[P] {
 	s.Type, s.ConcurrencyKey = cmp.Or(s.Type, defaults.Type), cmp.Or(s.ConcurrencyKey, defaults.ConcurrencyKey)

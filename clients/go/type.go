@@ -71,8 +71,8 @@ func (t *Type[P, R]) ScheduleMany(ctx context.Context, client *Client, schedules
 	return t.handle(client).ScheduleMany(ctx, schedules)
 }
 
-// FollowUp returns a follow-up that starts a run of this type. Of the type's defaults, a follow-up can have only
-// [Inputs]; the client logs a warning if there are others.
+// FollowUp returns a follow-up that starts a run of this type. It has the type's defaults, except for [Delay], [At]
+// and the deduplication options, which cause a warning.
 func (t *Type[P, R]) FollowUp(payload P) FollowUp {
 	defaults := t.request(payload, nil)
 	return FollowUp{Job: t.queue, Type: t.name, Payload: payload, Inputs: defaults.Inputs, defaults: defaults}

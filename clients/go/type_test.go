@@ -2,6 +2,7 @@ package carillon
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/url"
 	"strings"
@@ -65,7 +66,7 @@ func TestAScheduleGetsTheDefaultsOfItsType(t *testing.T) {
 	})
 }
 
-func TestAFollowUpHasItsTypeAndWarnsOfDefaultsThatItCannotHave(t *testing.T) {
+func TestAFollowUpHasTheOptionsOfItsTypeAndWarnsOfThoseThatItCannotHave(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		n.client.level.reached.Store(true)
 
@@ -73,8 +74,15 @@ func TestAFollowUpHasItsTypeAndWarnsOfDefaultsThatItCannotHave(t *testing.T) {
 			go resize.EnqueueManyThen(t.Context(), n.client, nil, then.FollowUp(0).IfSucceeded())
 			request := n.expect("POST a/v1/jobs/q/runs")
 
-			equal(t, request.body(), `{"runs":[],"then":{"job":"q","payload":0,"type":"`+then.Name()+`","only_if":"succeeded"}}`)
-			equal(t, strings.Contains(n.logged(), "these options of the type: Headers, Retries, Delay, Retry"), then == resize)
+			var sent struct{ Then object }
+			must(t, json.Unmarshal([]byte(request.body()), &sent))
+			want := object{"job": "q", "payload": 0.0, "type": then.Name(), "only_if": "succeeded"}
+			if then == resize {
+				want["retries"], want["headers"] = 2.0, map[string]any{"a": "1", "b": "1"}
+				want["retry"] = map[string]any{"delay": "1000ms", "jitter": 0.5}
+			}
+			equal(t, sent.Then, want)
+			equal(t, strings.Contains(n.logged(), "these options of the type: Delay\""), then == resize)
 			request.reply(202, object{})
 		}
 	})

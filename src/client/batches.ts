@@ -4,9 +4,10 @@ import type { BATCH_RUN_PARAMS } from '../api/operation-definition.ts';
 import { CodedError } from '../base/errors.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
 import { ignoredFollowUp } from '../jobs/runs/ended-batch.ts';
-import type { CallOptions } from './options.ts';
+import { type CallOptions, type RunOptions, serializeRun } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { REQUEST_BYTES_MAX, requestParts } from './request-parts.ts';
+import type { RUN_TERMS } from './run-terms.ts';
 import type { AnswerOf, BodyOf, OperationCaller } from './typed-call.ts';
 
 export type BatchRun = Pick<BodyOf<'run'>, keyof typeof BATCH_RUN_PARAMS>;
@@ -16,7 +17,7 @@ export interface BatchOptions extends CallOptions {
   readonly then?: string | FollowUp | undefined;
 }
 
-export interface FollowUp {
+export interface FollowUp extends Pick<RunOptions, (typeof RUN_TERMS)[number]> {
   readonly job: string;
   /** The type of the follow-up run. */
   readonly type?: string | undefined;
@@ -47,10 +48,11 @@ export async function startBatch(
 ): Promise<StartedBatch> {
   const hasFollowUp = options.then !== undefined;
   if (runs.length === 0 && !hasFollowUp) return { batch: '', ids: [] };
+  const then = typeof options.then === 'object' ? serializeRun(options.then as BodyOf<'run'>) : options.then;
   const answer = await connection.call('run-many', {
     name: job,
     signal,
-    body: { runs, ...(hasFollowUp ? options : {}) },
+    body: { runs, ...(hasFollowUp ? { ...options, then } : {}) },
   });
   if (hasFollowUp && answer.follow_up === undefined) throw new CodedError('conflict', ignoredFollowUp(answer.batch));
   const ids = answer.runs.flatMap(({ id }) => id ?? []);

@@ -244,7 +244,8 @@ export class FakeCluster {
     try {
       return { id: this.#add(queue, fields).id };
     } catch (error) {
-      return { problem: { code: 'invalid', detail: (error as CodedError).message } };
+      const { code, message } = error as CodedError;
+      return { problem: { code, detail: message } };
     }
   }
 
@@ -252,6 +253,7 @@ export class FakeCluster {
     const oversized = refusalOf('run', { payload });
     if (oversized !== undefined) throw new CodedError('invalid', oversized);
     this.#check('run', queue, options);
+    this.#checkUpdate(queue, payload, options);
     const { type } = options;
     const id = `run-${this.#runs.size + 1}`;
     const run: StoredRun = {
@@ -267,6 +269,19 @@ export class FakeCluster {
     };
     this.#runs.set(id, run);
     return run;
+  }
+
+  /** Duplicates are recorded too, so the key belongs to the first active run, or to the last one that replaced it. */
+  #checkUpdate(queue: string, payload: unknown, { key, on_same_key: policy, type, inputs }: EnqueueOptions): void {
+    if (!key || (policy !== 'update' && policy !== 'postpone') || (!type && !inputs && payload === undefined)) return;
+    const active = [...this.#runs.values()].filter(
+      (run) => run.queue === queue && run.options.key === key && (run.state === 'pending' || run.state === 'running'),
+    );
+    const run = active.findLast(({ options }) => options.on_same_key === 'replace') ?? active[0];
+    if (run === undefined || run.attempt !== undefined || (run.type ?? '') === (type ?? '')) return;
+    const [own, wanted] = [run.type, type].map((name) => (name ? `the type ${name}` : 'no type'));
+    const why = `it has ${own}, but the request has ${wanted}`;
+    throw new CodedError('conflict', `run ${run.id} cannot be updated: ${why}; use on_same_key replace instead`);
   }
 
   #find(id: string): StoredRun {

@@ -6,6 +6,7 @@ import { checkDelays, retryParts } from '../jobs/runs/retry.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { validationErrorText } from './client.ts';
 import { LIMITS } from './fake-limits.ts';
+import { RUN_TERMS } from './run-terms.ts';
 
 export type RequestKind = 'run' | 'job' | 'queue' | 'schedule' | 'follow-up';
 
@@ -28,7 +29,8 @@ interface Rule {
 }
 
 const { payload, inputs, type } = LIMITS.run;
-const FOLLOW_UP = { job: {}, payload, inputs, type, only_if: { allowed: 'succeeded', exact: 'succeeded' } };
+const TERMS = Object.fromEntries(RUN_TERMS.map((name) => [name, LIMITS.run[name]]));
+const FOLLOW_UP = { job: {}, payload, inputs, type, ...TERMS, only_if: { allowed: 'succeeded', exact: 'succeeded' } };
 
 /** Returns why a server would refuse the fields, if that can be foreseen. */
 export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {

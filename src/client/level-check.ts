@@ -5,6 +5,7 @@
 import { CodedError } from '../base/errors.ts';
 import { levelOf } from '../base/features.ts';
 import { type Client, type ClientCall, type ClientOperation, parseReply, throwIfError } from './client.ts';
+import { RUN_TERMS } from './run-terms.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -45,7 +46,7 @@ export function newOptionOfCall(operation: ClientOperation, query: Fields, body:
   return NEW_OPTIONS[operation]?.(Object(body));
 }
 
-/** For a run, a queue schedule or a follow-up. */
+/** For a run or a queue schedule. */
 export function newOptionOfRun(run: Fields): string | undefined {
   if (isGiven(run['type'])) return 'type';
   if (isGiven(run['retry'])) return "a run's retry";
@@ -65,7 +66,7 @@ const NEW_OPTIONS: { readonly [Name in ClientOperation]?: (body: Fields) => stri
 };
 
 function newOptionOfFollowUp(followUp: Fields): string | undefined {
-  const name = ['type', 'only_if'].find((field) => isGiven(followUp[field]));
+  const name = ['type', 'only_if', ...RUN_TERMS].find((field) => isGiven(followUp[field]));
   return name && `then.${name}`;
 }
 

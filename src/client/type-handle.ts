@@ -2,6 +2,7 @@
 import type { BatchOptions, FollowUp } from './batches.ts';
 import { checkOptions } from './check-options.ts';
 import type { CallOptions, Duration, EnqueueOptions, QueueRun, RunOptions } from './options.ts';
+import { RUN_TERMS } from './run-terms.ts';
 import type { ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 import type { Warn } from './warnings.ts';
 import type { Handler } from './work/handler.ts';
@@ -24,17 +25,6 @@ export interface QueueParts {
   readonly start: (run: QueueRun) => Promise<string>;
   readonly warn: Warn;
 }
-
-/** The options of a type that a schedule can have too. */
-export const SCHEDULE_OPTIONS = [
-  'priority',
-  'concurrency_key',
-  'attempt_timeout',
-  'retries',
-  'retry',
-  'start_within',
-  'headers',
-];
 
 /** One type of a queue. The options of a call take precedence over the type's, and `retry` and `headers` are merged. */
 export class TypeHandle<Payload = unknown, Result = unknown> {
@@ -81,7 +71,7 @@ export class TypeHandle<Payload = unknown, Result = unknown> {
 
   /** The key identifies the schedule among all those of the queue, whatever their types. */
   async schedule(key: string, options: Omit<ScheduleOptions<Payload>, 'type'> & CallOptions): Promise<ScheduleOutcome> {
-    const defaults = this.#defaultsFor('a schedule', SCHEDULE_OPTIONS);
+    const defaults = this.#defaultsFor('a schedule', RUN_TERMS);
     return this.#queue.schedule(
       key,
       typeof options === 'object' ? withDefaults(defaults, options, this.name) : options,
@@ -92,7 +82,7 @@ export class TypeHandle<Payload = unknown, Result = unknown> {
   followUp(payload: Payload, options: Pick<FollowUp, 'only_if'> = {}): FollowUp {
     checkOptions('followUp(payload, options)', options, ['only_if']);
     return {
-      ...this.#defaultsFor('a follow-up', ['inputs']),
+      ...this.#defaultsFor('a follow-up', [...RUN_TERMS, 'inputs']),
       ...options,
       job: this.#queue.name,
       type: this.name,

@@ -112,7 +112,7 @@ test('a strict fake cluster refuses the types, policies and follow-ups that a se
   ])
     await assert.rejects(queue.enqueue(1, options as object), { code: 'invalid' }, JSON.stringify(options));
   await assert.rejects(carillon.queue('media', { retry: { jitter: 2 } }), /retry.jitter/);
-  for (const then of [{ type: 'two words' }, { only_if: 'failed' }, { retries: 1 }])
+  for (const then of [{ type: 'two words' }, { only_if: 'failed' }, { retry: { jitter: 2 } }, { key: 'k' }])
     await assert.rejects(queue.enqueueMany([], { then: { job: 'a', ...(then as object) } }), { code: 'invalid' });
 });
 
@@ -144,6 +144,21 @@ test('a follow-up with only_if starts only if the whole batch has succeeded', as
   await cluster.drain();
 
   assert.deepEqual(cluster.payloads('media', 'transcode'), ['after 1']);
+});
+
+test('a follow-up gets the options of its type, without a warning', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  const { cluster, queue } = setup();
+  const options = { retries: 0, priority: 3, concurrency_key: 'album', headers: { tenant: 'a' } };
+  const { digest } = queue.types({
+    digest: runType<number>({ ...options, retry: { delay: 5 }, attempt_timeout: 7, start_within: 9 }),
+  });
+
+  await queue.enqueueMany([], { then: digest.followUp(1) });
+
+  const durations = { retry: { delay: '5ms' }, attempt_timeout: '7ms', start_within: '9ms' };
+  assert.deepEqual(cluster.enqueued()[0]?.options, { ...options, ...durations, type: 'digest' });
+  assert.equal(warn.mock.callCount(), 0);
 });
 
 test('a schedule gets the type and its options, with a warning about those that it cannot have', async (t) => {
@@ -193,4 +208,19 @@ test('`runHandler` sets the type, the used retries and the enqueue time, and rep
 
   assert.deepEqual([result, delayMs, exact], [['a', 2, new Date(5).toJSON()], 60_000, true]);
   assert.match(String(error), /exact.*upgrade the cluster to 0\.17/);
+});
+
+test('a fake cluster refuses to update or postpone a run with a request of another type', async () => {
+  const { cluster, queue, media } = setup();
+  await media.thumbnail.enqueue(1, { key: 'k' });
+
+  for (const on_same_key of ['update', 'postpone'] as const) {
+    await assert.rejects(media.transcode.enqueue('a', { key: 'k', on_same_key }), { code: 'conflict' });
+    await assert.rejects(queue.enqueue('a', { key: 'k', on_same_key, requestId: 'r' }), { code: 'conflict' });
+  }
+  await media.thumbnail.enqueue(2, { key: 'k', on_same_key: 'update' });
+  await media.transcode.enqueue('b', { key: 'k', on_same_key: 'replace' });
+  await media.transcode.enqueue('c', { key: 'k', on_same_key: 'update' });
+
+  assert.deepEqual(cluster.payloads('media'), [1, 2, 'b', 'c']);
 });

@@ -48,6 +48,7 @@ function newCalls(client: Connection): readonly (readonly [option: RegExp, call:
     [/start_within/, () => mail.run(1, { start_within: '1m' })],
     [/type/, () => mail.enqueueMany([{ payload: 1 }, { payload: 2, type: 'a' }])],
     [/then\.type/, () => mail.enqueueMany([{ payload: 1 }], { then: { job: 'mail', type: 'a' } })],
+    [/then\.retries/, () => mail.enqueueMany([{ payload: 1 }], { then: { job: 'mail', retries: 0 } })],
     [/then\.only_if/, () => client.startMany('mail', [{}], { then: { job: 'mail', only_if: 'succeeded' } })],
     [/type/, () => client.call('run', { name: 'mail', type: 'a' })],
     [/type/, () => mail.schedule('daily', { schedule: '@daily', type: 'a' })],

@@ -20,13 +20,13 @@ for (const [transport, url] of Object.entries({ http: node.url, nats: nats.url }
     const media = queue.types({
       thumbnail: { handler: (id: number) => id + 1 },
       transcode: runType<string>(),
-      summary: runType<string>(),
+      summary: runType<string>({ attempt_timeout: 60_000, headers: { tenant: 'a' } }),
     });
     await Promise.all([media.transcode.enqueue('waits'), queue.enqueue('untyped')]);
     const summary = new Promise((resolve) => {
       const entry = media.queueHandler({
         types: ['thumbnail', 'summary'],
-        handlers: { summary: (text, { batch }) => resolve([text, batch?.succeeded]) },
+        handlers: { summary: (text, { batch, headers }) => resolve([text, batch?.succeeded, headers]) },
       });
       carillon.workMany([entry]);
     });
@@ -35,7 +35,7 @@ for (const [transport, url] of Object.entries({ http: node.url, nats: nats.url }
       then: media.summary.followUp('done', { only_if: 'succeeded' }),
     });
 
-    assert.deepEqual([await summary, await media.thumbnail.run(2)], [['done', 1], 3]);
+    assert.deepEqual([await summary, await media.thumbnail.run(2)], [['done', 1, { tenant: 'a' }], 3]);
     assert.equal((await queue.counts()).waiting, 2);
     assert.equal((await carillon.runs({ job: queue.name, type: 'thumbnail' }).count()).count, 2);
   });

@@ -2,6 +2,7 @@ package carillontest
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -18,11 +19,14 @@ type batch struct {
 }
 
 type followUp struct {
-	Job     string
-	Type    string
-	Payload json.RawMessage
-	Inputs  map[string]string
-	OnlyIf  carillon.State `json:"only_if"`
+	Job    string
+	OnlyIf carillon.State `json:"only_if"`
+	fields runFields
+}
+
+func (f *followUp) UnmarshalJSON(data []byte) error {
+	type plain followUp
+	return errors.Join(json.Unmarshal(data, (*plain)(f)), json.Unmarshal(data, &f.fields))
 }
 
 func (c *Cluster) enqueueBatch(request *http.Request) any {
@@ -36,7 +40,7 @@ func (c *Cluster) enqueueBatch(request *http.Request) any {
 	if onlyIf := body.Then.OnlyIf; onlyIf != "" && onlyIf != carillon.StateSucceeded {
 		return invalid("then.only_if: %q is not allowed; allowed: succeeded", onlyIf)
 	}
-	if problem := c.validate("run", body.Then.Job, map[string]any{"type": body.Then.Type}); problem != nil {
+	if problem := c.validate("run", body.Then.Job, body.Then.fields.sent); problem != nil {
 		return problem
 	}
 	b := &batch{then: body.Then}
@@ -65,7 +69,7 @@ func (c *Cluster) endBatch(b *batch) {
 	if b.then.OnlyIf != "" && b.Succeeded < b.Runs+b.Refused {
 		return
 	}
-	fields := runFields{Type: b.then.Type, Payload: b.then.Payload, Inputs: b.then.Inputs}
+	fields := b.then.fields
 	if fields.Payload == nil {
 		fields.Payload = json.RawMessage("null")
 	}

@@ -269,7 +269,19 @@ func (c *Cluster) check(queue string, fields runFields) *carillon.Error {
 	if problem := refusalOf("run", always); problem != nil {
 		return problem
 	}
-	return c.validate("run", queue, fields.sent)
+	return cmp.Or(c.validate("run", queue, fields.sent), c.typeConflict(queue, fields))
+}
+
+// typeConflict refuses an update that would give a payload to the handler of another type.
+func (c *Cluster) typeConflict(queue string, fields runFields) *carillon.Error {
+	same := c.byKey[[2]string{queue, fields.Key}]
+	isUpdate := fields.OnSameKey == carillon.Update || fields.OnSameKey == carillon.Postpone
+	if !isUpdate || same == nil || same.claimed || len(same.Attempts) > 0 || same.Type == fields.Type {
+		return nil
+	}
+	detail := fmt.Sprintf("run %s cannot be updated: it has the type %q, but the request has %q; use on_same_key replace instead",
+		same.ID, same.Type, fields.Type)
+	return &carillon.Error{Status: http.StatusConflict, Code: "conflict", Detail: detail}
 }
 
 func (c *Cluster) add(queue string, fields runFields) *storedRun {
@@ -279,7 +291,7 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 		case carillon.Replace:
 			c.cancel(same)
 		case carillon.Update, carillon.Postpone:
-			if same.claimed {
+			if same.claimed || same.Type != fields.Type {
 				break
 			}
 			if fields.OnSameKey == carillon.Update {
@@ -288,9 +300,9 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 			if fields.Headers == nil {
 				fields.Headers = same.Headers
 			}
-			fields.Type, fields.Retry = cmp.Or(fields.Type, same.Type), cmp.Or(fields.Retry, same.fields.Retry)
+			fields.Retry = cmp.Or(fields.Retry, same.fields.Retry)
 			fields.StartWithin = cmp.Or(fields.StartWithin, same.fields.StartWithin)
-			same.fields, same.Payload, same.Headers, same.Type = fields, fields.Payload, fields.Headers, fields.Type
+			same.fields, same.Payload, same.Headers = fields, fields.Payload, fields.Headers
 			return same
 		default:
 			return same

@@ -81,3 +81,35 @@ func TestTheNextAttemptGetsTheCheckpoint(t *testing.T) {
 
 	equal(t, third.Checkpoint, json.RawMessage("3"))
 }
+
+func TestAFollowUpHasTheOptionsOfItsType(t *testing.T) {
+	cluster, queue := open(t)
+	digest := carillon.NewType[int, int]("q", "digest", carillon.Retries(0), carillon.Priority(3), carillon.ConcurrencyKey("c"),
+		carillon.AttemptTimeout(time.Second), carillon.StartWithin(time.Minute))
+	cluster.Strict()
+
+	_, err := queue.EnqueueManyThen(t.Context(), nil, digest.FollowUp(1))
+	_, refusal := queue.EnqueueManyThen(t.Context(), nil, carillon.NewType[int, int]("q", "bad", carillon.Priority(10)).FollowUp(1))
+
+	equal(t, err, nil)
+	equal(t, errors.Is(refusal, carillon.ErrInvalid), true)
+	equal(t, carillontest.Enqueued[int](t, cluster, "q"), []carillontest.EnqueuedRun[int]{{
+		ID: "run-1", State: carillon.StatePending, Payload: 1, Type: "digest",
+		Retries: new(int), Priority: 3, ConcurrencyKey: "c", AttemptTimeout: time.Second, StartWithin: time.Minute,
+	}})
+}
+
+func TestARequestOfAnotherTypeCannotUpdateARun(t *testing.T) {
+	cluster, queue := open(t)
+	key := carillon.Key("k")
+	measure.Enqueue(t.Context(), cluster.Client(), "first", key)
+
+	for _, policy := range []carillon.KeyPolicy{carillon.Update, carillon.Postpone} {
+		for _, other := range []carillon.Option{carillon.OfType("other"), carillon.RequestID("untyped")} {
+			_, err := queue.Enqueue(t.Context(), "second", key, carillon.OnSameKey(policy), other)
+			equal(t, errors.Is(err, carillon.ErrConflict), true)
+		}
+	}
+
+	equal(t, carillontest.EnqueuedOf(t, cluster, measure)[0].Payload, "first")
+}

@@ -295,6 +295,17 @@ class FollowUpTest(FakeTest):
 
         self.assertEqual(self.cluster.drain()[-1].result, [1, [0.5, None]])
 
+    def test_a_follow_up_has_the_options_of_its_type(self):
+        digest = self.media.function("digest", retries=0, retry={"delay": 2}, start_within=60)(lambda: None)
+        expected = {"type": "digest", "retries": 0, "retry": {"delay": "2000ms"}, "start_within": "60000ms"}
+
+        with self.assertNoLogs("carillon"):
+            for then in (digest, FollowUp("media", type="digest")):
+                self.media.enqueue_many([], then=then)
+            self.cluster.client().get_queue("media").enqueue_many([], then=digest)
+
+        self.assertEqual([run.options for run in self.cluster.enqueued("media")], [expected] * 3)
+
     def test_only_if_needs_every_run_to_succeed(self):
         for numbers in ([2, 0], [4]):
             self.invert.enqueue_many(numbers, then=FollowUp(self.report, only_if="succeeded"))
@@ -305,6 +316,24 @@ class FollowUpTest(FakeTest):
 
 
 class FakeValidationTest(FakeTest):
+    def test_a_request_of_another_type_cannot_update_a_run(self):
+        run = self.media.enqueue(1, type="a", key="k")
+
+        for policy, name in (("update", "b"), ("postpone", "b"), ("update", None)):
+            with self.assertRaisesRegex(carillon.CarillonError, "it has the type a") as caught:
+                self.media.enqueue(2, type=name, key="k", on_same_key=policy)
+            self.assertEqual(caught.exception.code, "conflict")
+        self.assertEqual(self.media.enqueue(2, type="a", key="k", on_same_key="update").id, run.id)
+        self.assertEqual(self.media.enqueue(2, type="b", key="k").id, run.id)
+
+    def test_a_failure_is_final_if_the_run_retries_only_other_outcomes(self):
+        self.media.work(lambda number: 1 / number)
+        runs = [self.media.enqueue(0, retry=retry) for retry in ({"on": ["lost"]}, {"on": ["failed"]}, {"delay": 1})]
+
+        self.cluster.drain()
+
+        self.assertEqual([run.id for run in self.cluster.retry()], [run.id for run in runs[1:]])
+
     def test_a_strict_fake_refuses_what_a_server_refuses(self):
         for options in (
             {"type": "a b"},

@@ -82,11 +82,3 @@ class WarningTest(ServerTest):
             self.fake.enqueue({"logins": [Login(password="hunter2")]})
 
         self.assertIn("masks a secret", logs.output[0])
-
-    def test_a_follow_up_cannot_have_the_options_of_its_type(self):
-        report = self.fake.function("report", retries=1)(lambda: None)
-
-        with self.assertLogs("carillon", "WARNING") as logs:
-            self.fake.enqueue_many([1], then=report)
-
-        self.assertIn("instead of the options retries of the type report", logs.output[0])

@@ -31,7 +31,6 @@ from ._round_trip import check_payload
 from ._schedules import Schedule, format_schedule
 from ._settings import read_settings
 from ._spec import SLOTS_MAX, WorkerSpec, check_count
-from ._warnings import warn_once
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -179,12 +178,12 @@ class BaseQueue(Generic[P, R]):
     def _enqueue_then(self, runs: Sequence[Submission], then: str | Named | FollowUp, deadline: float) -> Future[Any]:
         fields = format_follow_up(then)
         declaration = self._client._declarations.get(fields["job"], {}).get(fields.get("type", ""))
+        # A type that was declared on another client brings its own declaration.
+        declaration = getattr(then.job if isinstance(then, FollowUp) else then, "_declaration", declaration)
         if declaration is not None:
             payload = fields.get("payload")
             check_payload(payload, dumps(payload), declaration.handler.payload_type)
-            if declaration.options:
-                ignored = f"{', '.join(declaration.options)} of the type {declaration.name}"
-                warn_once("follow-up", f"a follow-up has its queue's settings instead of the options {ignored}")
+            fields.update(format_run_options(declaration.options))
         new_option = next((f"then.{name}" for name in ("type", "only_if") if name in fields), None)
         new_option = new_option or new_run_option(run.options for run in runs)
         body = {"runs": [loads(run.data) for run in runs], "then": fields}

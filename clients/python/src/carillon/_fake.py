@@ -205,6 +205,7 @@ class FakeBackend:
         self._check("run", queue, fields)
         for run in self.runs.values() if key else ():
             if (run.queue, run.options.get("key")) == (queue, key) and run.state in _ACTIVE_STATES:
+                _check_update(run, fields)
                 return Accepted(run.id, True)
         self._count += 1
         run = EnqueuedRun(f"run-{self._count}", queue, payload, dict(submission.options))
@@ -253,7 +254,7 @@ class FakeBackend:
 
     def retry(self) -> list[EnqueuedRun]:
         runs = [run for run in self.runs.values() if run.state in ("failed", "snoozed")]
-        runs = [run for run in runs if run.outcome is not None and run.outcome.retry]
+        runs = [run for run in runs if run.outcome is not None and run.outcome.retry and not _is_final(run)]
         for run in runs:
             run._task["attempt"] += 1
             run._task["retries_used"] += run.state == "failed"
@@ -344,6 +345,21 @@ class FakeBackend:
 
 def _submission(fields: Mapping[str, Any]) -> Submission:
     return Submission(dumps(fields), {name: value for name, value in fields.items() if name != "payload"})
+
+
+def _check_update(run: EnqueuedRun, fields: Mapping[str, Any]) -> None:
+    """An update must not give a payload to the handler of another type. A run that has started is never updated."""
+    is_updated = fields.get("on_same_key") in ("update", "postpone") and run.state == "pending" and run.outcome is None
+    own, wanted = (f"the type {name}" if name else "no type" for name in (run.type, fields.get("type")))
+    if is_updated and own != wanted:
+        why = f"it has {own}, but the request has {wanted}"
+        raise CarillonError(f"run {run.id} cannot be updated: {why}; use on_same_key replace instead", "conflict", 409)
+
+
+def _is_final(run: EnqueuedRun) -> bool:
+    """Whether the run has failed, and its own policy retries only other outcomes."""
+    outcomes = (run.options.get("retry") or {}).get("on")
+    return run.state == "failed" and outcomes is not None and "failed" not in outcomes
 
 
 def _start(run: EnqueuedRun) -> Recorder:

@@ -1,0 +1,10 @@
+/** The enqueue options, besides `type`, that a follow-up or a schedule can have. */
+export const RUN_TERMS = [
+  'priority',
+  'concurrency_key',
+  'attempt_timeout',
+  'retries',
+  'retry',
+  'start_within',
+  'headers',
+] as const;
