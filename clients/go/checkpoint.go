@@ -12,8 +12,12 @@ import (
 	"carillon.invalid/carillon/internal/attempt"
 )
 
-// checkpointInterval is the minimum time between the writes of buffered saves.
-const checkpointInterval = 5 * time.Second
+const (
+	// The minimum time between the writes of buffered saves.
+	checkpointInterval = 5 * time.Second
+	// Not Config.RetryFor, which a web application may have set too short for a failover.
+	checkpointRetryFor = 5 * time.Minute
+)
 
 // checkpoints writes the checkpoints of one attempt. Servers ignore a save that a later one has overtaken, so its
 // requests need no order.
@@ -79,6 +83,9 @@ func (c *checkpoints) saveAndWait(ctx context.Context, value any) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
 	return c.write(ctx, saved)
 }
 
@@ -129,7 +136,10 @@ func (c *checkpoints) write(ctx context.Context, saved savedCheckpoint) error {
 	c.mu.Lock()
 	c.writtenAt = time.Now()
 	c.mu.Unlock()
-	_, err := c.client.retry(ctx, request{method: http.MethodPost, path: "/v1/work/checkpoint", body: mustMarshal(saved)})
+	_, err := c.client.retry(ctx, request{
+		method: http.MethodPost, path: "/v1/work/checkpoint", body: mustMarshal(saved),
+		retryFor: checkpointRetryFor, wantsObject: true,
+	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil {

@@ -163,6 +163,54 @@ func TestADurableSaveIsRetriedUntilTheAttemptHasLostItsRun(t *testing.T) {
 	})
 }
 
+func TestASaveIsRetriedEvenIfTheClientRetriesNothingElse(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		n.client.retryFor = -1
+		r := startRemote(n, nil)
+		saved := background(func() (any, error) { return nil, r.task.SaveAndWait(r.ctx, 1) })
+
+		r.expectSave(1, "1").refuse(503, "no-leader")
+		synctest.Wait()
+
+		equal(t, len(saved), 0)
+		r.expectSave(1, "1").reply(200, object{})
+		must(t, (<-saved).err)
+		r.finish(nil)
+	})
+}
+
+func TestAProxysPageDoesNotConfirmASave(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		r := startRemote(n, nil)
+		saved := background(func() (any, error) { return nil, r.task.SaveAndWait(r.ctx, 1) })
+
+		r.expectSave(1, "1").reply(200, "<h1>Back soon</h1>")
+		synctest.Wait()
+
+		equal(t, len(saved), 0)
+		r.expectSave(1, "1").reply(200, object{})
+		must(t, (<-saved).err)
+		r.finish(nil)
+	})
+}
+
+func TestASaveDoesNotOutlastItsWorker(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		r := startRemote(n, nil)
+		defer close(r.returns)
+		saved := background(func() (any, error) { return nil, r.task.SaveAndWait(context.Background(), 1) })
+		r.expectSave(1, "1")
+
+		r.shutDown()
+		r.ends(1)
+		<-r.ended
+		synctest.Wait()
+
+		equal(t, len(saved), 1)
+		is(t, (<-saved).err, context.Canceled)
+	})
+}
+
 func TestASaveThatIsTooLargeFailsAtOnce(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		r := startRemote(n, nil)

@@ -2,6 +2,7 @@ package carillon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -34,6 +35,10 @@ type request struct {
 	wait time.Duration
 	// When the retry period started; at the first failure if zero.
 	since time.Time
+	// The retry period, if it is not the client's.
+	retryFor time.Duration
+	// A successful response is a JSON object. Anything else, such as a proxy's maintenance page, is retried.
+	wantsObject bool
 }
 
 type response struct {
@@ -67,7 +72,7 @@ func (c *Client) retry(ctx context.Context, call request) (*response, error) {
 		if call.since.IsZero() {
 			call.since = time.Now()
 		}
-		if !isTransient(err) || time.Since(call.since) > c.retryFor {
+		if !isTransient(err) || time.Since(call.since) > cmp.Or(call.retryFor, c.retryFor) {
 			return nil, err
 		}
 		if !sleep(ctx, c.backoff(failures, time.Second)) {
@@ -167,6 +172,9 @@ func (c *Client) sendPlain(ctx context.Context, server string, call request, tim
 	}
 	if len(body) > responseBytesMax {
 		return nil, fmt.Errorf("carillon: the response exceeds %d bytes", responseBytesMax)
+	}
+	if call.wantsObject && !bytes.HasPrefix(body, []byte("{")) {
+		return nil, unavailable(errors.New("something other than a Carillon server responded"))
 	}
 	return &response{opened.Header, body}, nil
 }
