@@ -47,6 +47,14 @@ class WorkerTest(ServerTest):
         save.respond({})
         return self.stream.read_end()
 
+    def test_the_page_of_a_proxy_does_not_confirm_a_save(self):
+        self.start(lambda _, context: context.save(1, wait=True) and "saved")
+
+        self.take_save(1, 1).respond("<h1>Back soon</h1>", headers={"Content-Type": "text/html"})
+        self.take_save(1, 1).respond({})
+
+        self.assertEqual(self.stream.read_end()["result"], "saved")
+
     def test_an_awaited_save_is_copied_sent_at_once_and_retried(self):
         def handler(_, context):
             state = context.checkpoint

@@ -19,6 +19,12 @@ INTERVAL_SECONDS = 5.0
 _RETRY_SECONDS = 300.0
 
 
+def _check(response: object) -> None:
+    """A proxy's maintenance page can have the status 200."""
+    if not isinstance(response, dict):
+        raise ValueError("something other than a Carillon server responded")
+
+
 class CheckpointWriter:
     """A `Saver`. Its other methods run on the I/O loop."""
 
@@ -108,7 +114,7 @@ class CheckpointWriter:
             return self._loop.time() < self._sent_at + _RETRY_SECONDS
 
         try:
-            await self._cluster.request("POST", "/v1/work/checkpoint", body, keep_trying=keep_trying)
+            await self._cluster.request("POST", "/v1/work/checkpoint", body, keep_trying=keep_trying, check=_check)
         except CarillonError as error:
             if not self._release(seq, error):
                 self._warn(error)

@@ -147,6 +147,7 @@ class BaseCluster(ABC):
         request_id: str | None = None,
         timeout: float = RESPONSE_SECONDS,
         keep_trying: Callable[[CarillonError], bool] | None = None,
+        check: Callable[[Any], None] | None = None,
         queue: str | None = None,
         deadline: float = math.inf,
     ) -> Any:
@@ -159,7 +160,7 @@ class BaseCluster(ABC):
         failures, retry_until, last_error = 0, math.inf, None
         while not has_passed(deadline):
             try:
-                return await self.request_once(method, path, body, headers, timeout, queue=queue, deadline=deadline)
+                return await self.request_once(method, path, body, headers, timeout, check, queue, deadline)
             except UnavailableError as error:
                 failures, last_error = failures + 1, error
                 if has_passed(deadline):
