@@ -62,7 +62,7 @@ export class CheckpointWriter implements Checkpoints {
 
   stage(json: string): void {
     this.#hasIgnoredSave = this.#deadlines !== undefined;
-    if (this.#hasIgnoredSave) return;
+    if (this.#hasIgnoredSave) return this.#warnOf(new Error('the attempt has ended'));
     this.#json = json;
     this.#seq += 1;
     if (!this.#isWriting) this.#timer ??= this.#clock.after(COALESCE_MS, () => this.#write());

@@ -39,7 +39,8 @@ async function startAttempt(changes: Partial<Task> = { enqueued_ms: 1 }) {
   const started: { context: HandlerContext; succeed: (result?: unknown) => void; fail: (error: Error) => void }[] = [];
   const handler: Handler = (_input, context) =>
     new Promise((succeed, fail) => started.push({ context, succeed, fail }));
-  const port = { call, sendCheckpoint, clock, note: () => {} };
+  const warnings: string[] = [];
+  const port = { call, sendCheckpoint, clock, note: () => {}, warn: (text: string) => void warnings.push(text) };
   const worker = new Worker(port, 'a', handler, {});
   const advance = async (ms: number): Promise<void> => {
     let isDue = false;
@@ -56,7 +57,7 @@ async function startAttempt(changes: Partial<Task> = { enqueued_ms: 1 }) {
       () => server.events.push(`saved ${value}`),
       (error: CodedError) => server.events.push(`failed ${value} ${error.reason ?? error.code}`),
     );
-  return { server, events: server.events, worker, advance, save: context.save, awaitSave, succeed, fail };
+  return { server, events: server.events, warnings, worker, advance, save: context.save, awaitSave, succeed, fail };
 }
 
 test('saves that nobody awaits are written once in five seconds, with the value as it was when it was saved', async () => {
@@ -146,6 +147,19 @@ test('the last save precedes a failure or a hand-back, and is dropped after a su
     [failing.events, leaving.events, succeeding.events],
     [['save 1 1', 'end down'], ['save 1 1', 'end shutdown'], ['end success']],
   );
+});
+
+test('a save that comes after the hand-back is a warning', async () => {
+  const { events, warnings, advance, save, worker } = await startAttempt();
+  void worker.close({ timeout: 0 });
+  await advance(1_000);
+
+  save(1);
+  save(2);
+  await advance(6_000);
+
+  assert.deepEqual(events, ['end shutdown']);
+  assert.deepEqual(warnings, ['a handler of a: a checkpoint could not be saved: the attempt has ended']);
 });
 
 test('a last save that cannot be written delays a failure by ten seconds, and a closing worker by three', async () => {
