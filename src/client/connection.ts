@@ -6,6 +6,7 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import type { Job } from '../api/job-schemas.ts';
 import { BATCH_RUN_PARAMS, type OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
+import { SCHEDULES_MAX } from '../api/queue-schedules/schemas.ts';
 import type { BatchResult } from '../api/runs/batch-schemas.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
@@ -31,7 +32,7 @@ import { type EndedRun, hasEnded } from './ended-run.ts';
 import { EnqueueChain } from './enqueue-chain.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
-import { hasLevel, newOptionOfRun, requireLevel } from './level-check.ts';
+import { hasLevel, newOptionOfRun, newOptionOfRuns, requireLevel } from './level-check.ts';
 import { type Middleware, wrapHandler } from './middleware.ts';
 import {
   type CallOptions,
@@ -42,7 +43,8 @@ import {
   serializeJob,
 } from './options.ts';
 import { everyItem, fetchList } from './pagination.ts';
-import { Queue } from './queue.ts';
+import { Queue, type SendList } from './queue.ts';
+import { requestParts } from './request-parts.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import { RunSelection, type RunSelector } from './run-selection.ts';
 import {
@@ -158,7 +160,7 @@ export class Connection {
 
   /** Returns a handle to an existing queue or any other job, without a request. */
   getQueue<Payload = unknown, Result = unknown>(name: string): Queue<Payload, Result> {
-    return new Queue(this, name, this.#enqueueChain, this.#warnOnce);
+    return new Queue(this, name, this.#enqueueChain, this.#warnOnce, this.#sendList);
   }
 
   /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */
@@ -343,9 +345,17 @@ export class Connection {
     await this.#client.close();
   }
 
-  async #requireLevel(option: string): Promise<void> {
+  readonly #sendList: SendList = (list, { signal }, send) => {
+    const option = hasLevel(this.#client) ? undefined : newOptionOfRuns(list);
+    if (option === undefined) return send();
+    // A single request makes the check itself, after its payloads have been copied.
+    const [, second] = requestParts(list, SCHEDULES_MAX);
+    return second === undefined ? send() : this.#requireLevel(option, signal).then(send);
+  };
+
+  async #requireLevel(option: string, given?: AbortSignal): Promise<void> {
     const retryPolicy = this.#retryPolicy();
-    await this.#deadlines.within({ timeoutMs: this.#timeoutMs }, async (signal) => {
+    await this.#deadlines.within({ signal: given, timeoutMs: this.#timeoutMs }, async (signal) => {
       while (!hasLevel(this.#client))
         await requireLevel(this.#client, option).catch((error: unknown) => retryPolicy.wait(error, signal));
     });

@@ -53,6 +53,10 @@ export function newOptionOfRun(run: Fields): string | undefined {
   return isGiven(run['start_within']) ? "a run's start_within" : undefined;
 }
 
+export function newOptionOfRuns(runs: unknown): string | undefined {
+  return firstIn(runs, newOptionOfRun);
+}
+
 const NEW_OPTIONS: { readonly [Name in ClientOperation]?: (body: Fields) => string | undefined } = {
   run: newOptionOfRun,
   enqueue: (body) => firstIn(body['runs'] ?? body, newOptionOfRun),

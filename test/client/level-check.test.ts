@@ -78,3 +78,15 @@ test('an unanswered read of the level is retried, and a call that is aborted mea
 
   assert.deepEqual(sent, ['cluster', 'cluster', 'enqueue 2']);
 });
+
+test('an older cluster gets no part of a long list whose last item needs the level', async () => {
+  const { sent, queue } = setup(16, 16);
+  const payload = 'x'.repeat(500_000);
+  const refusal = { code: 'conflict', reason: 'upgrade-pending' };
+  const schedule = { key: 'a', schedule: '@daily', payload };
+
+  await assert.rejects(queue.enqueueMany([{ payload }, { payload, type: 'a' }]), refusal);
+  await assert.rejects(queue.scheduleMany([schedule, { ...schedule, key: 'b', start_within: 5 }]), refusal);
+
+  assert.deepEqual(sent, ['cluster', 'cluster']);
+});
