@@ -16,7 +16,12 @@ import {
   RUN_OVERRIDES_BYTES_MAX,
   type RunOverrides,
 } from '../../jobs/run.ts';
-import { ENQUEUE_OPTIONS, type EnqueueOption, type EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
+import {
+  ENQUEUE_OPTIONS,
+  type EnqueueField,
+  type EnqueueOption,
+  type EnqueueOptions,
+} from '../../jobs/runs/enqueue-options.ts';
 import { withRunOverrides } from '../../jobs/runs/payload-options.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
@@ -197,16 +202,22 @@ export function rawEnqueueOptions(wanted: RequestFields): RequestFields {
   return options;
 }
 
+const OPTIONS = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS);
+
 export function readEnqueueOptions(
   wanted: RequestFields,
   clock: WallClock,
   job: Job,
   rights?: ApiRequest['rights'],
 ): EnqueueOptions {
-  const given: Record<string, unknown> = readFields(ENQUEUE_PARAMS, wanted);
+  const mentioned = OPTIONS.filter(([, { json }]) => wanted[json] !== undefined);
+  // Parsing only these saves time for runs that have just a type.
+  const parsers: Record<string, (typeof ENQUEUE_PARAMS)[EnqueueField]> = {};
+  for (const [, { json }] of mentioned) parsers[json] = ENQUEUE_PARAMS[json as EnqueueField];
+  const given: Record<string, unknown> = readFields(parsers, wanted);
   given['headers'] = wanted['headers'];
   given['retry'] = wanted['retry'] === undefined ? undefined : readRetryParts(wanted['retry']);
-  const options = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filter(([, { json }]) => given[json] !== undefined);
+  const options = mentioned.filter(([, { json }]) => given[json] !== undefined);
   for (const [, { json, excludes }] of options)
     if (excludes !== undefined && given[excludes] !== undefined)
       throw invalidField(json, wanted[json], `${excludes} or ${json}`, `cannot be used together with ${excludes}`);

@@ -10,7 +10,7 @@ import { containUnlessSuspended } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
 import type { SlotOffer, Target } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, NodeRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
 import { firstIn, headsOf, lastLaneOf, SECTION, waitIdOfEntry } from '../model/run-index.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { ScheduleRow } from '../model/schedule-rows.ts';
@@ -25,8 +25,8 @@ export const OFFER_TYPES_MAX = 200;
 interface TypeLane {
   readonly prefix: string;
   readonly type: string;
-  /** The position of its first run, when it was last read. */
-  order: string;
+  /** The rest of its first entry. */
+  readonly order: string;
 }
 
 export function fillSlots(applying: ApplyContext, offers: readonly SlotOffer[] = []): void {
@@ -46,16 +46,15 @@ export function fillOffer(applying: ApplyContext, { uid, modifiedIndex, workers 
   for (const { slots, ...target } of workers) for (let slot = 0; slot < slots; slot += 1) free.push(target);
   if (fillableLane(state, row, loggedMs) === undefined) return free;
   const lanes = lanesInOrder(state, uid);
-  let worker: NodeRow | undefined;
-  let isExhausted = false;
+  let types: ReadonlySet<string> | undefined;
   return free.filter((target, position) => {
-    if (target !== free[position - 1]) [worker, isExhausted] = [state.get(keys.node(target.node)), false];
-    const entry = isExhausted
-      ? undefined
-      : firstEntry(state, uid, lanes, worker && declaredTypes(worker, row.job.name));
-    if (entry === undefined) isExhausted = true;
-    else assignWaiting(applying, { run: waitIdOfEntry(uid, entry).run, ordinal: null, targets: [target] });
-    return isExhausted;
+    if (target !== free[position - 1]) types = declaredTypes(state.get(keys.node(target.node)) ?? {}, row.job.name);
+    const at = lanes.findIndex(({ type }) => types?.has(type) !== false);
+    if (at === -1) return true;
+    const { run } = waitIdOfEntry(uid, (lanes[at] as TypeLane).order);
+    assignWaiting(applying, { run, ordinal: null, targets: [target] });
+    advance(state, uid, lanes, at);
+    return false;
   });
 }
 
@@ -65,39 +64,28 @@ function lanesInOrder(state: State, uid: string): TypeLane[] {
   for (let entry = firstIn(state, uid, SECTION.lanes); entry !== undefined; ) {
     const end = entry.indexOf('/', SECTION.lanes.length) + 1;
     const prefix = entry.slice(0, end);
-    if (lanes.push({ prefix, type: typeOfLane(prefix.slice(0, -1)), order: entry.slice(end) }) > OFFER_TYPES_MAX + 1)
-      return [];
+    if (lanes.length > OFFER_TYPES_MAX) return [];
+    insert(lanes, { prefix, type: typeOfLane(prefix.slice(0, -1)), order: entry.slice(end) });
     entry = firstIn(state, uid, SECTION.lanes, prefix + LAST);
   }
-  return lanes.sort((left, right) => (left.order < right.order ? -1 : 1));
+  return lanes;
 }
 
-/** Returns the oldest waiting run of these types, and moves the lanes whose first run has started to their new place. */
-function firstEntry(
-  state: State,
-  uid: string,
-  lanes: TypeLane[],
-  types: ReadonlySet<string> | undefined,
-): string | undefined {
-  for (let at = 0; at < lanes.length; ) {
-    const lane = lanes[at] as TypeLane;
-    if (types?.has(lane.type) === false) {
-      at += 1;
-      continue;
-    }
-    const entry = firstIn(state, uid, lane.prefix);
-    if (entry === undefined) {
-      lanes.splice(at, 1);
-      continue;
-    }
-    if (at === lanes.length - 1) return entry;
-    lane.order = entry.slice(lane.prefix.length);
-    let to = at;
-    for (; (lanes[to + 1]?.order ?? LAST) < lane.order; to += 1) lanes[to] = lanes[to + 1] as TypeLane;
-    lanes[to] = lane;
-    if (to === at) return entry;
+/** Moves the lane whose first run has just started to its new position, or removes it if it is empty. */
+function advance(state: State, uid: string, lanes: TypeLane[], at: number): void {
+  const [lane] = lanes.splice(at, 1) as [TypeLane];
+  const entry = firstIn(state, uid, lane.prefix);
+  if (entry !== undefined) insert(lanes, { ...lane, order: entry.slice(lane.prefix.length) });
+}
+
+function insert(lanes: TypeLane[], lane: TypeLane): void {
+  let [low, high] = [0, lanes.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((lanes[middle] as TypeLane).order < lane.order) low = middle + 1;
+    else high = middle;
   }
-  return undefined;
+  lanes.splice(low, 0, lane);
 }
 
 /** Removes a slot from `free` for a new run, unless the run would overtake a waiting run or needs other nodes. */
