@@ -37,6 +37,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   'docs/reference/security.md': ['| `npm start` |', '| `helm install` |', 'such as `carillon dev`'],
   'docs/reference/settings.md': ['a flag of `carillon dev`'],
   'docs/reference/web-ui.md': ['including `carillon dev`'],
+  'examples/nestjs/README.md': ['$ npm start &'],
   'examples/nextjs/README.md': ['$ npm start &'],
 };
 

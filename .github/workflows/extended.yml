@@ -16,7 +16,7 @@ jobs:
       matrix:
         include:
           - suites: runtimes old-releases benchmarks
-          - suites: clients apps proxies brokers keycloak stoppages
+          - suites: clients apps migration proxies brokers keycloak stoppages
           - suites: year fuzzer damage
           - suites: deploy
           - suites: systemd kubernetes

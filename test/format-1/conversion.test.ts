@@ -18,7 +18,7 @@ const META = { ...EMPTY_META, appliedIndex: 70, appliedTerm: 3, featureLevel: 11
 const rowOf = (key: string, row: object) => ({ key, value: Buffer.from(JSON.stringify([2, row])) });
 /** Enough for several batches. */
 const PAYLOADS = ['a', 'b', 'c', 'd', 'e'].map((id) =>
-  rowOf(`payload/${id}`, { type: 'payload', text: id.repeat(600_000) }),
+  rowOf(`payload/${id}`, { type: 'payload', data: id.repeat(600_000) }),
 );
 const ROWS = [rowOf('meta', META), ...PAYLOADS];
 

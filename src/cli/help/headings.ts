@@ -64,8 +64,8 @@ const JOB: Headings = {
 };
 
 const RUN: Headings = {
-  'What runs, and where': ['payload*', 'input', 'header', 'env', 'command', 'tag', 'node'],
-  'When it runs': ['at', 'delay', 'priority', 'concurrency-key', 'retries', 'attempt-timeout'],
+  'What runs, and where': ['payload*', 'type', 'input', 'header', 'env', 'command', 'tag', 'node'],
+  'When it runs': ['at', 'delay', 'priority', 'concurrency-key', 'start-within', 'retries', 'retry', 'attempt-timeout'],
   Deduplication: ['key*', 'on-same-key', 'request-id', 'retry-failed'],
   'Waiting for the result': ['follow', 'no-wait', 'wait*', 'timeout', 'stop-on-interrupt'],
   ...CONNECTION_HEADINGS,
@@ -84,7 +84,17 @@ const QUEUE_SCHEDULE: Headings = {
     'catch-up*',
   ],
   Calendars: ['calendars', 'on-closed'],
-  Runs: ['payload*', 'header', 'priority', 'concurrency-key', 'retries', 'attempt-timeout'],
+  Runs: [
+    'payload*',
+    'type',
+    'header',
+    'priority',
+    'concurrency-key',
+    'start-within',
+    'retries',
+    'retry',
+    'attempt-timeout',
+  ],
   'Many schedules': ['file'],
   ...CONNECTION_HEADINGS,
 };

@@ -167,7 +167,8 @@ export class WorkerLease implements OrderHolder {
     if (this.session.session === null || this.isDeclined) return true;
     if (!this.#haveJobsChanged && !this.#haveSlotsChanged) return false;
     const row = this.#host.options.rowOf(this.node);
-    return row?.slots !== this.slots || row.executors?.join() !== this.#jobs.map(workerExecutorName).join();
+    if (this.#haveSlotsChanged && row?.slots !== this.slots) return true;
+    return row?.executors?.join() !== this.#jobs.map(workerExecutorName).join();
   }
 
   get status(): LeaseStatus {
