@@ -34,6 +34,21 @@ test('an operation that needs a higher feature level is refused with the reason 
   assert.deepEqual([status, at(body, 'reason'), backend.submissions], [409, 'upgrade-pending', []]);
 });
 
+test('a run of a bulk request that needs a higher feature level has the reason upgrade-pending', async () => {
+  const { call, backend } = setup();
+  backend.stored.set('a', jobView('a'));
+  backend.submit = async () => ({ type: 'runs', batch: 'm1', runs: [] });
+  backend.level = 16;
+  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 16 } };
+
+  for (const path of ['/v1/jobs/a/runs', '/v1/queues/a/runs']) {
+    const { json, text } = await call('POST', path, { runs: [{ type: 'digest' }] });
+
+    const [run] = at(json, 'runs') as readonly { problem: { code: string; reason?: string } }[];
+    assert.deepEqual([run?.problem.code, run?.problem.reason], ['conflict', 'upgrade-pending'], text);
+  }
+});
+
 test('a response header gives the number of job fields that were ignored', async () => {
   const { call } = setup();
   const job = { name: 'a', schedule: '@daily', command: 'true' };

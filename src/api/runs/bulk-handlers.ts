@@ -308,5 +308,5 @@ export function writeOutcome(outcome: ListedOutcome) {
 
 export function refusal(error: unknown) {
   if (!(error instanceof CodedError)) throw error;
-  return { problem: problem(error.code, error.message, { faults: error.faults }).body };
+  return { problem: problem(error.code, error.message, { faults: error.faults, reason: error.reason }).body };
 }
