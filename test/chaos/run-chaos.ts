@@ -37,6 +37,7 @@ import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
 import { countBursts, MANUAL_JOB, Schedules } from './workload/schedules.ts';
 import { createTeam, createWorld } from './workload/set-up.ts';
 import { TeamLoad } from './workload/team-load.ts';
+import { TypedLoad } from './workload/typed-work.ts';
 
 export interface RunContext {
   readonly directory: string;
@@ -98,6 +99,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   await approvals.put();
   const repairs = new RepairLoad(world, streamFor(seed, FIRST_CLIENT_STREAM + CLIENTS + 2));
   await repairs.put();
+  const typed = await TypedLoad.start(world, urls);
   const disturbances = new Disturbances();
   void disturbances.watch(servers, cluster.agents);
   const schedules = new Schedules(directory, servers);
@@ -138,6 +140,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       manualRuns.run(),
       approvals.run(shouldStop),
       repairs.run(shouldStop),
+      typed?.run(shouldStop),
       teamLoad.run(shouldStop),
       ...plan.map((fault) =>
         at(fault.atMs, fault.kind, () => disturbances.during(fault.kind, () => faults.inject(fault))),
@@ -156,7 +159,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     for (const name of await injectAimedFaults({ cluster, teams, disturbances }, log)) coverage.add('aimed', name);
     const faultsEndMs = Date.now();
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
-    await Promise.all([teamLoad.complete(), approvals.run(() => true), repairs.run(() => true)]);
+    await Promise.all([teamLoad.complete(), ...[approvals, repairs, typed].map((one) => one?.run(() => true))]);
     log('reading outside the scopes');
     await Promise.all(teams.map((team, index) => readOutsideScope(team, teams.at(index - 1) ?? team)));
     await queueSchedules.end(faultsEndMs);
@@ -171,12 +174,14 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
         .finally(() => {
           isOver = true;
         });
-      await Promise.all([rollback, teamLoad.run(() => isOver)]);
+      await Promise.all([rollback, teamLoad.run(() => isOver), typed?.run(() => isOver)]);
       await cluster.untilComplete(STALL_MS_MAX);
       findings.push(...(await teamLoad.checkResumption()));
       coverage.add('checked', 'rollbacks');
     }
     await stopIncidentReports(world);
+    const wasClockWrong = plan.some(({ kind }) => kind.startsWith('clock-'));
+    findings.push(...((await typed?.check(wasClockWrong)) ?? []));
     const results = await checkCluster({
       cluster,
       load,
@@ -228,6 +233,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   }
 
   await writeFile(join(directory, 'history.jsonl'), writeHistory(operations()));
+  await typed?.save();
   const settings = {
     ...limits,
     teams: teams.map(({ options: { jobs, application } }) => ({ ...application.options, jobs })),
@@ -262,7 +268,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     faults: faults.records,
     leftOut,
     coverage: coverage.counts,
-    exercisedRules: Object.entries(coverage.gaps(level)).flatMap(([rule, gaps]) => (gaps.length === 0 ? rule : [])),
+    exercisedRules: Object.entries(coverage.gaps()).flatMap(([rule, gaps]) => (gaps.length === 0 ? rule : [])),
     expectedFailures,
     violations,
   };

@@ -64,7 +64,7 @@ export function checkStarts(starts: readonly Start[]): readonly string[] {
 }
 
 /** The cluster follows a leader's clock that is ahead by up to this much. */
-const TOLERATED_SKEW_MS = 10_000;
+export const TOLERATED_SKEW_MS = 10_000;
 
 /** No run starts before the second of its scheduled time. */
 export function checkEarlyStarts(starts: readonly Start[], wasClockAhead: boolean): readonly string[] {

@@ -164,6 +164,12 @@ export type Rule =
   | 'repeat'
   | 'repair'
   | 'idempotency'
+  | 'types'
+  | 'retry'
+  | 'expiry'
+  | 'checkpoint'
+  | 'slots'
+  | 'follow-up'
   | 'backup'
   | 'resumes';
 

@@ -4,6 +4,7 @@ import { OPERATION_ENTRIES, type OperationName } from '../../../src/api/operatio
 import { levelOf } from '../../../src/base/features.ts';
 import { LANGUAGES } from '../applications/application.ts';
 import { cancellationWhileWaiting } from '../checks/check-effects.ts';
+import { FEATURE_LEVEL } from '../checks/check-typed-work.ts';
 import type { FinalState, Ledger, Rule } from '../checks/ledger.ts';
 import { READ_OPERATIONS } from './reads.ts';
 import { INLINE_BYTES } from './texts.ts';
@@ -20,8 +21,7 @@ export const EXEMPT_OPERATIONS: Readonly<Partial<Record<OperationName, string>>>
   'work-socket': LIBRARIES,
   'work-stream': LIBRARIES,
   'work-heartbeat': LIBRARIES,
-  'work-checkpoint':
-    '`integration/cluster-checkpoints` saves under deploys, kills and failovers, as does the simulator',
+  'work-checkpoint': 'sent by the handler in `typed-workers.ts`',
   restore: 'sent by `carillon restore` for every backup',
   'server-replace': 'sent by the fault `disk-lost`',
   'server-add': MEMBERSHIP,
@@ -60,7 +60,7 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   valid: { checked: ['large-payloads'] },
   scope: { checked: ['resources', 'changes'], slips: ['empty'] },
   approval: { checked: ['approved-runs'] },
-  payload: { checked: ['attempts', 'large-payloads'] },
+  payload: { checked: ['attempts', 'large-payloads'], typed: ['retried-large-payloads'] },
   inputs: { checked: ['children'] },
   result: { checked: ['results'] },
   order: { checked: ['ordered'], aimed: ['refuse-some-calls'] },
@@ -68,6 +68,12 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   repair: { checked: ['repaired-units'] },
   idempotency: { checked: ['replays', 'restored-replays'], compared: ['idempotency'] },
   schedules: { checked: ['queue-fires-under-faults', 'queue-fires-after-faults'] },
+  types: { typed: ['typed-attempts'] },
+  retry: { typed: ['jittered-delays', 'exact-delays'] },
+  expiry: { typed: ['expired-runs'] },
+  checkpoint: { typed: ['resumed-attempts'] },
+  slots: { typed: ['slot-changes'] },
+  'follow-up': { typed: ['started-follow-ups', 'skipped-follow-ups'] },
   misses: { checked: ['undisturbed-times'] },
   backup: { checked: ['restores', 'restored-items'], aimed: ['stall-restore'] },
   restore: { checked: ['restored-responses'], reads: READ_OPERATIONS.map(([name]) => name) },
@@ -123,7 +129,7 @@ export class Coverage {
     const gapsOf = (evidence: (typeof EVIDENCE)[Rule]): string[] =>
       Object.entries(evidence).flatMap(([group, names]) =>
         this.missing(group, names)
-          .filter((name) => (READ_LEVELS[name] ?? 0) <= level)
+          .filter((name) => (group === 'typed' ? FEATURE_LEVEL : (READ_LEVELS[name] ?? 0)) <= level)
           .map((name) => `${group}/${name}`),
       );
     return Object.fromEntries(Object.entries(EVIDENCE).map(([rule, evidence]) => [rule, gapsOf(evidence)]));
