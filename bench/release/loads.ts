@@ -56,7 +56,7 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}) },
   'typed-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}, trial.isCurrent) },
-  'typed-backlog': { count: 20_000, unit: 'run', run: typedBacklog },
+  'typed-backlog': { count: 20_000, unit: 'run', isOptional: true, run: typedBacklog },
   'queued-10kB': { count: 1_000, unit: 'run', run: (trial) => queuedRuns(trial, { items: orderItems(10_000) }) },
   idle: { count: 10, unit: 'second', run: idle },
   'idle-shell': {
