@@ -36,7 +36,7 @@ export function redactHeader(rights: Pick<CallerPermissions, 'role'> | undefined
   return maySeeSecrets(rights) ? value : String(withoutPlainSecrets(`headers.${name}`, value));
 }
 
-function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boolean {
+export function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boolean {
   return rights === undefined || isAtLeast(rights.role, 'operator');
 }
 

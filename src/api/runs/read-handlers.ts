@@ -1,11 +1,15 @@
 /** Handlers that read runs and their executions. An execution is one attempt of a run on one node. */
 
 import { CodedError } from '../../base/errors.ts';
+import { MASK } from '../../base/text/mask-sign.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
+import { mentionsSecrets } from '../../jobs/secrets/mentions.ts';
+import { overridesMentionSecrets } from '../../jobs/secrets/payload-references.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
+import { maySeeSecrets } from '../access/redact.ts';
 import { type JsonOut, RawJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -52,7 +56,10 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = decisiveAttempt(found.executions, ({ state }) => state);
   const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
-  const job = found.run.change && (await backend.jobs.toRun(found.run.job, false))?.job;
+  const job =
+    (found.run.change ?? stored?.checkpoint) === undefined
+      ? undefined
+      : (await backend.jobs.toRun(found.run.job, false))?.job;
   return {
     status: 200,
     headers: indexHeader(found.index),
@@ -61,11 +68,18 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
       ...writeRunOptions(found.run),
       ...explanation,
       ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
-      checkpoint: stored?.checkpoint === undefined ? undefined : new RawJson(stored.checkpoint),
+      checkpoint:
+        stored?.checkpoint === undefined ? undefined : shownCheckpoint(request, stored.checkpoint, job, found.run),
       next_try_at,
       executions,
     },
   };
+}
+
+/** A handler that receives a secret may have put it into its checkpoint, which is stored as it was saved. */
+function shownCheckpoint({ rights }: ApiRequest, json: string, job: object | undefined, { change }: RunView): JsonOut {
+  const mayHaveSecret = mentionsSecrets(job) || (change !== undefined && overridesMentionSecrets(change));
+  return mayHaveSecret && !maySeeSecrets(rights) ? MASK : new RawJson(json);
 }
 
 async function listRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -105,6 +105,16 @@ test('the run shows its checkpoint, masked for viewers, and secret references in
   assert.equal((await take()).checkpoint, json);
 });
 
+test('a viewer does not see the checkpoint of a run whose input refers to a secret', SLOW, async () => {
+  const { saved, ok, call } = await checkpointFixture(LONG_BACKOFF);
+  const { run } = await saved('{"next":"https://example.org/bot-hunter2/2"}');
+  await ok('PUT', '/v1/queues/imports', { executor_config: { input: '"$' + '{secret:db}"' } });
+  const viewer = { authorization: `Bearer ${at(await ok('POST', '/v1/tokens/viewer', { role: 'viewer' }), 'token')}` };
+
+  assert.equal(at((await call('GET', `/v1/runs/${run}`, undefined, viewer)).json, 'checkpoint'), '***');
+  assert.match((await call('GET', `/v1/runs/${run}`)).text, /hunter2/);
+});
+
 test('only a token that may work on the job can save, and no save enters the audit log', SLOW, async () => {
   const { saved, save, ok, cluster } = await checkpointFixture();
   const bearer = async (name: string, token: object) => ({
