@@ -1,5 +1,5 @@
 import type { ReasonCode } from '../jobs/execution.ts';
-import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED } from '../jobs/execution.ts';
+import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED, WARNING_PREFIX } from '../jobs/execution.ts';
 import { capRetryDelayMs, delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
@@ -86,7 +86,7 @@ function withWarnings(failure: AttemptFailure, warnings: readonly string[]): Att
 
 /** Formats warnings for an attempt's output. */
 export function warningLines(warnings: readonly string[] = []): string {
-  return warnings.map((warning) => `carillon: ${warning}\n`).join('');
+  return warnings.map((warning) => `${WARNING_PREFIX}${warning}\n`).join('');
 }
 
 function readDelay(delay: unknown): RetryHint | undefined {

@@ -41,6 +41,9 @@ export interface ResultPart {
   readonly text: string;
 }
 
+/** Starts a line that the node adds to the output about what it has shortened or ignored. It is never the error. */
+export const WARNING_PREFIX = 'carillon: warning: ';
+
 /** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;
 

@@ -79,12 +79,12 @@ test("a function's or a command's output says what was shortened or ignored", as
 
   const [late, report] = await Promise.all(['late', 'report'].map((name) => node.cli('job', 'run', name)));
 
-  const capped = 'carillon: the retry delay of 2d is shortened to its limit of one day';
+  const capped = 'carillon: warning: the retry delay of 2d is shortened to its limit of one day';
   assert.deepEqual(late?.out.trim().split('\n'), [
-    'carillon: the percentage of the progress is ignored: it must be a number from 0 to 100',
+    'carillon: warning: the percentage of the progress is ignored: it must be a number from 0 to 100',
     'busy',
     capped,
-    'carillon: exact is ignored: only workers support it, so retry is the minimum delay',
+    'carillon: warning: exact is ignored: only workers support it, so retry is the minimum delay',
   ]);
   assert.equal(report?.out.trim(), capped);
 });

@@ -3,7 +3,7 @@
  * Patterns are stored in the replicated state, so any change here needs a new feature level.
  */
 
-import type { ReasonCode } from '../execution.ts';
+import { type ReasonCode, WARNING_PREFIX } from '../execution.ts';
 import { describeEnding } from './describe-outcome.ts';
 import { plainErrorLine, structuredErrorLine } from './error-line.ts';
 import { readLogRecord } from './log-record.ts';
@@ -32,7 +32,11 @@ interface OutputReaders {
   readonly readsTraces?: boolean;
   /** False below level 15. */
   readonly readsLogs?: boolean;
+  /** False below level 17. */
+  readonly skipsWarnings?: boolean;
 }
+
+const WARNING_LINES = new RegExp(`^${WARNING_PREFIX}.*`, 'gm');
 
 const LENGTH_MAX = 200;
 const RECORD_LENGTH_MAX = 4_096;
@@ -42,13 +46,13 @@ const MESSAGE_LENGTH_MAX = 600;
 export function failureCause(
   run: { readonly state: string; readonly reason: string },
   attempt: FailedAttempt | undefined,
-  { readsTraces = true, readsLogs = true }: OutputReaders = {},
+  { readsTraces = true, readsLogs = true, skipsWarnings = true }: OutputReaders = {},
 ): FailureCause {
   if (run.state === 'missed' || attempt === undefined) {
     const ending = run.reason === '' ? run.state : `${run.state}: ${run.reason}`;
     return { ending, error: ending };
   }
-  const { state: outcome, reason, exitCode, signal, outputTail } = attempt;
+  const { state: outcome, reason, exitCode, signal } = attempt;
   const [first = ''] = describeEnding({ outcome, reason, reason_code: attempt.reasonCode, exit_code: exitCode, signal })
     .trim()
     .split('\n');
@@ -57,6 +61,7 @@ export function failureCause(
     const message = readsLogs && readLogRecord(first.slice(0, RECORD_LENGTH_MAX))?.text;
     return { ending, error: ending, ...(message && { message }) };
   }
+  const outputTail = skipsWarnings ? attempt.outputTail.replace(WARNING_LINES, '') : attempt.outputTail;
   const plain = plainErrorLine(outputTail, readsTraces);
   const line = readsLogs ? (notFoundLine(attempt) ?? structuredErrorLine(outputTail)) : plain;
   const message = line === '' ? ending : `${ending}: ${line}`;

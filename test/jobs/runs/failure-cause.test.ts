@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { warningLines } from '../../../src/executors/attempt-failure.ts';
 import { errorPattern, type FailedAttempt, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 
 const FAILED = { state: 'failed', reason: '' };
@@ -50,4 +51,12 @@ test('a missing command is the failure cause only with exit code 127', () => {
 
   assert.equal(errorOf({ exitCode: 127, outputTail }), 'exit code 127: jq was not found');
   assert.equal(errorOf({ outputTail }), 'exit code 3: Error: the disk is full');
+});
+
+test("a warning from the node does not take the place of the job's last line, from feature level 17", () => {
+  const outputTail = `db down\n${warningLines(['the error is shortened'])}`;
+  const attempt = { state: 'failed', reason: 'exit status 3', exitCode: 3, signal: null, outputTail };
+
+  assert.equal(failureCause(FAILED, attempt).error, 'exit code 3: db down');
+  assert.match(failureCause(FAILED, attempt, { skipsWarnings: false }).error, /is shortened/);
 });

@@ -33,7 +33,10 @@ test('each shortened or ignored value leaves one line, however often it is repor
     await worker.end(fields);
 
     const output = at(await workers.call('GET', `/v1/runs/${id}?consistent=true`), 'executions.0.output');
-    assert.deepEqual(String(output).match(/^carillon: .*/gm), warning === undefined ? null : [`carillon: ${warning}`]);
+    assert.deepEqual(
+      String(output).match(/^carillon: .*/gm),
+      warning === undefined ? null : [`carillon: warning: ${warning}`],
+    );
     await workers.cluster.send([{ method: 'POST', url: `/v1/runs/${id}/stop?wait=false` }]);
   }
 });

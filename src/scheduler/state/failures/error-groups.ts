@@ -24,7 +24,8 @@ type Source = Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>;
 
 export function causeOfFailure(source: Source, run: RunRow, readsTraces = true): FailureCause {
   const readsLogs = isEnabled(source, 'structured-errors');
-  return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs });
+  const skipsWarnings = isEnabled(source, 'run-policies');
+  return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs, skipsWarnings });
 }
 
 export interface GroupedError {
@@ -50,8 +51,11 @@ export function groupIdOf(pattern: string, type?: string): string {
 
 /** Ignores the run's type, like `errorId`. */
 export function groupOfAttempt(state: State, run: RunRow, attempt: ExecutionRow): string {
-  const readsLogs = hasFeature(state, 'structured-errors');
-  const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt), { readsLogs });
+  const readers = {
+    readsLogs: hasFeature(state, 'structured-errors'),
+    skipsWarnings: hasFeature(state, 'run-policies'),
+  };
+  const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt), readers);
   return groupIdOf(causePattern(cause, true));
 }
 
