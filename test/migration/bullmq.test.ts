@@ -76,6 +76,13 @@ await testGuide(join(projectRoot(), 'docs/migrate.md'), [bullmq, { ...driven('ca
     },
     expected: { throws: 1, killed: 2, state: 'succeeded' },
   },
+  'more attempts for one job in such a queue': {
+    async run(side, isCarillon) {
+      await side.open(isCarillon ? "{ retries: 1, retry: { on: ['lost'] } }" : '');
+      return attemptsOf(side, ['boom()'], side.code[0]);
+    },
+    expected: { state: 'failed', attempts: 2, waits: [] },
+  },
   'five attempts without a backoff': { run: alwaysFails, expected: { state: 'failed', attempts: 5, waits: [] } },
   'fixed backoff': { run: alwaysFails, expected: { state: 'failed', attempts: 3, waits: [60, 60] } },
   'exponential backoff': {

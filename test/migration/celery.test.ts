@@ -41,6 +41,7 @@ const celery: System = {
 };
 
 const TWO_RETRIES = ['autoretry_for=(Exception,), max_retries=2', 'retries=2'];
+const RETRY = ['raise self.retry(countdown=60)', 'raise carillon.Fail("busy", retry=60, exact=True)'];
 const twoRetries = (isCarillon: boolean) => TWO_RETRIES[Number(isCarillon)] as string;
 
 /** The row's code is the options of the task. */
@@ -105,6 +106,20 @@ await testGuide(
         return attemptsOf(side, side.code.slice(0, 1));
       },
       expected: { state: 'failed', attempts: 8, waits: Array(7).fill(60) },
+    },
+    'retry only if the task asks for it': {
+      async run(side, isCarillon) {
+        await side.open(side.code[0]);
+        return attemptsOf(side, [RETRY[Number(isCarillon)] as string, 'boom()']);
+      },
+      expected: { state: 'failed', attempts: 2, waits: [60] },
+    },
+    'more retries than the default': {
+      async run(side, isCarillon) {
+        await side.open(side.code[0]);
+        return (await attemptsOf(side, [...Array(12).fill(RETRY[Number(isCarillon)]), ''])).state;
+      },
+      expected: 'succeeded',
     },
     'fail without a retry': {
       async run(side, isCarillon) {
