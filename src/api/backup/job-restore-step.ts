@@ -1,4 +1,5 @@
 /** Validates a step of a single-job restore. Its runs become rows, so no unknown or mistyped field may pass. */
+
 import { CodedError } from '../../base/errors.ts';
 import { schemaMismatches } from '../../base/json/schema-mismatches.ts';
 import {
@@ -21,6 +22,7 @@ import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import { CAUSE, RUN_STATE_NAMES, type RunOverrides } from '../../jobs/run.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { PRIORITY_MAX, type RunOptions } from '../../jobs/runs/enqueue-options.ts';
+import { isRunType } from '../../jobs/runs/run-type.ts';
 import type { StreamCursor } from '../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger, StreamSource } from '../../jobs/runs/stream-ledger.ts';
 import { RANGE_REASONS, RANGE_STATES, type StreamRange } from '../../jobs/runs/stream-ranges.ts';
@@ -48,7 +50,8 @@ function whyOutOfRange(step: JobRestoreStep): string | undefined {
   const { source, position, runs, startedRuns = 0 } = step.restore;
   if (source.length > SOURCE_LENGTH_MAX || position < 0 || startedRuns < 0) return 'the source or a count is invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
-  for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, checkpoint, attempt } of runs) {
+  for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, checkpoint, attempt, options } of runs) {
+    if (options?.type !== undefined && !isRunType(options.type)) return 'a type is invalid';
     const times = [dueMs, reservedMs, scheduledAtMs, attempt?.assignedMs, attempt?.startedMs, attempt?.finishedMs];
     if (times.some((ms) => ms && (ms < 0 || ms > TIME_MS_MAX))) return 'a time is out of range';
     if (priority < 0 || priority > PRIORITY_MAX) return 'a priority is out of range';

@@ -81,7 +81,8 @@ async function withoutOversized(
   if (task === undefined || !isLargeTask(task)) return answer;
   if (Buffer.byteLength(writeJson({ ...writeWorkerResponse(answer, bytesMax), stream: false })) <= bytesMax)
     return answer;
-  const error = `the payload does not fit in a NATS message of ${bytesMax} bytes: connect the worker by HTTP, or raise max_payload`;
+  const what = task.checkpoint === undefined ? 'the payload' : 'the payload with its checkpoint';
+  const error = `${what} does not fit in a NATS message of ${bytesMax} bytes: connect the worker by HTTP, or raise max_payload`;
   const failed = { execution: task.execution, output: '', progress: null, end: { result: null, error } };
   const report = { ...call, place: answer.place, waitMs: 0, runs: [...withoutOutput(call).runs, failed] };
   return withoutOversized(send, report, await send(report), bytesMax);
