@@ -66,6 +66,8 @@ export interface CloseOptions {
 
 /** How long a closing worker tries to hand its attempts back. If it cannot, they are lost when their leases expire. */
 const HAND_BACK_MS = 5_000;
+/** How much of that time an aborted handler has to save a checkpoint. */
+const INTERRUPT_MS = 1_000;
 
 export class Worker {
   readonly #port: WorkerPort;
@@ -160,6 +162,7 @@ export class Worker {
 
   #handBackRunning(): void {
     this.#closeTimers.push(this.#clock.after(HAND_BACK_MS, this.#giveUp));
+    this.#closeTimers.push(this.#clock.after(INTERRUPT_MS, () => this.#attempts.endInterruptions()));
     this.#attempts.handBackRunning();
   }
 

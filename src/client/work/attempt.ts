@@ -68,17 +68,21 @@ export class Attempt {
   /** Its end is decided, but `end` may still wait for its last save. */
   #isOver = false;
   #lastSaveMs = LAST_SAVE_MS;
+  /** The end that it gets whatever its handler does, while that may still save a checkpoint. */
+  #handBack: string | undefined;
+  readonly #canSave: boolean;
   readonly #onWarning: Warn | undefined;
   #printWarning: Warn | undefined;
   /** Created on first use, since it costs more than the rest of an attempt. */
   #controller: AbortController | undefined;
 
   constructor(
-    { execution, job, fence, again, lease_ms: leaseMs }: Task,
+    { execution, job, fence, again, lease_ms: leaseMs, enqueued_ms: enqueuedMs }: Task,
     onChange: (attempt: Attempt) => void,
     onWarning?: Warn,
     openCheckpoints?: OpenCheckpoints,
   ) {
+    this.#canSave = enqueuedMs !== undefined;
     this.#job = job;
     this.#fence = fence;
     this.#openCheckpoints = openCheckpoints;
@@ -103,12 +107,14 @@ export class Attempt {
     } catch (error) {
       // After a hand-back, the error is no news.
       if (this.#isOver) return;
-      end = this.#failureOf(error, (description) => {
-        if (this.#controller?.signal.aborted !== true)
-          onException?.(`attempt ${task.attempt} of run ${task.run} of ${task.job} failed: ${description}`);
-      });
+      end =
+        this.#handBack ??
+        this.#failureOf(error, (description) => {
+          if (this.#controller?.signal.aborted !== true)
+            onException?.(`attempt ${task.attempt} of run ${task.run} of ${task.job} failed: ${description}`);
+        });
     }
-    return this.#finish(end);
+    return this.#finish(this.#handBack ?? end);
   }
 
   update({ output = '', progress = null, end = null, checkpoint }: AttemptUpdate): void {
@@ -146,6 +152,20 @@ export class Attempt {
     this.abort();
     this.#isOver = true;
     void this.#checkpoints?.close(0);
+  }
+
+  /** Starts a shutdown's hand-back. If the handler watches its signal, waits for its end or for `endInterruption`. */
+  interrupt(): void {
+    const mayReact = this.#canSave && this.#controller !== undefined && this.onStop === undefined && !this.#isOver;
+    if (!mayReact) return this.handBack('shutdown');
+    this.#lastSaveMs = HAND_BACK_SAVE_MS;
+    this.#handBack = handBack('shutdown');
+    this.abort();
+  }
+
+  /** Ends the wait of `interrupt`. */
+  endInterruption(): void {
+    if (this.#handBack !== undefined && !this.#isOver) void this.#finish(this.#handBack);
   }
 
   handBack(why: HandBack): void {

@@ -116,7 +116,11 @@ export class Attempts {
   }
 
   handBackRunning(): void {
-    for (const attempt of this.#active.values()) attempt.handBack('shutdown');
+    for (const attempt of this.#active.values()) attempt.interrupt();
+  }
+
+  endInterruptions(): void {
+    for (const attempt of this.#active.values()) attempt.endInterruption();
   }
 
   /** For when the lease cannot be renewed any more. */

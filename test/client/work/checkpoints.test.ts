@@ -1,5 +1,6 @@
 /** When a worker writes its handlers' checkpoints, against a scripted server on a virtual clock. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../../src/api/workers/definitions.ts';
@@ -57,7 +58,18 @@ async function startAttempt(changes: Partial<Task> = { enqueued_ms: 1 }) {
       () => server.events.push(`saved ${value}`),
       (error: CodedError) => server.events.push(`failed ${value} ${error.reason ?? error.code}`),
     );
-  return { server, events: server.events, warnings, worker, advance, save: context.save, awaitSave, succeed, fail };
+  return {
+    server,
+    events: server.events,
+    warnings,
+    worker,
+    advance,
+    save: context.save,
+    awaitSave,
+    succeed,
+    fail,
+    context,
+  };
 }
 
 test('saves that nobody awaits are written once in five seconds, with the value as it was when it was saved', async () => {
@@ -147,6 +159,30 @@ test('the last save precedes a failure or a hand-back, and is dropped after a su
     [failing.events, leaving.events, succeeding.events],
     [['save 1 1', 'end down'], ['save 1 1', 'end shutdown'], ['end success']],
   );
+});
+
+test('a handler that saves when its signal is aborted for a hand-back has a second to do so', async () => {
+  const { events, advance, save, fail, worker, context } = await startAttempt();
+  const aborted = once(context.signal, 'abort');
+  void worker.close({ timeout: 0 });
+  await advance(500);
+  await aborted;
+
+  save(9);
+  fail(new Error('aborted'));
+  await advance(400);
+
+  assert.deepEqual(events, ['save 1 9', 'end shutdown']);
+});
+
+test('a handler that ignores its signal is handed back after that second', async () => {
+  const { events, advance, worker, context } = await startAttempt();
+  assert.equal(context.signal.aborted, false);
+
+  void worker.close({ timeout: 0 });
+  await advance(1_100);
+
+  assert.deepEqual(events, ['end shutdown']);
 });
 
 test('a save that comes after the hand-back is a warning', async () => {
