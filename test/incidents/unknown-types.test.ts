@@ -54,3 +54,17 @@ test('an unknown type in a paused queue is no problem', async () => {
 
   assert.deepEqual(await scene.shown(), []);
 });
+
+test('an unknown type is reported although its runs expire before they have waited a minute', async () => {
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
+  await scene.queue();
+  scene.worker('working', { types: { work: ['known'] } });
+
+  for (let step = 0; step < 18; step += 1) {
+    await scene.enqueue(1, { type: 'digest', start_within: '20s' });
+    await scene.pass(1 / 6);
+  }
+
+  assert.equal((await scene.problems())[0]?.cause, 'no connected worker takes the type digest');
+  assert.match(scene.texts('ops').join(), /digest/);
+});

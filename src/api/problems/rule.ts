@@ -34,12 +34,18 @@ export interface LongestRun {
 }
 
 /** What a job's rows show, whether or not it is a problem yet. */
+interface Backlog extends Symptom {
+  readonly run: string;
+  readonly types?: readonly WaitingType[];
+  readonly lastExpiredMs?: number | null;
+}
+
 export interface Symptoms {
   readonly quarantine?: Symptom | undefined;
   readonly source?: Symptom | undefined;
   /** Present while a run is being retried. For `excess`, see `FailureTrend`. */
   readonly attempts?: (Symptom & { readonly excess: number }) | undefined;
-  readonly backlog?: (Symptom & { readonly run: string; readonly types?: readonly WaitingType[] }) | undefined;
+  readonly backlog?: Backlog | undefined;
   readonly refusals?: (Symptom & { readonly lastMs: number; readonly isStillFull: boolean }) | undefined;
   readonly snoozes?: (Symptom & Pick<LongestRun, 'ownLimitMs'>) | undefined;
   readonly workflow?: Symptom | undefined;
@@ -171,18 +177,19 @@ function incompleteBackfill({ backfill }: Symptoms, nowMs: number): Symptom | un
   return { count: backfill.hashes.length + backfill.omitted, sinceMs: backfill.sinceMs };
 }
 
-function problemOfBacklog(
-  waiting: NonNullable<Symptoms['backlog']>,
-  circumstances: Circumstances,
-): Problem | undefined {
-  const { types = [], ...backlog } = waiting;
+function problemOfBacklog(waiting: Backlog, circumstances: Circumstances): Problem | undefined {
+  const { types = [], lastExpiredMs = null, ...backlog } = waiting;
   const { count, sinceMs, run } = backlog;
   const waitedMs = circumstances.nowMs - sinceMs;
-  if (waitedMs < UNATTENDED_MS || circumstances.isPaused) return undefined;
+  // Runs with a short `start_within` expire before they have waited long.
+  const isExpiring = lastExpiredMs !== null && circumstances.nowMs - lastExpiredMs < UNATTENDED_MS;
+  if ((waitedMs < UNATTENDED_MS && !isExpiring) || circumstances.isPaused) return undefined;
   const untakenTypes = circumstances.withoutWorker?.(types) ?? [];
   const [first] = untakenTypes;
-  if (first && circumstances.nowMs - first.sinceMs >= UNATTENDED_MS && circumstances.blocker(first.run) === 'executor')
+  const isOverdue = first !== undefined && (isExpiring || circumstances.nowMs - first.sinceMs >= UNATTENDED_MS);
+  if (isOverdue && circumstances.blocker(first.run) === 'executor')
     return { kind: 'unattended-backlog', count, sinceMs: first.sinceMs, run: first.run, untakenTypes };
+  if (waitedMs < UNATTENDED_MS) return undefined;
   const blocker = circumstances.blocker(run) ?? undefined;
   if (isHeldBy(blocker) || blocker === 'purged' || blocker === 'parents') return undefined;
   if (blocker === 'node' || blocker === 'executor')

@@ -61,6 +61,7 @@ export interface StatusRow extends ResultSummary {
   readonly droppedResults: number;
   /** The runs that passed their own `start_within`. From feature level 17. */
   readonly expiredRuns: number;
+  readonly lastExpiredMs: number | null;
   /** Stored payloads that the quota has evicted, by whether their last run had failed. */
   readonly evictedFailedPayloads: number;
   readonly evictedOtherPayloads: number;
@@ -292,6 +293,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   owedJoins: null,
   hasKeptPosition: false,
   expiredRuns: 0,
+  lastExpiredMs: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

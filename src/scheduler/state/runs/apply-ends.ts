@@ -107,7 +107,10 @@ export function endRun(
   const status = state.editStatus(uid, statusRow(state, uid));
   const { finishedNext: number, children } = status;
   status.finishedNext += 1;
-  if (reason === EXPIRED) status.expiredRuns += 1;
+  if (reason === EXPIRED) {
+    status.expiredRuns += 1;
+    status.lastExpiredMs = applying.loggedMs;
+  }
   const ended = markEnded(applying, children.length === 0 ? before : withWorkflow(applying, before), end, {
     reason,
     number,
