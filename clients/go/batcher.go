@@ -49,13 +49,18 @@ func firstBatch(items [][]byte) [][]byte {
 }
 
 type runOutcome struct {
-	ID      string `json:"id"`
-	Problem *Error `json:"problem"`
+	ID       string `json:"id"`
+	Repeated bool   `json:"repeated"`
+	Problem  *Error `json:"problem"`
 }
 
-func (o runOutcome) result() (string, error) {
+// result also sets the request's flag, so only the caller's goroutine may call it.
+func (o runOutcome) result(request *EnqueueRequest) (string, error) {
 	if o.Problem != nil {
 		return "", o.Problem
+	}
+	if request.Repeated != nil {
+		*request.Repeated = o.Repeated
 	}
 	return o.ID, nil
 }
@@ -92,28 +97,29 @@ var removedRun = regexp.MustCompile(`^run (\S+) was made, and is no longer kept`
 
 // enqueueAlone sends a run with the caller's idempotency key. The response to a list is stored with its refusals, so a
 // refused run could never succeed under the same key.
-func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id string) (string, error) {
+func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id string) (runOutcome, error) {
 	path, err := resourcePath("jobs", queue)
 	if err != nil {
-		return "", err
+		return runOutcome{}, err
 	}
 	reply, err := c.retry(ctx, request{method: http.MethodPost, path: path + "/run?wait=false", body: run, id: id})
 	var refusal *Error
 	if errors.As(err, &refusal) && refusal.Code == "not-found" {
 		if match := removedRun.FindStringSubmatch(refusal.Detail); match != nil {
-			return match[1], nil
+			return runOutcome{ID: match[1], Repeated: true}, nil
 		}
 	}
 	if err != nil {
-		return "", err
+		return runOutcome{}, err
 	}
 	var answer struct {
-		Run runOutcome `json:"run"`
+		Run      runOutcome `json:"run"`
+		Repeated bool       `json:"repeated"`
 	}
 	if err := reply.decode(&answer); err != nil {
-		return "", err
+		return runOutcome{}, err
 	}
-	return answer.Run.ID, nil
+	return runOutcome{ID: answer.Run.ID, Repeated: answer.Repeated}, nil
 }
 
 // batcher gathers the concurrent Enqueue calls for one queue. It has one request in flight, which keeps the calls in
@@ -135,13 +141,13 @@ type enqueueCall struct {
 	// Set while the call is part of a request. It cancels the request if no other caller is waiting for it.
 	abandon func()
 	done    chan struct{}
-	id      string
+	outcome runOutcome
 	err     error
 }
 
-func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte, newerOption string) (string, error) {
+func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte, newerOption string) (runOutcome, error) {
 	if err := ctx.Err(); err != nil {
-		return "", err
+		return runOutcome{}, err
 	}
 	call := &enqueueCall{ctx: ctx, run: run, newerOption: newerOption, queuedAt: time.Now(), done: make(chan struct{})}
 	c.mu.Lock()
@@ -156,7 +162,7 @@ func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte, n
 
 	select {
 	case <-call.done:
-		return call.id, call.err
+		return call.outcome, call.err
 	case <-ctx.Done():
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -166,9 +172,9 @@ func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte, n
 			b.waiting.Remove(call.element)
 		}
 		if call.refusal != nil {
-			return "", fmt.Errorf("%w; last error: %w", ctx.Err(), call.refusal)
+			return runOutcome{}, fmt.Errorf("%w; last error: %w", ctx.Err(), call.refusal)
 		}
-		return "", ctx.Err()
+		return runOutcome{}, ctx.Err()
 	}
 }
 
@@ -210,7 +216,9 @@ func (c *Client) sendBatches(queue string, b *batcher) {
 		var refused []*enqueueCall
 		for index, call := range calls {
 			if call.err = err; err == nil {
-				call.id, call.err = outcomes[index].result()
+				if call.outcome = outcomes[index]; call.outcome.Problem != nil {
+					call.err = call.outcome.Problem
+				}
 			}
 			if errors.Is(call.err, ErrOverloaded) && time.Since(call.queuedAt) <= c.retryFor {
 				refused = append(refused, call)

@@ -106,7 +106,7 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 	}
 	ids, failures := make([]string, len(runs)), make([]error, len(runs))
 	for index, outcome := range answer.Runs {
-		ids[index], failures[index] = outcome.result()
+		ids[index], failures[index] = outcome.result(requests[index])
 	}
 	if slices.Contains(ids, "") {
 		return ids, &EnqueueManyError{failures}

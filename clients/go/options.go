@@ -35,6 +35,7 @@ type EnqueueRequest struct {
 	Type        string
 	Retry       *RetryPolicy
 	StartWithin *time.Duration
+	Repeated    *bool
 }
 
 // runTerms are the fields of an EnqueueRequest that a schedule or a follow-up can have too, besides Type.
@@ -137,6 +138,12 @@ func Headers(values map[string]string) Option {
 // call is sent in a request of its own. [Queue.EnqueueMany] rejects this option.
 func RequestID(id string) Option {
 	return func(run *EnqueueRequest) { run.RequestID = id }
+}
+
+// Repeated stores in flag whether the returned ID is that of an existing run with the same [Key] or [RequestID]. The
+// flag is valid once the run has been accepted. Give each run its own flag, so do not make this a default of a [Type].
+func Repeated(flag *bool) Option {
+	return func(run *EnqueueRequest) { run.Repeated = flag }
 }
 
 // pointer copies its value, so that requests made with the same option share nothing.

@@ -84,13 +84,16 @@ func (q *Queue[P, R]) sendOne(ctx context.Context, request *EnqueueRequest) (str
 	if err != nil {
 		return "", err
 	}
+	var outcome runOutcome
 	if request.RequestID == "" {
-		return q.client.enqueueBatched(ctx, q.name, run, request.newerOption())
+		outcome, err = q.client.enqueueBatched(ctx, q.name, run, request.newerOption())
+	} else if err = q.client.requireLevel(ctx, request.newerOption()); err == nil {
+		outcome, err = q.client.enqueueAlone(ctx, q.name, run, request.RequestID)
 	}
-	if err := q.client.requireLevel(ctx, request.newerOption()); err != nil {
+	if err != nil {
 		return "", err
 	}
-	return q.client.enqueueAlone(ctx, q.name, run, request.RequestID)
+	return outcome.result(request)
 }
 
 // Item is one run for [Queue.EnqueueMany].
@@ -150,7 +153,7 @@ func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) 
 			continue
 		}
 		for _, outcome := range outcomes {
-			if ids[start], failures[start] = outcome.result(); errors.Is(failures[start], ErrOverloaded) {
+			if ids[start], failures[start] = outcome.result(requests[start]); errors.Is(failures[start], ErrOverloaded) {
 				// The next request would overtake this run.
 				err = failures[start]
 			}

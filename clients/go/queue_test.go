@@ -115,12 +115,14 @@ func TestACallWithARequestIDIsSentAlone(t *testing.T) {
 
 func TestARepeatedCallReturnsARunThatRetentionHasRemoved(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
-		done := enqueue(t.Context(), n, 1, RequestID("mine"))
+		var repeated bool
+		done := enqueue(t.Context(), n, 1, RequestID("mine"), Repeated(&repeated))
 
 		removed := object{"status": 404, "code": "not-found", "detail": "run r1 was made, and is no longer kept"}
 		n.expect("POST a/v1/jobs/q/run?wait=false").reply(404, removed)
 
 		equal(t, <-done, result[string]{"r1", nil})
+		equal(t, repeated, true)
 	})
 }
 

@@ -73,7 +73,8 @@ func (c *Cluster) endBatch(b *batch) {
 	if fields.Payload == nil {
 		fields.Payload = json.RawMessage("null")
 	}
-	c.add(b.then.Job, fields).follows = &b.EndedBatch
+	run, _ := c.add(b.then.Job, fields)
+	run.follows = &b.EndedBatch
 }
 
 func (c *Cluster) batchResults(request *http.Request) any {

@@ -222,6 +222,7 @@ func (c *Cluster) putJob(request *http.Request) any {
 
 func (c *Cluster) enqueueAlone(request *http.Request) any {
 	key := [2]string{request.PathValue("name"), request.Header.Get("Idempotency-Key")}
+	repeated := true
 	if c.byRequest[key] == nil {
 		var fields runFields
 		if err := json.NewDecoder(request.Body).Decode(&fields); err != nil {
@@ -230,9 +231,9 @@ func (c *Cluster) enqueueAlone(request *http.Request) any {
 		if problem := c.check(key[0], fields); problem != nil {
 			return problem
 		}
-		c.byRequest[key] = c.add(key[0], fields)
+		c.byRequest[key], repeated = c.add(key[0], fields)
 	}
-	return map[string]any{"run": map[string]any{"id": c.byRequest[key].ID}}
+	return map[string]any{"run": map[string]any{"id": c.byRequest[key].ID}, "repeated": repeated}
 }
 
 func (c *Cluster) enqueue(request *http.Request) any {
@@ -249,8 +250,8 @@ func (c *Cluster) addAll(queue string, runs []runFields) (outcomes []map[string]
 		if problem := c.check(queue, fields); problem != nil {
 			outcomes = append(outcomes, map[string]any{"problem": problem})
 		} else {
-			run := c.add(queue, fields)
-			outcomes, accepted = append(outcomes, map[string]any{"id": run.ID}), append(accepted, run)
+			run, repeated := c.add(queue, fields)
+			outcomes, accepted = append(outcomes, map[string]any{"id": run.ID, "repeated": repeated}), append(accepted, run)
 		}
 	}
 	return outcomes, accepted
@@ -284,7 +285,7 @@ func (c *Cluster) typeConflict(queue string, fields runFields) *carillon.Error {
 	return &carillon.Error{Status: http.StatusConflict, Code: "conflict", Detail: detail}
 }
 
-func (c *Cluster) add(queue string, fields runFields) *storedRun {
+func (c *Cluster) add(queue string, fields runFields) (run *storedRun, repeated bool) {
 	key := [2]string{queue, fields.Key}
 	if same := c.byKey[key]; same != nil {
 		switch fields.OnSameKey {
@@ -303,12 +304,12 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 			fields.Retry = cmp.Or(fields.Retry, same.fields.Retry)
 			fields.StartWithin = cmp.Or(fields.StartWithin, same.fields.StartWithin)
 			same.fields, same.Payload, same.Headers = fields, fields.Payload, fields.Headers
-			return same
+			return same, true
 		default:
-			return same
+			return same, true
 		}
 	}
-	run := &storedRun{fields: fields, finished: make(chan struct{})}
+	run = &storedRun{fields: fields, finished: make(chan struct{})}
 	run.ID, run.Job, run.Payload = fmt.Sprintf("run-%d", len(c.runs)+1), queue, fields.Payload
 	run.Headers, run.Type = fields.Headers, fields.Type
 	run.State, run.CreatedAt = carillon.StatePending, time.Now()
@@ -319,7 +320,7 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 	if fields.Key != "" {
 		c.byKey[key] = run
 	}
-	return run
+	return run, false
 }
 
 func (c *Cluster) withRun(handle func(*storedRun) any) func(*http.Request) any {

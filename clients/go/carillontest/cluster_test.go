@@ -69,6 +69,42 @@ func TestARepeatedRequestIDEnqueuesOnce(t *testing.T) {
 	equal(t, len(carillontest.Enqueued[string](t, cluster, "q")), 1)
 }
 
+func TestRepeatedReportsThatTheRunAlreadyExisted(t *testing.T) {
+	_, queue := open(t)
+	key := carillon.Key("k")
+	for _, c := range []struct {
+		options []carillon.Option
+		want    bool
+	}{
+		{[]carillon.Option{key}, false},
+		{[]carillon.Option{key}, true},
+		{[]carillon.Option{key, carillon.OnSameKey(carillon.Update)}, true},
+		{[]carillon.Option{key, carillon.OnSameKey(carillon.Replace)}, false},
+		{[]carillon.Option{key, carillon.RequestID("a")}, true},
+		{[]carillon.Option{carillon.RequestID("b")}, false},
+		{[]carillon.Option{carillon.RequestID("b")}, true},
+	} {
+		repeated := !c.want
+
+		_, err := queue.Enqueue(t.Context(), "", append(c.options, carillon.Repeated(&repeated))...)
+
+		equal(t, []any{repeated, err}, []any{c.want, nil})
+	}
+}
+
+func TestRepeatedIsSetForEachItem(t *testing.T) {
+	_, queue := open(t)
+	var flags [4]bool
+	item := func(key string, index int) carillon.Item[string] {
+		return carillon.Item[string]{Options: []carillon.Option{carillon.Key(key), carillon.Repeated(&flags[index])}}
+	}
+
+	queue.EnqueueMany(t.Context(), []carillon.Item[string]{item("a", 0), item("a", 1)})
+	queue.EnqueueManyThen(t.Context(), []carillon.Item[string]{item("b", 2), item("a", 3)}, carillon.FollowUp{Job: "q"})
+
+	equal(t, flags, [4]bool{false, true, false, true})
+}
+
 func TestJobsAreRecorded(t *testing.T) {
 	cluster, _ := open(t)
 
