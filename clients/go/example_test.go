@@ -147,7 +147,7 @@ func ExampleMiddleware() {
 		},
 		Handle: func(ctx context.Context, task *carillon.Task[json.RawMessage], next carillon.RawHandler) (any, error) {
 			result, err := next(ctx, task)
-			if err != nil && task.IsLastAttempt {
+			if task.IsFinal(ctx, err) {
 				fmt.Println("giving up for", task.Headers["tenant"], "after", err)
 			}
 			return result, err

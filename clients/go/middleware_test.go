@@ -100,3 +100,28 @@ func TestTheOutputHasEachCauseOfAnErrorOnce(t *testing.T) {
 	equal(t, end.Error, "payment failed payment failed")
 	equal(t, output, "payment failed\npayment failed\ncaused by: reading: EOF\n")
 }
+
+func TestIsFinalIsTrueOnlyIfTheErrorEndsTheRun(t *testing.T) {
+	for _, c := range []struct {
+		err, cause  error
+		early, last bool
+	}{
+		{nil, nil, false, false},
+		{io.EOF, nil, false, true},
+		{RetryAfter(1, io.EOF), nil, false, true},
+		{fmt.Errorf("sending: %w", Permanent(io.EOF)), nil, true, true},
+		{Permanent(Snooze(1)), nil, false, false},
+		{io.EOF, context.DeadlineExceeded, false, true},
+		{io.EOF, ErrShutdown, false, false},
+		{io.EOF, ErrLeaseExpired, false, false},
+	} {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		defer cancel(nil)
+		if c.cause != nil {
+			cancel(c.cause)
+		}
+		early, last := &Task[int]{}, &Task[int]{IsLastAttempt: true}
+
+		equal(t, []any{c, early.IsFinal(ctx, c.err), last.IsFinal(ctx, c.err)}, []any{c, c.early, c.last})
+	}
+}

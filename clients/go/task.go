@@ -119,6 +119,16 @@ type EndedBatch struct {
 	Refused int `json:"refused"`
 }
 
+// IsFinal reports whether a handler's error fails the run for good: it is [Permanent], or this is the last attempt. It is
+// false for nil, a [Snooze] and an attempt that the worker hands back. Pass the context of the handler or middleware.
+func (t *Task[P]) IsFinal(ctx context.Context, err error) bool {
+	cause := context.Cause(ctx)
+	if err == nil || errors.As(err, new(*SnoozeError)) || errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseExpired) {
+		return false
+	}
+	return t.IsLastAttempt || errors.As(err, new(*PermanentError))
+}
+
 // LoadCheckpoint decodes Checkpoint into the value that target points to. Without a checkpoint it changes nothing.
 func (t *Task[P]) LoadCheckpoint(target any) error {
 	if t.Checkpoint == nil {

@@ -28,6 +28,7 @@ import { timeoutMsOf } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { RunFailedError } from './run-failed-error.ts';
 import { runType } from './typed-queue.ts';
+import { isFinalFailure } from './work/final-failure.ts';
 
 export type { Member } from '../api/cluster/schemas.ts';
 export type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/failures/schemas.ts';
@@ -64,7 +65,16 @@ export type { Handler, HandlerContext, PendingSave, Work, WorkContext } from './
 export type { QueueHandler } from './work/pool.ts';
 export type { CloseOptions, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failed request; its `code` identifies the failure. */
-export { CodedError, type Connection, NonRetryableError, openTelemetry, RefusedRunsError, RunFailedError, runType };
+export {
+  CodedError,
+  type Connection,
+  isFinalFailure,
+  NonRetryableError,
+  openTelemetry,
+  RefusedRunsError,
+  RunFailedError,
+  runType,
+};
 
 /**
  * Connects to `url`: http://host:8080, https://… or nats://host:4222. Given several addresses, as an array or separated

@@ -48,3 +48,37 @@ test('a hung Python handler is dead before its retry or the next run of its conc
   const attempts = ['False', 'True'].map((isLast) => ['timed-out', `last attempt: ${isLast}\n${killed}`]);
   assert.deepEqual(JSON.parse(out), ['alone', 0, attempts]);
 });
+
+const HANDED_BACK = `
+import subprocess, sys
+import carillon
+
+def handle(_payload, context):
+    try:
+        print(context.is_final(OSError()), flush=True)
+        context.sleep("1h")
+    finally:
+        print(context.is_final(OSError()), flush=True)
+
+client = carillon.Client()
+handler = client.get_queue("last").handler(handle)
+
+if __name__ == "__main__":
+    client.queue("last", retries=0).enqueue(1)
+    command = [sys.executable, "-m", "carillon", "worker", "app:handler", "--processes", "1", "--shutdown-timeout", "1ms"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as worker:
+        before = worker.stdout.readline()
+        worker.terminate()
+        print(before + worker.stdout.read())
+`;
+
+test('in a child process, no error is final once the attempt is handed back', async (t) => {
+  const [node, cwd] = await Promise.all([startDevNode(), temporaryDirectory()]);
+  t.after(() => node.stop());
+  await writeFile(join(cwd, 'app.py'), HANDED_BACK);
+  const environment = { CARILLON_URL: node.url, PYTHONPATH: join(projectRoot(), 'clients/python/src') };
+
+  const { out } = await runProgram(['python3', 'app.py'], { cwd, environment });
+
+  assert.equal(out.trim(), 'True\nFalse');
+});

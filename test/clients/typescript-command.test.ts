@@ -232,6 +232,24 @@ describe('workers in processes', { concurrency: 4 }, () => {
     assert.deepEqual([await outcomesOf(quick), await outcomesOf(frozen)], [['succeeded'], ['cancelled', 'succeeded']]);
   });
 
+  test('in a child process, no error is final once the attempt is handed back', async () => {
+    const { start, child, ended } = await setup('final', {
+      flags: ['--processes=1', '--shutdown-timeout=1ms'],
+      options: { retries: 0 },
+      fields: `middleware: [{ async handle(run, next) {
+        const { isFinalFailure } = await import('@carillon/client');
+        const print = (error) => console.log('final:', isFinalFailure(error, run));
+        print(new Error('no'));
+        await next().catch(print);
+      } }]`,
+    });
+    await start('wait');
+
+    child.kill('SIGTERM');
+
+    assert.deepEqual((await ended).output.match(/final: (true|false)/g), ['final: true', 'final: false']);
+  });
+
   test('a killed supervisor leaves no process behind, not even a frozen one', async () => {
     const { start, child } = await setup('orphans', { fields: 'slots: 2' });
     const [frozen, idle] = [await start('freeze'), await start('')];

@@ -91,3 +91,21 @@ class HandlerMiddlewareTest(unittest.TestCase):
         found = [(one.timeout, one.retries, one.is_last_attempt, one.traceparent) for one in contexts]
         self.assertEqual(found, [(None, None, False, "caller"), (timedelta(seconds=1.5), 3, True, "server")])
         self.assertTrue(run_handler(lambda _, context: context.is_last_attempt, None, is_last_attempt=True).result)
+
+    def test_an_error_is_final_if_it_rules_out_a_retry_or_the_attempt_is_the_last(self):
+        errors = (OSError(), carillon.Fail("no", retry=5), carillon.Fail("no", retry=False), carillon.Snooze(5))
+
+        for is_last, expected in ((False, [False, False, True, False]), (True, [True, True, True, False])):
+            context = carillon.Context(task("a", last_attempt=is_last))
+
+            self.assertEqual([context.is_final(error) for error in errors], expected)
+
+    def test_an_exception_that_retry_on_excludes_is_final(self):
+        cluster = FakeCluster()
+        queue = cluster.client().get_queue("mail")
+
+        @queue.type("send", retry_on=OSError)
+        def send(_payload: dict, context: carillon.Context) -> list[bool]:
+            return [context.is_final(OSError()), context.is_final(KeyError())]
+
+        self.assertEqual(run_handler(send, {}).result, [False, True])

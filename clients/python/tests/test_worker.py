@@ -96,6 +96,22 @@ class WorkerTest(ServerTest):
 
         self.assertEqual(end["hand_back"], "lease-expired")
 
+    def test_an_error_after_a_stop_can_be_final_but_not_after_a_hand_back(self):
+        started, release = queue.Queue(), threading.Event()
+        self.addCleanup(release.set)
+        worker = self.work(lambda _, context: started.put(context) or release.wait())
+        stream = self.server.take_stream()
+        stream.write_line(start=[task("a", last_attempt=True)])
+        context = started.get(timeout=PATIENCE)
+
+        stream.write_line(stop=["a"])
+        self.assertRaises(carillon.Cancelled, context.sleep, PATIENCE)
+        self.assertTrue(context.is_final(OSError()))
+        with mock.patch("carillon._session.HAND_BACK_SECONDS", 0):
+            self.call(worker.close, 0)()
+
+        self.assertFalse(context.is_final(OSError()))
+
     def test_a_result_is_resent_after_any_kind_of_disconnect(self):
         self.work(echo)
         stream = self.server.take_stream()

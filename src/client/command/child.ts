@@ -87,7 +87,7 @@ class Child {
         return void attempt.run(this.#worker.work, message.task, this.#onException);
       }
       case 'abort':
-        return this.#running.get(message.execution)?.abort();
+        return this.#running.get(message.execution)?.abort(message.isHandedBack);
       case 'flushed':
         return this.#checkpoints.onFlushed(message);
       case 'exit':

@@ -137,7 +137,7 @@ export class HandlerProcess {
     if (why === 'lease-expired') return this.kill('a lease has expired', true);
     const kill = (): void => this.kill('a handler did not stop in time', true);
     running.killTimers.push(clock.after(why === 'stop' ? graceMs : SHORT_GRACE_MS, kill));
-    this.#send({ carillon: 'abort', execution });
+    this.#send({ carillon: 'abort', execution, isHandedBack: why !== 'stop' });
   }
 
   #tick(): void {

@@ -10,7 +10,7 @@ export const PULSE_MS = 500;
 
 export type ToChild =
   | { readonly carillon: 'start'; readonly task: Task }
-  | { readonly carillon: 'abort'; readonly execution: string }
+  | { readonly carillon: 'abort'; readonly execution: string; readonly isHandedBack: boolean }
   /** The response to `flush`. */
   | {
       readonly carillon: 'flushed';

@@ -16,6 +16,7 @@ import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { oncePerKind, type Warn, type Warning, warnOfLostContent, warnOfProgress } from '../warnings.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { describeError } from './describe-error.ts';
+import { HANDED_BACK } from './final-failure.ts';
 import type { Handler, HandlerContext } from './handler.ts';
 import type { Task } from './port.ts';
 
@@ -134,22 +135,23 @@ export class Attempt {
   }
 
   /** Does nothing once it has ended. */
-  abort(): void {
+  abort(isHandedBack = false): void {
     if (this.#isOver) return;
+    if (isHandedBack) Object.defineProperty(this.#control().signal, HANDED_BACK, { value: true });
     if (this.onStop === undefined) this.#control().abort();
     else this.onStop(this.hasExpired ? 'lease-expired' : 'stop');
   }
 
   expire(): void {
     this.hasExpired = true;
-    this.abort();
+    this.abort(true);
     // A handler that awaits a save must not wait for the cluster to return.
     void this.#checkpoints?.close(HAND_BACK_SAVE_MS);
   }
 
   /** For when its worker has ended, so that nothing more is reported. */
   abandon(): void {
-    this.abort();
+    this.abort(true);
     this.#isOver = true;
     void this.#checkpoints?.close(0);
   }
@@ -172,7 +174,7 @@ export class Attempt {
     this.#lastSaveMs = HAND_BACK_SAVE_MS;
     if (this.#isOver) return void this.#checkpoints?.close(HAND_BACK_SAVE_MS);
     if (this.onStop !== undefined) return this.onStop(why);
-    this.abort();
+    this.abort(true);
     void this.#finish(handBack(why));
   }
 

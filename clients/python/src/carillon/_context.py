@@ -14,7 +14,7 @@ from datetime import date, datetime, timedelta, timezone
 from typing import Any, NamedTuple, Protocol
 
 from ._codec import dumps, parse_datetime
-from ._errors import Cancelled, CarillonError
+from ._errors import Cancelled, CarillonError, Fail, Snooze
 from ._level import upgrade_error
 from ._options import Duration, to_seconds
 from ._warnings import warn_once
@@ -24,6 +24,8 @@ OUTPUT_CHARACTERS_MAX = 256_000
 DROPPED_OUTPUT_MARK = "carillon: earlier output was dropped\n"
 _PROGRESS_CHARACTERS_MAX = 200
 _CHECKPOINT_BYTES_MAX = 16_384
+
+_Exceptions = tuple[type[BaseException], ...]
 
 current_context: ContextVar[Context | None] = ContextVar("carillon_context", default=None)
 
@@ -188,6 +190,8 @@ class Context:
         # Older servers announce no limit.
         self._result_bytes_max: int = task.get("max_result_bytes", 64 * 1024)
         self._cancelled = threading.Event()
+        self._is_handed_back = False
+        self._retry_on: _Exceptions = (BaseException,)
         self._lock = threading.RLock()
         self._output = ""
         self._progress: Progress | None = None
@@ -196,6 +200,21 @@ class Context:
     def cancelled(self) -> bool:
         """Whether the attempt must stop: it was cancelled, timed out, lost its lease, or was handed back."""
         return self._cancelled.is_set()
+
+    def is_final(self, error: BaseException) -> bool:
+        """Whether `error` fails the run for good, because it rules out a retry or this is the last attempt.
+
+        False for `Snooze`, for `Cancelled`, and if the worker hands the attempt back.
+        """
+        if self._is_handed_back or isinstance(error, Snooze | Cancelled):
+            return False
+        if isinstance(error, Fail):
+            return self.is_last_attempt or error.retry is False
+        return self.is_last_attempt or not self._allows_retry(error)
+
+    def _allows_retry(self, error: BaseException) -> bool:
+        # The exception may be the handler's reaction to a shutdown or a timeout.
+        return self.cancelled or isinstance(error, self._retry_on)
 
     def raise_if_cancelled(self) -> None:
         if self.cancelled:

@@ -68,6 +68,7 @@ UNKNOWN_TYPE = Handler(_fail_unknown_type, Any)
 
 def call_handler(handler: Handler, context: Context) -> End:
     hooks, handler = handler.hooks, handler.select(context)
+    context._retry_on = handler.retry_on
 
     def call() -> Any:
         result = handler.function(convert(context.payload, handler.payload_type, "payload"), context)
@@ -81,13 +82,14 @@ def call_handler(handler: Handler, context: Context) -> End:
         context.raise_if_cancelled()
         return _success(call_through(hooks, context, call), handler.result_type, context)
     except BaseException as error:
-        return failure(error, context, isinstance(error, handler.retry_on))
+        return failure(error, context)
     finally:
         current_context.reset(token)
 
 
 async def await_handler(handler: Handler, context: Context) -> End:
     hooks, handler = handler.hooks, handler.select(context)
+    context._retry_on = handler.retry_on
 
     async def call() -> Any:
         result = handler.function(convert(context.payload, handler.payload_type, "payload"), context)
@@ -103,7 +105,7 @@ async def await_handler(handler: Handler, context: Context) -> End:
             raise TypeError("a middleware returned a coroutine: await call_next()")
         return _success(result, handler.result_type, context)
     except BaseException as error:
-        return failure(error, context, isinstance(error, handler.retry_on))
+        return failure(error, context)
     finally:
         current_context.reset(token)
 
@@ -141,7 +143,7 @@ def check_result(data: bytes, bytes_max: int) -> None:
                 raise ValueError(f"it is nested more than {_RESULT_DEPTH_MAX} levels deep")
 
 
-def failure(error: BaseException, context: Context, is_retried: bool = True) -> End:
+def failure(error: BaseException, context: Context) -> End:
     try:
         if isinstance(error, Snooze):
             _check_delay("snooze", error._hint, context)
@@ -162,8 +164,7 @@ def failure(error: BaseException, context: Context, is_retried: bool = True) -> 
             error=error,
         )
         reason = _reason(f"{type(error).__name__}: {error}").removesuffix(":")
-        # The exception may be the handler's reaction to a shutdown or a timeout.
-        return End(error=reason, retry=None if is_retried or context.cancelled else False, exception=error)
+        return End(error=reason, retry=None if context._allows_retry(error) else False, exception=error)
     except BaseException:
         # The exception's own `__str__` can raise.
         return End(error=type(error).__name__, exception=error)

@@ -145,6 +145,7 @@ class Session:
             self._timer.cancel()
             self._timer = None
         for context in self._contexts.values():
+            context._is_handed_back = True
             self._launcher.cancel(context, _SHUTDOWN_GRACE_SECONDS)
         self._launcher.close()
         for writer in self._writers.copy().values():
@@ -230,8 +231,10 @@ class Session:
                 self._leave(0)
 
     def _cancel(self, executions: list[str], grace_seconds: float | None = None) -> None:
+        """Only a hand-back has its own `grace_seconds`."""
         for execution in executions:
             if execution in self._contexts:
+                self._contexts[execution]._is_handed_back |= grace_seconds is not None
                 self._launcher.cancel(self._contexts[execution], grace_seconds)
 
     def _on_end(self, context: Context, end: End) -> None:

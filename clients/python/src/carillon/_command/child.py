@@ -114,7 +114,8 @@ class _Parent:
                     case ["start", task]:
                         context = _ForwardingContext(task, self)
                         launcher.start(context, self._on_end)
-                    case ["cancel"]:
+                    case ["cancel", is_handed_back]:
+                        context._is_handed_back = is_handed_back
                         launcher.cancel(context)
                     case ["confirmed", number]:
                         settle(self._confirmations.pop(number))

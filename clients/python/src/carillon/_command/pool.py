@@ -118,7 +118,7 @@ class ProcessPool:
         attempt.child.process.kill_within(grace_seconds)
         if not context.cancelled:
             context._cancelled.set()
-            attempt.child.process.send("cancel")
+            attempt.child.process.send("cancel", context._is_handed_back)
 
     def close(self) -> None:
         self._closed.set()

@@ -25,7 +25,7 @@ from django.utils.module_loading import import_string
 from .._backend import quote_name
 from .._codec import dumps
 from .._context import Context
-from .._errors import Cancelled, CarillonError, Fail, Snooze
+from .._errors import CarillonError, Fail
 from .._handler import check_result
 from .._options import RunOptions
 from .._queue_handler import QueueHandler
@@ -124,7 +124,7 @@ class CarillonBackend(BaseTaskBackend):
             first = [TaskContext(task_result=result)] if task.takes_context else []
             value = task.call(*first, *result.args, **result.kwargs)
         except BaseException as error:
-            if _is_final(error, context):
+            if context.is_final(error):
                 self._fail(result, error)
             raise
         try:
@@ -170,9 +170,3 @@ def _run_priority(priority: int) -> int:
 
 def _is_task_payload(payload: object) -> bool:
     return isinstance(payload, dict) and isinstance(payload.get("task"), str)
-
-
-def _is_final(error: BaseException, context: Context) -> bool:
-    if isinstance(error, Snooze | Cancelled):
-        return False
-    return bool(context.is_last_attempt) or (isinstance(error, Fail) and error.retry is False)
