@@ -56,9 +56,16 @@ const RUN_ROLES: Readonly<Partial<Record<JobProblem['kind'], 'single' | 'example
   'snoozed-runs': 'example',
 };
 
-function withRunType(reader: DiskReader, { kind, count, run }: JobProblem, description: Description): Description {
+/** `source` is the run whose error it gives, so that this need not be read again. */
+type Sourced = Description & { readonly source?: RunRow };
+
+function withRunType(
+  reader: DiskReader,
+  { kind, count, run }: JobProblem,
+  { source, ...description }: Sourced,
+): Description {
   const id = RUN_ROLES[kind] && (description.run ?? run);
-  const type = id === undefined ? undefined : findRun(reader, id)?.options?.type;
+  const type = id && (source?.id === id ? source : findRun(reader, id))?.options?.type;
   if (type === undefined) return description;
   const isExample = RUN_ROLES[kind] === 'example' && count > 1;
   return { ...description, summary: `${description.summary} (${isExample ? 'such as ' : ''}type ${type})` };
@@ -69,7 +76,7 @@ async function describeKind(
   explainer: RunExplainer,
   problem: JobProblem,
   scope: JobScope,
-): Promise<Description> {
+): Promise<Sourced> {
   const { kind, count, job } = problem;
   const status = findStatus(reader, job.uid) ?? NEW_STATUS;
   const run = problem.run === undefined ? undefined : findRun(reader, problem.run);
@@ -199,10 +206,10 @@ function beforeRetry(reader: DiskReader, run: RunRow): RunRow {
   return run;
 }
 
-function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description, 'cause' | 'group' | 'errorId'> {
+function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Sourced, 'cause' | 'group' | 'errorId' | 'source'> {
   if (run === undefined) return { cause: '' };
   const { error, group, errorId } = errorGroupOf(reader, run);
-  return { cause: withRedirect(reader, error, run.id), group, errorId };
+  return { cause: withRedirect(reader, error, run.id), group, errorId, source: run };
 }
 
 /** Omits the holders of a limit: they change constantly, and may belong to another team. */

@@ -23,8 +23,8 @@ const ID_LENGTH = 8;
 type Source = Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>;
 
 export function causeOfFailure(source: Source, run: RunRow, readsTraces = true): FailureCause {
-  const readsLogs = isEnabled(source, 'structured-errors');
-  const skipsWarnings = isEnabled(source, 'run-policies');
+  const isEnabled = featuresOf(source);
+  const [readsLogs, skipsWarnings] = [isEnabled('structured-errors'), isEnabled('run-policies')];
   return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs, skipsWarnings });
 }
 
@@ -40,7 +40,7 @@ export interface GroupedError {
 /** The error of a run's last attempt, and the group to which that error belongs. */
 export function errorGroupOf(source: Source, run: RunRow): GroupedError {
   const cause = causeOfFailure(source, run);
-  const pattern = causePattern(cause, isEnabled(source, 'new-errors'));
+  const pattern = causePattern(cause, featuresOf(source)('new-errors'));
   const [errorId, type] = [groupIdOf(pattern), run.options?.type];
   return { group: type === undefined ? errorId : groupIdOf(pattern, type), errorId, pattern, error: cause.error };
 }
@@ -59,9 +59,9 @@ export function groupOfAttempt(state: State, run: RunRow, attempt: ExecutionRow)
   return groupIdOf(causePattern(cause, true));
 }
 
-function isEnabled(source: Source, feature: Feature): boolean {
+function featuresOf(source: Source): (feature: Feature) => boolean {
   const meta = source.meta ?? source.get(keys.meta);
-  return meta !== undefined && hasFeature({ meta }, feature);
+  return (feature) => meta !== undefined && hasFeature({ meta }, feature);
 }
 
 /** Counts a failed run in its group, and returns the group's id. */

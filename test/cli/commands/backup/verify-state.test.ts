@@ -48,7 +48,7 @@ test('a missing payload makes `backup show --verify` exit with 1, also with --js
 
   const [plain, text, json] = [await show(), await show('--verify'), await show('--verify', '--json')];
 
-  const violations = [{ key: keys.payloads(uid), problem: `refers to the missing row ${lost}` }];
+  const violations = [{ key: keys.pinnedPayload(uid, 'used'), problem: `refers to the missing row ${lost}` }];
   assert.deepEqual([plain.code, text.code, json.code], [0, 1, 1]);
   assert.ok(text.out.endsWith(`${lost}\n\nthe state is inconsistent: 1 violation\n`), text.out);
   assert.deepEqual(JSON.parse(json.out).verification, { checked: true, violation_count: 1, violations });
