@@ -105,7 +105,7 @@ test('a lost agent does not explain the errors after its return', async () => {
 
 test('HTTP jobs share an error only if they call the same host', () => {
   const keyOf = (httpHost: string) =>
-    sharedCauseOf({ kind: 'failed-run', cause: 'status 500', group: 'g', job: { httpHost } });
+    sharedCauseOf({ kind: 'failed-run', cause: 'status 500', errorId: 'g', job: { httpHost } });
 
   assert.deepEqual(['shop', 'bank:8443'].map(keyOf), ['error g shop', 'error g bank:8443']);
 });
