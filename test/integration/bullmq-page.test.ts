@@ -1,4 +1,4 @@
-/** Runs the example and every call in the table of the BullMQ migration guide. */
+/** Runs the example and the other equivalents of the BullMQ migration guide. `test/migration` runs its compared rows. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,9 +16,11 @@ const node = await startDevNode({});
 
 test('the example and the API calls in the guide for BullMQ users work', { timeout: 120_000 }, async () => {
   const [, example = ''] = /^```ts\nimport \{ connect \} from '@carillon\/client';\n([\s\S]*?)^```/m.exec(PAGE) ?? [];
-  const calls = [...PAGE.matchAll(/`(\(?(?:await )?(?:carillon|queue)\.(?!events|retryJobs)[^`]*)`/g)].map(
-    ([, call = '']) => call,
-  );
+  const calls = [
+    ...PAGE.slice(PAGE.indexOf('### Other equivalents')).matchAll(
+      /`(\(?(?:await )?(?:carillon|queue)\.(?!events)[^`]*)`/g,
+    ),
+  ].map(([, call = '']) => call);
   assert.ok(calls.length >= 9, calls.join('\n'));
 
   const program = example.replace(DOCUMENTED_URL, node.url).replace(TYPE_ARGUMENTS, '');
@@ -39,8 +41,9 @@ test("the guide's equivalent of jobId deduplicates, and accepts the key again af
   const carillon = await connect(node.url);
   context.after(() => carillon.close());
   const queue = await carillon.queue('unique');
-  const [, call] = /^\| deduplication .*?`(queue\.[^`]*)`/m.exec(PAGE) ?? [];
-  const enqueue = () => new AsyncFunction('queue', `return ${call}`)(queue) as ReturnType<Queue['enqueue']>;
+  const [, options] = /^\| a job ID \|[^|]*\| `([^`]*)`/m.exec(PAGE) ?? [];
+  const enqueue = () =>
+    new AsyncFunction('queue', `return queue.enqueue(1, ${options})`)(queue) as ReturnType<Queue['enqueue']>;
   const first = await enqueue();
   assert.equal(await enqueue(), first);
 
