@@ -56,9 +56,13 @@ export class FollowUpChecks {
       () => `the follow-up of ${id} starts before its runs have ended`,
     );
     const { terms = {} } = state.get(keys.batchPart(id, 0)) ?? {};
-    const { priority = run.priority, concurrencyKey } = terms;
+    // Without a concurrency key, a run of a job with `queue-all` is in the job-wide queue, whose key is empty.
+    const { priority = run.priority, concurrencyKey = '' } = terms;
     check(
-      isDeepStrictEqual([run.options, run.priority, run.line], [runOptionsOf(terms).options, priority, concurrencyKey]),
+      isDeepStrictEqual(
+        [run.options, run.priority, run.line ?? ''],
+        [runOptionsOf(terms).options, priority, concurrencyKey],
+      ),
       () => `the follow-up of ${id} has the wrong options`,
     );
     check(
