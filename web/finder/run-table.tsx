@@ -120,7 +120,9 @@ function Row({ run, precision }: RowProps) {
         </Link>
       </td>
       <td className="key">
-        <Link href={`/jobs/${encodeSegment(run.job)}`}>{displayNameOf(run.job)}</Link> <RunType type={run.type} />
+        <Link href={`/jobs/${encodeSegment(run.job)}`}>{displayNameOf(run.job)}</Link>
+        {run.type !== undefined && ' '}
+        <RunType type={run.type} />
       </td>
       <td>
         <RunStatus run={run} text={phaseText(run)} />
