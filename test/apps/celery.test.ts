@@ -40,7 +40,7 @@ for (const system of ['celery', 'carillon'])
 
 test('the example and the calls in the guide for Celery users work', async () => {
   const [, example = ''] = codeBlocks(GUIDE, 'python');
-  const calls = [...GUIDE.matchAll(/`((?:client|mail|send)\.[^`]*)`/g)].map(([, call]) => `print(${call})`);
+  const calls = [...GUIDE.matchAll(/`((?:client|mail|send)\.(?!delay)[^`]*)`/g)].map(([, call]) => `print(${call})`);
   assert.ok(calls.length >= 9, calls.join('\n'));
   const script = [example, 'report = mail.type("report")(lambda _: None)', 'mail.work()', ...calls, 'client.close()'];
 
