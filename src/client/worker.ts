@@ -66,8 +66,8 @@ export interface CloseOptions {
 
 /** How long a closing worker tries to hand its attempts back. If it cannot, they are lost when their leases expire. */
 const HAND_BACK_MS = 5_000;
-/** How much of that time an aborted handler has to save a checkpoint. */
-const INTERRUPT_MS = 1_000;
+/** How much of that time an aborted handler has to call `save`. The write itself may take longer. */
+const INTERRUPT_MS = 100;
 
 export class Worker {
   readonly #port: WorkerPort;

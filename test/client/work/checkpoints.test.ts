@@ -161,11 +161,11 @@ test('the last save precedes a failure or a hand-back, and is dropped after a su
   );
 });
 
-test('a handler that saves when its signal is aborted for a hand-back has a second to do so', async () => {
+test('a handler that saves when its signal is aborted for a hand-back has time to do so', async () => {
   const { events, advance, save, fail, worker, context } = await startAttempt();
   const aborted = once(context.signal, 'abort');
   void worker.close({ timeout: 0 });
-  await advance(500);
+  await advance(50);
   await aborted;
 
   save(9);
@@ -175,12 +175,12 @@ test('a handler that saves when its signal is aborted for a hand-back has a seco
   assert.deepEqual(events, ['save 1 9', 'end shutdown']);
 });
 
-test('a handler that ignores its signal is handed back after that second', async () => {
+test('a handler that ignores its signal is handed back after a short wait', async () => {
   const { events, advance, worker, context } = await startAttempt();
   assert.equal(context.signal.aborted, false);
 
   void worker.close({ timeout: 0 });
-  await advance(1_100);
+  await advance(350);
 
   assert.deepEqual(events, ['end shutdown']);
 });
