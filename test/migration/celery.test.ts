@@ -117,9 +117,9 @@ await testGuide(
     'more retries than the default': {
       async run(side, isCarillon) {
         await side.open(side.code[0]);
-        return (await attemptsOf(side, [...Array(12).fill(RETRY[Number(isCarillon)]), ''])).state;
+        return attemptsOf(side, [...Array(12).fill(RETRY[Number(isCarillon)]), 'boom()', '']);
       },
-      expected: 'succeeded',
+      expected: { state: 'failed', attempts: 13, waits: Array(12).fill(60) },
     },
     'fail without a retry': {
       async run(side, isCarillon) {
