@@ -167,7 +167,7 @@ export function saveCheckpoint(task: Task, value: unknown, open: () => Checkpoin
   warnOfLostContent(value, json, 'checkpoint', warn);
   const checkpoints = open();
   checkpoints.stage(json);
-  // No promise exists until somebody waits, so none can be rejected unhandled.
+  // Create the promise only when the caller awaits it, to avoid an unhandled rejection.
   let flushed: Promise<void> | undefined;
   const flush = (): Promise<void> => {
     flushed ??= checkpoints.flush();

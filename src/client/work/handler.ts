@@ -17,7 +17,7 @@ export type Handler<Payload = unknown, Result = unknown, Checkpoint = Undeclared
 
 /** Annotate a handler's context with this to declare the type of its checkpoint. */
 export interface HandlerContext<Checkpoint = Undeclared> extends Omit<WorkContext, 'checkpoint' | 'save'> {
-  /** What an earlier attempt of the run saved last. */
+  /** The latest checkpoint from an earlier attempt of the run. */
   readonly checkpoint?: Checkpoint;
   /** Saves up to 16 KiB of JSON for the run's next attempt. Null deletes the checkpoint. */
   readonly save: (checkpoint: Checkpoint | null) => PendingSave;

@@ -56,7 +56,7 @@ export interface WorkerRun {
   /** Output since the last request. */
   readonly output: string;
   readonly progress: WorkProgress | null;
-  /** What the server has shortened or ignored in this report. Each goes into the output once. */
+  /** Warnings about shortened or ignored parts of this report. Each is written to the output once. */
   readonly warnings?: readonly string[];
   /** Null while running. */
   readonly end: WorkerEnd | null;

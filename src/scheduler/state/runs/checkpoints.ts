@@ -16,7 +16,7 @@ import { checkpointOf, findAttempt, findRun } from '../model/run-lookup.ts';
 import type { Run, RunRow } from '../model/run-row.ts';
 import { isOnWorker } from './redelivery.ts';
 
-/** What copying or deleting a checkpoint takes of an entry's budget, in ordinary rows. */
+/** The cost of copying or deleting a checkpoint, in ordinary rows of an entry's budget. */
 const ROWS_PER_CHECKPOINT = 40;
 const SAVED: Applied = { result: { type: 'noted' }, answer: { type: 'noted' } };
 
