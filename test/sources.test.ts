@@ -16,6 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['scheduler', 'executors'],
   ['dispatcher', 'calls', 'backup'],
   ['api'],
+  ['monitoring', 'streams'],
   ['client', 'node', 'format-1'],
   ['startup'],
   ['cli'],

@@ -151,7 +151,7 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
   phases.starting('its code to load');
   const service = door === null ? null : await startNatsApi(options, context, door);
   if (service === null) metrics.gauge('carillon_nats_connected', 0, { connection: 'api' });
-  const { JobStreams } = await import('../api/streams/nats-streams.ts');
+  const { JobStreams } = await import('../streams/nats-streams.ts');
   const { cluster, nodeName } = settings;
   const streams = new JobStreams({
     context,

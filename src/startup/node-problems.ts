@@ -2,12 +2,12 @@
 
 import { levelIssues } from '../api/cluster/level-issues.ts';
 import { clusterStatus } from '../api/cluster/membership-handlers.ts';
-import { countToldIncidents } from '../api/incidents/incident-reporter.ts';
-import { startHeartbeat } from '../api/notifications/heartbeat.ts';
-import type { BriefReport } from '../api/problems/find-problems.ts';
-import { ProblemWatch, type ProblemWatchOptions } from '../api/problems/problem-watch.ts';
-import { QuorumWatch, type QuorumWatchOptions } from '../api/problems/quorum-watch.ts';
-import { startWatches } from '../api/problems/start-watches.ts';
+import { countToldIncidents } from '../monitoring/incidents/incident-reporter.ts';
+import { startHeartbeat } from '../monitoring/heartbeat.ts';
+import type { BriefReport } from '../monitoring/problems/find-problems.ts';
+import { ProblemWatch, type ProblemWatchOptions } from '../monitoring/problems/problem-watch.ts';
+import { QuorumWatch, type QuorumWatchOptions } from '../monitoring/problems/quorum-watch.ts';
+import { startWatches } from '../monitoring/problems/start-watches.ts';
 import type { ApiContext } from '../api/request.ts';
 import type { DiskReader } from '../api/state/disk-reader.ts';
 import { levelOf } from '../base/features.ts';

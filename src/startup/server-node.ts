@@ -5,7 +5,7 @@ import { whyNoLeader } from '../api/cluster/state-checks.ts';
 import { API } from '../api/dispatch.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
-import { JobStreams } from '../api/streams/nats-streams.ts';
+import { JobStreams } from '../streams/nats-streams.ts';
 import { createHttpTransport } from '../api/transports/fastify-http.ts';
 import type { HttpTransport } from '../api/transports/fastify-server.ts';
 import { NOT_SUBSCRIBED, QueueGroupMembership } from '../api/transports/nats-queue-group.ts';

@@ -7,8 +7,8 @@ import { gunzip, gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
 import { API } from '../api/dispatch.ts';
-import { IncidentReporter } from '../api/incidents/incident-reporter.ts';
-import { AttentionWatch } from '../api/problems/attention-watch.ts';
+import { IncidentReporter } from '../monitoring/incidents/incident-reporter.ts';
+import { AttentionWatch } from '../monitoring/problems/attention-watch.ts';
 import {
   type ApiContext,
   CHANGE_STREAMS_MAX,
@@ -20,10 +20,10 @@ import {
 import { UploadOrder } from '../api/runs/upload-order.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
-import { refreshAttentionMetrics, refreshProblemMetrics } from '../api/telemetry/attention-metrics.ts';
-import { sendTraces } from '../api/telemetry/otel-traces.ts';
-import { refreshDelayedRuns, refreshQueueMetrics } from '../api/telemetry/queue-metrics.ts';
-import { StateMetrics } from '../api/telemetry/state-metrics.ts';
+import { refreshAttentionMetrics, refreshProblemMetrics } from '../monitoring/telemetry/attention-metrics.ts';
+import { sendTraces } from '../monitoring/telemetry/otel-traces.ts';
+import { refreshDelayedRuns, refreshQueueMetrics } from '../monitoring/telemetry/queue-metrics.ts';
+import { StateMetrics } from '../monitoring/telemetry/state-metrics.ts';
 import { DeliveryRecorder } from '../api/webhooks/delivery-recorder.ts';
 import type { PromMetrics } from '../base/metrics/prom-metrics.ts';
 import { SystemClock } from '../base/system-clock.ts';

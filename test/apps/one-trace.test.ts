@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Span } from '../../src/api/telemetry/run-spans.ts';
+import type { Span } from '../../src/monitoring/telemetry/run-spans.ts';
 import { runProgram } from '../clients/programs.ts';
 import { startDevNode, until } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';

@@ -1,7 +1,7 @@
 /** A receiver that has lost track of the incidents is told their current state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countToldIncidents } from '../../src/api/incidents/incident-reporter.ts';
+import { countToldIncidents } from '../../src/monitoring/incidents/incident-reporter.ts';
 import { DiskReader } from '../../src/api/state/disk-reader.ts';
 import { DAY_MS } from '../../src/base/time-units.ts';
 import { at } from '../api/http-transport.ts';

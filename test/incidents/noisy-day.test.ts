@@ -1,7 +1,7 @@
 /** Whole days of one job's runs, through the rules alone, on a virtual clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failureAlerts } from '../../src/api/incidents/failure-alerts.ts';
+import { failureAlerts } from '../../src/monitoring/incidents/failure-alerts.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { DAY_MS, MINUTE_MS } from '../../src/base/time-units.ts';
 import { planReports } from '../../src/messages/incidents/plan-reports.ts';

@@ -1,7 +1,7 @@
 /** A virtual cluster with default settings, polling workers, and a Slack receiver of `all-problems`. */
 import assert from 'node:assert/strict';
-import { IncidentReporter } from '../../src/api/incidents/incident-reporter.ts';
-import { AttentionWatch } from '../../src/api/problems/attention-watch.ts';
+import { IncidentReporter } from '../../src/monitoring/incidents/incident-reporter.ts';
+import { AttentionWatch } from '../../src/monitoring/problems/attention-watch.ts';
 import type { Attention } from '../../src/api/problems/schemas.ts';
 import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
 import type { ServerBackend } from '../../src/api/server-backend.ts';

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers as natsHeaders } from 'nats';
-import type { Span } from '../../src/api/telemetry/run-spans.ts';
+import type { Span } from '../../src/monitoring/telemetry/run-spans.ts';
 import type { WrittenWorkerAnswer } from '../../src/api/workers/definitions.ts';
 import { createClient } from '../../src/client/connect.ts';
 import { traceIdOf, traceparentOf } from '../../src/jobs/ids.ts';

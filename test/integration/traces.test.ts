@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Span } from '../../src/api/telemetry/run-spans.ts';
+import type { Span } from '../../src/monitoring/telemetry/run-spans.ts';
 import { startDevNode, until } from '../helpers/dev-node.ts';
 
 test('shell, http and function jobs get a traceparent, and the collector gets the matching span', async () => {

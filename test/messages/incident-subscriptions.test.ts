@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { startHeartbeat } from '../../src/api/notifications/heartbeat.ts';
+import { startHeartbeat } from '../../src/monitoring/heartbeat.ts';
 import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
 import type { Notify } from '../../src/jobs/fields/notify.ts';
 import { type Rules, recipientsOf } from '../../src/messages/routing.ts';

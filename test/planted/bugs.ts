@@ -57,7 +57,7 @@ export const BUGS: readonly Bug[] = [
     },
     changes: [
       {
-        file: 'api/streams/stream-feed.js',
+        file: 'streams/stream-feed.js',
         from: "await this.#run(waiting, 'cursor');",
         to: 'for (const message of waiting) message.acknowledge(); $&',
       },
@@ -135,7 +135,7 @@ export const BUGS: readonly Bug[] = [
   {
     name: 'stream-read-during-restore',
     test: { file: 'api/streams/restoring-streams', title: 'no stream is read until a restore has ended' },
-    changes: [{ file: 'api/streams/nats-streams.js', from: 'isRestoring = index < 0', to: 'isRestoring = false' }],
+    changes: [{ file: 'streams/nats-streams.js', from: 'isRestoring = index < 0', to: 'isRestoring = false' }],
   },
 ];
 

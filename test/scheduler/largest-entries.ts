@@ -4,10 +4,10 @@
  * type.
  */
 
-import { WRITES_MAX } from '../../src/api/incidents/report-intents.ts';
+import { WRITES_MAX } from '../../src/monitoring/incidents/report-intents.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
-import { NOTES_MAX } from '../../src/api/problems/attention-watch.ts';
-import { TEXT_MAX } from '../../src/api/problems/find-problems.ts';
+import { NOTES_MAX } from '../../src/monitoring/problems/attention-watch.ts';
+import { TEXT_MAX } from '../../src/monitoring/problems/find-problems.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';
 import type { Finish } from '../../src/jobs/execution.ts';

@@ -1,4 +1,4 @@
-/** What every view needs to know about a kind of problem. A new kind is a table entry, plus a detector in `api/problems/`. */
+/** What every view needs to know about a kind of problem. A new kind is a table entry, plus a detector. */
 import type { Feature } from '../../base/features.ts';
 import type { Section } from '../manual-sections.ts';
 

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { type ExpiryKind, expiryOf, type Validity } from '../../api/expiry/expiry.ts';
-import type { ExpirySource } from '../../api/expiry/expiry-watch.ts';
+import type { ExpirySource } from '../../monitoring/outlook/expiry-watch.ts';
 import type { ServerCertificate } from '../../api/transports/fastify-https.ts';
 import type { NodeSettings } from '../settings/table.ts';
 

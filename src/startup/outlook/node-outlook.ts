@@ -1,11 +1,11 @@
 /** Watches for what will stop an unattended node: a disk that fills up, and everything that expires. */
 import type { TokenCache } from '../../api/access/token-cache.ts';
-import { DiskWatch } from '../../api/disk/disk-watch.ts';
-import { largestJobs } from '../../api/disk/largest-jobs.ts';
+import { DiskWatch } from '../../monitoring/outlook/disk-watch.ts';
+import { largestJobs } from '../../monitoring/outlook/largest-jobs.ts';
 import type { DiskUsage } from '../../api/disk/schemas.ts';
 import type { Outlook } from '../../api/doctor/node-report.ts';
-import { ExpiryWatch } from '../../api/expiry/expiry-watch.ts';
-import { storedExpiries } from '../../api/expiry/stored-expiries.ts';
+import { ExpiryWatch } from '../../monitoring/outlook/expiry-watch.ts';
+import { storedExpiries } from '../../monitoring/outlook/stored-expiries.ts';
 import { DiskReader } from '../../api/state/disk-reader.ts';
 import { messageOf } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';

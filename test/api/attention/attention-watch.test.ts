@@ -1,7 +1,7 @@
 /** Notifications for the attention list, which holds the job problems that need an operator. */
 import assert from 'node:assert/strict';
 import { AttentionReader } from '../../../src/api/problems/attention-reader.ts';
-import { AttentionWatch } from '../../../src/api/problems/attention-watch.ts';
+import { AttentionWatch } from '../../../src/monitoring/problems/attention-watch.ts';
 import type { Backend } from '../../../src/api/backend.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';

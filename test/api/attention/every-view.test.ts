@@ -8,7 +8,7 @@ import { jobChecks, warningsOf } from '../../../src/api/health-checks.ts';
 import type { AttentionItem } from '../../../src/api/problems/schemas.ts';
 import type { JobProblem } from '../../../src/api/problems/select.ts';
 import type { ServerBackend } from '../../../src/api/server-backend.ts';
-import { refreshAttentionMetrics, refreshProblemMetrics } from '../../../src/api/telemetry/attention-metrics.ts';
+import { refreshAttentionMetrics, refreshProblemMetrics } from '../../../src/monitoring/telemetry/attention-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { describeProblems } from '../../../src/cli/commands/cluster/membership.ts';
 import { attentionText } from '../../../src/cli/commands/run/attention-text.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsedCalendars } from '../../../src/api/calendars/used-calendars.ts';
 import { warningsOf } from '../../../src/api/health-checks.ts';
-import { StateMetrics } from '../../../src/api/telemetry/state-metrics.ts';
+import { StateMetrics } from '../../../src/monitoring/telemetry/state-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { calendarEnd } from '../../../src/jobs/schedule/calendar-end.ts';
 import { dayText } from '../../../src/jobs/schedule/closed-period.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DiskWatch } from '../../../src/api/disk/disk-watch.ts';
+import { DiskWatch } from '../../../src/monitoring/outlook/disk-watch.ts';
 
 const MIB = 2 ** 20;
 const MAIL = {

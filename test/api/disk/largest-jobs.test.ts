@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
-import { largestJobs } from '../../../src/api/disk/largest-jobs.ts';
+import { largestJobs } from '../../../src/monitoring/outlook/largest-jobs.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { putOutput } from '../../../src/executors/results/output-store.ts';
 import { runIdOf, uidOf } from '../../../src/jobs/ids.ts';

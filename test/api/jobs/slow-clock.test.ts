@@ -1,7 +1,7 @@
 /** Resuming a job ends its pause at the log's time, which is in the future for a server whose clock is behind. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { refreshQueueMetrics } from '../../../src/api/telemetry/queue-metrics.ts';
+import { refreshQueueMetrics } from '../../../src/monitoring/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { at } from '../http-transport.ts';
 import { workflowFixture } from '../workflow-fixture.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { startByEvents } from '../../../src/api/runs/start-by-event.ts';
-import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
+import { StreamFeed } from '../../../src/streams/stream-feed.ts';
 import type { Task } from '../../../src/executors/executor.ts';
 import { type Effect, type RunSource, SOURCE_NAMES } from '../../../src/jobs/field-sources.ts';
 import { causeOfRun, partsOfRun } from '../../../src/jobs/ids.ts';

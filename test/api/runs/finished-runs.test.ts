@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ExportCursor, readEnded } from '../../../src/api/telemetry/otel-traces.ts';
+import { type ExportCursor, readEnded } from '../../../src/monitoring/telemetry/otel-traces.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { diskOf } from '../machine-disk.ts';

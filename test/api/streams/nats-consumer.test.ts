@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ConsumerHistory } from '../../../src/api/streams/consumer-history.ts';
-import { readStream } from '../../../src/api/streams/nats-consumer.ts';
-import { TTL_MS_MIN } from '../../../src/api/streams/nats-gaps.ts';
-import { StreamReader } from '../../../src/api/streams/nats-reader.ts';
+import { ConsumerHistory } from '../../../src/streams/consumer-history.ts';
+import { readStream } from '../../../src/streams/nats-consumer.ts';
+import { TTL_MS_MIN } from '../../../src/streams/nats-gaps.ts';
+import { StreamReader } from '../../../src/streams/nats-reader.ts';
 import { levelOf } from '../../../src/base/features.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
 

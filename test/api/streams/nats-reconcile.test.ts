@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openConsumer } from '../../../src/api/streams/nats-reconcile.ts';
+import { openConsumer } from '../../../src/streams/nats-reconcile.ts';
 import { levelOf } from '../../../src/base/features.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
 import type { StreamProgress } from '../../../src/jobs/runs/stream-ledger.ts';

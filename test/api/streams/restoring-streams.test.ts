@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobStreams } from '../../../src/api/streams/nats-streams.ts';
+import { JobStreams } from '../../../src/streams/nats-streams.ts';
 import { submit } from '../../../src/api/submit.ts';
 import type { RestoreStep } from '../../../src/scheduler/state/model/meta-fields.ts';
 import { WorkerCluster } from '../../node/workers/worker-cluster.ts';

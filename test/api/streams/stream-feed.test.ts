@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { nextPullSize } from '../../../src/api/streams/nats-consumer.ts';
-import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
+import { nextPullSize } from '../../../src/streams/nats-consumer.ts';
+import { StreamFeed } from '../../../src/streams/stream-feed.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
 import { HeldAttempts } from '../held-attempts.ts';

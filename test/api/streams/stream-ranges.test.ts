@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { problemsOf } from '../../../src/api/problems/rule.ts';
-import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
+import { StreamFeed } from '../../../src/streams/stream-feed.ts';
 import { addRange, changeFilter, pass, visibleRanges } from '../../../src/jobs/runs/stream-ledger.ts';
 import { contains, RANGE_ATTENTION_MS, RANGES_MAX } from '../../../src/jobs/runs/stream-ranges.ts';
 import { FalseFuture } from '../../../src/scheduler/rewind/false-future.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServerBackend } from '../../../src/api/server-backend.ts';
-import { refreshDelayedRuns } from '../../../src/api/telemetry/queue-metrics.ts';
+import { refreshDelayedRuns } from '../../../src/monitoring/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { at } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';

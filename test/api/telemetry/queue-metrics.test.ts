@@ -6,7 +6,7 @@ import { warningsOf } from '../../../src/api/health-checks.ts';
 import { QueueReader } from '../../../src/api/queues/list-queues.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
-import { refreshQueueMetrics } from '../../../src/api/telemetry/queue-metrics.ts';
+import { refreshQueueMetrics } from '../../../src/monitoring/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { patchStatus } from '../../../src/scheduler/state/core/apply-context.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StateMetrics } from '../../../src/api/telemetry/state-metrics.ts';
+import { StateMetrics } from '../../../src/monitoring/telemetry/state-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { sendTraces } from '../../../src/api/telemetry/otel-traces.ts';
+import { sendTraces } from '../../../src/monitoring/telemetry/otel-traces.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';

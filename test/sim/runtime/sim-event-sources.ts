@@ -6,7 +6,7 @@
 import { type Msg, type NatsConnection, headers as natsHeaders, type SubscriptionOptions } from 'nats';
 import type { Backend } from '../../../src/api/backend.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../../../src/api/request.ts';
-import { type FedJob, StreamFeed, type StreamMessage } from '../../../src/api/streams/stream-feed.ts';
+import { type FedJob, StreamFeed, type StreamMessage } from '../../../src/streams/stream-feed.ts';
 import { JobSubjects } from '../../../src/api/transports/nats-subjects.ts';
 import { DeliveryRecorder } from '../../../src/api/webhooks/delivery-recorder.ts';
 import { WEBHOOK_HANDLERS } from '../../../src/api/webhooks/handlers.ts';

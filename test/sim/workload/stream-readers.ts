@@ -3,7 +3,7 @@
  * feeds compete with outdated cursors. `EventChecks` catches a second run for a message.
  */
 
-import type { StreamMessage } from '../../../src/api/streams/stream-feed.ts';
+import type { StreamMessage } from '../../../src/streams/stream-feed.ts';
 import { CodedError } from '../../../src/base/errors.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { runningRanges } from '../../../src/jobs/runs/stream-ledger.ts';

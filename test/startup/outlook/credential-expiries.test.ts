@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ExpiryWatch } from '../../../src/api/expiry/expiry-watch.ts';
+import { ExpiryWatch } from '../../../src/monitoring/outlook/expiry-watch.ts';
 import { DAY_MS } from '../../../src/base/time-units.ts';
 import { caCertificateOf } from '../../../src/cluster/tls/worker-issuer.ts';
 import { credentialExpiries } from '../../../src/startup/outlook/credential-expiries.ts';
