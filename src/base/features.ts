@@ -42,6 +42,7 @@ export const FEATURES = {
   'job-descriptions': [16, 'The job field `description`'],
   'job-restores': [15, "A deleted job's runs can be restored into a running cluster"],
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],
+  'job-statistics': [17, 'Daily statistics of every job'],
   'join-cycles': [15, 'A join takes no run from before its cycle, and all its roots identify its work'],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],

@@ -167,6 +167,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'owed-joins',
   'owed-work',
   'packed-runs',
+  'job-statistics',
   'payload-backlogs',
   'payload-lanes',
   'pending-jumps',

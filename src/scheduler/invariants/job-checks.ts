@@ -20,6 +20,7 @@ export const JOB_CHECKS = {
   fire: checkFire,
   generation: null,
   purge: checkPurge,
+  statistics: null,
   activity: null,
   activityPage: (inspection, _row, uid) => inspection.need(keys.activity(uid)),
 } satisfies Checks;

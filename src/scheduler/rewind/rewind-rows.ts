@@ -78,7 +78,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   open: timestamps,
   payloads: timestamps,
   pinnedPayload: timestamps,
-  ...none('pinnedPayloads'),
+  ...none('pinnedPayloads', 'statistics'),
   failed: timestamps,
   failure: timestamps,
   errors: timestamps,

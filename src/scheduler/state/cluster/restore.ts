@@ -86,6 +86,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   calendarJobs: 'backup',
   subjectsIndex: 'backup',
   audit: 'backup',
+  statistics: 'backup',
   indexOffset: 'own',
   ledTerm: 'own',
   restoring: 'own',

@@ -113,6 +113,11 @@ export const ROW_KINDS = {
     'removed',
     (uid: string, stepMs: number, slot: number) => `activity/${uidKey(uid)}/${stepMs}/${slot}`,
   ),
+  statistics: ofJob(
+    'statistics',
+    'removed',
+    (uid: string, page: number) => `statistics/${uidKey(uid)}/${padded(page, 5)}`,
+  ),
   ended: ofCluster('index', 'kept', 'ended'),
 
   // Batches and backfills.

@@ -24,6 +24,7 @@ import type { ClockJump, ClusterShortage, FormerCluster, Restored, Restoring, Ti
 import type { MessageCounts } from './notification-rows.ts';
 import type { RecordCounts } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
+import type { StatisticsMeta } from './statistics-rows.ts';
 
 export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
@@ -96,6 +97,8 @@ export interface MetaRow extends ClusterLevel {
   readonly subjectsIndex?: number;
   /** Absent until first used. */
   readonly audit?: AuditCounts;
+  /** From feature level 17. */
+  readonly statistics?: StatisticsMeta;
   /** Added to an entry's index to derive ids (`id-index.ts`). Defaults to 0. */
   readonly indexOffset?: number;
   /** Term of the last command. A new leader's first command changes `indexOffset`. */

@@ -39,6 +39,7 @@ import type {
 } from './rows.ts';
 import type { RunRow, WaitRow } from './run-row.ts';
 import type { ScheduleRow, SchedulesRow } from './schedule-rows.ts';
+import type { StatisticsRow } from './statistics-rows.ts';
 import type { StatusRow } from './status-row.ts';
 import type { WorkflowRows } from './workflow-rows.ts';
 
@@ -77,6 +78,7 @@ export type StateRow =
   | ErrorsRow
   | ActivityRow
   | ActivityPageRow
+  | StatisticsRow
   | PayloadsRow
   | PinnedPayloadRow
   | PayloadPartRow

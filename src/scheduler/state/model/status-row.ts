@@ -9,7 +9,9 @@ import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
+import type { StatisticsBegin } from '../../../jobs/statistics.ts';
 import type { MissedDeadline, NotificationState } from './notification-rows.ts';
+import type { StoredDay } from './statistics-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
 export interface StatusRow extends ResultSummary {
@@ -120,6 +122,12 @@ export interface StatusRow extends ResultSummary {
   readonly refusals: { readonly sinceMs: number; readonly lastMs: number } | null;
   /** The newest joins that its workflow runs owe, oldest first. From feature level 16. */
   readonly owedJoins: readonly OwedJoin[] | null;
+  /** The statistics of its latest day with an outcome. From feature level 17, as are the next fields. */
+  readonly openDay: StoredDay | null;
+  /** The pages with its earlier days, oldest first. The size limit may have dropped some of them. */
+  readonly statisticsPages: readonly number[] | null;
+  /** When the statistics begin that it has received from a deleted job. */
+  readonly restoredStatistics: StatisticsBegin | null;
 }
 
 export interface OwedJoin {
@@ -294,6 +302,9 @@ export const NEW_STATUS: Required<StatusRow> = {
   hasKeptPosition: false,
   expiredRuns: 0,
   lastExpiredMs: null,
+  openDay: null,
+  statisticsPages: null,
+  restoredStatistics: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */
