@@ -44,7 +44,7 @@ import { COMMON_QUERY, OPERATION_ENTRIES, type OperationName } from './operation
 import { invalid, problem, problemOf } from './problem.ts';
 import { listAttention } from './problems/handlers.ts';
 import { isConsistent } from './query.ts';
-import { instant } from './query-parsers.ts';
+import { absoluteTime } from './query-parsers.ts';
 import { QUEUE_SCHEDULE_HANDLERS } from './queue-schedules/handlers.ts';
 import { QUEUE_HANDLERS } from './queues/handlers.ts';
 import { PURGE_HANDLERS } from './queues/purge-handlers.ts';
@@ -245,9 +245,9 @@ async function readWithCatchUp(context: ApiContext, run: Operation['run'], reque
 function rejectExpired(context: ApiContext, { until }: ApiRequest): ApiResponse | undefined {
   if (until === undefined) return undefined;
   const clock = wallClockIn(context);
-  const untilMs = instant.read(until.trim())?.(clock);
+  const untilMs = absoluteTime.read(until.trim())?.(clock);
   if (untilMs === undefined) {
-    const fault = { field: UNTIL_HEADER, value: shorten(until, 100), allowed: instant.allowed };
+    const fault = { field: UNTIL_HEADER, value: shorten(until, 100), allowed: absoluteTime.allowed };
     throw invalid('the headers', [{ ...fault, message: 'is not allowed' }]);
   }
   const { nowMs } = clock;

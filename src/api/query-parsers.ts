@@ -39,7 +39,7 @@ export const wholeNumber: QueryParser<number> = {
 };
 
 /** A time without an offset is read in the zone of the given clock. */
-export const instant: QueryParser<(clock: WallClock) => number> = {
+export const absoluteTime: QueryParser<(clock: WallClock) => number> = {
   allowed: 'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, or ms since 1970',
   read(text) {
     const atMs = wholeNumber.read(text) ?? readInstant(text) ?? undefined;
@@ -47,19 +47,24 @@ export const instant: QueryParser<(clock: WallClock) => number> = {
   },
 };
 
+export const instant: QueryParser<(clock: WallClock) => number> = {
+  allowed: 'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, or now, today or tomorrow 22:00',
+  read: (text) => absoluteTime.read(text) ?? readRelativeDate(text),
+};
+
 /** An instant, or a relative past time such as `90m`, `03:00` or `yesterday`. */
 export const past: QueryParser<(clock: WallClock) => number> = {
   hasDuration: true,
   allowed:
     'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration ago such as 90m, the most recent ' +
-    'time of day such as 03:00, or today, yesterday or yesterday 22:00',
+    'time of day such as 03:00, or now, today, yesterday or yesterday 22:00',
   read(text) {
     const at = instant.read(text);
     if (at !== undefined) return at;
     const agoMs = parseDuration(text);
     if (agoMs !== undefined) return agoMs < 0 ? undefined : ({ nowMs }) => nowMs - agoMs;
     const match = TIME_OF_DAY.exec(text);
-    if (match === null) return readRelativeDate(text);
+    if (match === null) return undefined;
     const [, hour, minute, second = '0'] = match;
     const daily = parseSchedule(`${second} ${minute} ${hour} * * *`);
     if (daily.type === 'fault') return undefined;
@@ -70,10 +75,10 @@ export const past: QueryParser<(clock: WallClock) => number> = {
 export const upcoming: QueryParser<(clock: WallClock) => number> = {
   hasDuration: true,
   allowed:
-    'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration from now such as 90m, or tomorrow or today 22:00',
+    'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration from now such as 90m, or now, tomorrow or today 22:00',
   read(text) {
     const aheadMs = parseDuration(text);
-    return instant.read(text) ?? (aheadMs === undefined ? readRelativeDate(text) : ({ nowMs }) => nowMs + aheadMs);
+    return instant.read(text) ?? (aheadMs === undefined ? undefined : ({ nowMs }) => nowMs + aheadMs);
   },
 };
 

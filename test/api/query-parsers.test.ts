@@ -7,6 +7,8 @@ import { UTC } from '../../src/jobs/schedule/time/zone.ts';
 const ZONES = createIntlZones();
 
 for (const [text, zone, now, expected] of [
+  ['now', 'Europe/Berlin', '2026-12-22T03:04:05.678Z', '2026-12-22T03:04:05.678Z'],
+  [' NOW ', 'Europe/Berlin', '2026-12-22T03:04Z', '2026-12-22T03:04Z'],
   ['today', 'UTC', '2026-12-22T03:00Z', '2026-12-22T00:00Z'],
   ['yesterday', 'UTC', '2026-12-22T03:00Z', '2026-12-21T00:00Z'],
   ['Yesterday 22:00', 'Europe/Berlin', '2026-12-21T23:30Z', '2026-12-21T21:00Z'],
@@ -26,6 +28,7 @@ for (const [text, zone, now, expected] of [
 
 test('an invalid time of day or day keyword is rejected', () => {
   assert.deepEqual([past.read('yesterday 25:00'), past.read('yesterdays')], [undefined, undefined]);
+  assert.equal(past.read('now 12:00'), undefined);
 });
 
 test('a keyword list is case-insensitive and rejects unknown keywords', () => {

@@ -9,6 +9,7 @@ for (const [until, method, status] of [
   [new Date(NOW_MS + 1).toISOString(), 'POST', 200],
   [String(NOW_MS), 'POST', 200],
   ['soon', 'POST', 400],
+  ['now', 'POST', 400],
   [String(NOW_MS - 1), 'GET', 200],
 ] as const) {
   test(`a ${method} with the deadline ${until} gets ${status} at ${NOW_MS}`, async () => {
@@ -22,6 +23,6 @@ for (const [until, method, status] of [
     assert.equal(backend.submissions.length, method === 'POST' && status === 200 ? 1 : 0);
     if (status === 408)
       assert.match(String(at(reply.json, 'detail')), /^nothing was done .* deadline was 2026-11-25T11:59:59/);
-    if (status === 400) assert.match(String(at(reply.json, 'detail')), /Carillon-Until "soon": .*such as 20/);
+    if (status === 400) assert.match(String(at(reply.json, 'detail')), /Carillon-Until "\w+": .*such as 20/);
   });
 }

@@ -230,7 +230,7 @@ function readTime(flag: string, text: string): (clock: WallClock) => number {
   if (time !== undefined) return time;
   throw new CodedError(
     'invalid',
-    `${flag} ${text || 'is missing'}: write 24h for a day ago, yesterday, 18:00 (in the job's time zone), or 2026-12-01T00:00:00Z`,
+    `${flag} ${text || 'is missing'}: write 24h for a day ago, now, yesterday, 18:00 (in the job's time zone), or 2026-12-01T00:00:00Z`,
   );
 }
 

@@ -21,7 +21,7 @@ import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.t
 import { backupName, type TreeStore } from '../../../backup/backup-store.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
-import { parseInstant } from '../../../jobs/schedule/time/instant.ts';
+import { isNow, parseInstant } from '../../../jobs/schedule/time/instant.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { openLevelStorage } from '../../../store/level-storage.ts';
 import type { Storage } from '../../../store/storage.ts';
@@ -180,7 +180,7 @@ export function readTarget(asOf: string | undefined): ReplayTarget {
   if (asOf === undefined) return {};
   const index = /^entry:(\d{1,15})$/.exec(asOf)?.[1];
   if (index !== undefined) return { untilIndex: Number(index) };
-  const agoMs = parseDuration(asOf);
+  const agoMs = isNow(asOf) ? 0 : parseDuration(asOf);
   const untilMs = agoMs === undefined ? parseInstant(asOf) : Date.now() - Math.abs(agoMs);
   if ((untilMs ?? 0) > Date.now() + CLOCK_SKEW_MS) throw new CodedError('invalid', `--as-of ${asOf} is in the future`);
   if (untilMs !== undefined) return { untilMs };

@@ -48,8 +48,13 @@ export interface WallClock {
   readonly zone: ZoneTable;
 }
 
-/** Parses `yesterday`, `today` or `tomorrow` with an optional time (default: midnight), as in `tomorrow 12:00`. */
+export function isNow(text: string): boolean {
+  return text.trim().toLowerCase() === 'now';
+}
+
+/** Parses `now`, or `yesterday`, `today` or `tomorrow` with an optional time (default: midnight): `tomorrow 12:00`. */
 export function readRelativeDate(text: string): ((clock: WallClock) => number) | undefined {
+  if (isNow(text)) return ({ nowMs }) => nowMs;
   const [, word = '', time = '00:00'] = /^(yesterday|today|tomorrow)(?:\s+(\d{1,2}:\d\d))?$/i.exec(text.trim()) ?? [];
   const timeMs = word === '' ? undefined : readInstant(`1970-01-01 ${time.padStart(5, '0')}`);
   if (typeof timeMs !== 'number') return undefined;
