@@ -110,17 +110,24 @@ export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
   return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
 }
 
-/** The run's payload, and its overrides under their job field names. They can be large, so lists omit them. */
-export function writeOverrides({ change }: RunView, job: Job | undefined): Readonly<Record<string, JsonOut>> {
-  if (change === undefined) return {};
-  const { tags, storedPayload } = change;
-  const options = optionsOfRun(withExecutor(job, change.executor ?? change.acceptedFor ?? ''), change);
-  const config = Object.keys(options).length === 0 ? {} : { executor_config: writeOptions(options) };
-  const payload = shownPayload(change);
+export function writePayload({ change }: RunView): Readonly<Record<string, JsonOut>> {
+  const [payload, stored] = [change && shownPayload(change), change?.storedPayload];
   return {
     ...(payload === undefined ? {} : { payload: new RawJson(payload) }),
+    ...(stored && { stored_payload: { bytes: stored.bytes, events: stored.count } }),
+  };
+}
+
+/** The run's payload, and its overrides under their job field names. They can be large, so lists omit them. */
+export function writeOverrides(run: RunView, job: Job | undefined): Readonly<Record<string, JsonOut>> {
+  const { change } = run;
+  if (change === undefined) return {};
+  const { tags } = change;
+  const options = optionsOfRun(withExecutor(job, change.executor ?? change.acceptedFor ?? ''), change);
+  const config = Object.keys(options).length === 0 ? {} : { executor_config: writeOptions(options) };
+  return {
+    ...writePayload(run),
     ...(change.event === undefined ? {} : { event: change.event }),
-    ...(storedPayload && { stored_payload: { bytes: storedPayload.bytes, events: storedPayload.count } }),
     given: { ...config, ...(tags ? { tags } : {}) },
   };
 }
@@ -137,14 +144,14 @@ const PREVIEW_LENGTH = 200;
 
 export function writeListedRun(
   { run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun,
-  explanation: Readonly<Record<string, JsonOut>>,
+  extraFields: Readonly<Record<string, JsonOut | undefined>>,
   redact: (payload: string) => string,
 ): JsonOut {
   const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
   const payload = run.change && shownPayload(run.change);
   return {
     ...writeRun(run),
-    ...explanation,
+    ...extraFields,
     nodes,
     started_at: writeInstantOrNull(startedMs),
     took_ms: tookMs,

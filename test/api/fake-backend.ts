@@ -282,6 +282,7 @@ export class FakeBackend implements Backend {
     ofJob: async (job) =>
       this.stored.has(job) ? this.#page([...this.finished.values()].map((finishedRun) => finishedRun.run)) : undefined,
     blocker: () => null,
+    storedPayload: () => undefined,
   };
 
   readonly executions: Backend['executions'] = {

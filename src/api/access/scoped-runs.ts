@@ -36,6 +36,7 @@ export function scopedRuns({ unscoped, own, job, requireOwner, scopedRead }: Sco
     },
     // The caller has read the run through this backend.
     blocker: unscoped.runs.blocker,
+    storedPayload: unscoped.runs.storedPayload,
     // The caller has read the job through this backend.
     mayHaveDropped: unscoped.runs.mayHaveDropped,
   };

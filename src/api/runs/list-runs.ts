@@ -22,6 +22,7 @@ import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import { finishedRuns, finishedRunsExcept, nextTryMs } from './job-runs.ts';
+import { pageBudget } from './page-budget.ts';
 import { withRepair } from './repair-view.ts';
 import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
 import type { OmittedRuns } from './schemas.ts';
@@ -45,6 +46,8 @@ export interface RunFilter extends JobScope {
   /** A further condition. */
   readonly where?: (row: RunRow, reader: DiskReader) => boolean;
   readonly limit: number;
+  /** The caller will load whole payloads, so their size also ends a page. */
+  readonly loadsPayloads?: boolean;
   readonly cursor: RunCursor | null;
 }
 
@@ -86,7 +89,8 @@ export async function listRuns(
   const isOfWantedJob = jobMatcher(reader, filter);
   const isStartedOnly = filter.node !== null || !lists.includes('pending');
   const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
-  let [rows, pausedAt] = [0, 0];
+  const fills = pageBudget(true);
+  let [rows, pausedAt, isFull] = [0, 0, false];
   const trySkip = (count: number): boolean => {
     if (rows + count >= ROWS_MAX) return false;
     rows += count;
@@ -105,9 +109,10 @@ export async function listRuns(
         if (found !== undefined && matches(found, filter) && !listed.has(place.run)) {
           listed.add(place.run);
           items.push(await withNextTry(reader, found));
+          isFull = filter.loadsPayloads === true && fills(found.item.run);
         }
       }
-      if (items.length === limit || rows >= ROWS_MAX) return { items, next: place, rows };
+      if (items.length === limit || rows >= ROWS_MAX || isFull) return { items, next: place, rows };
       if (rows - pausedAt < ROWS_PER_TURN) continue;
       pausedAt = rows;
       await pause();
@@ -282,6 +287,7 @@ export async function listNewestRuns(
   });
   if (filter.job !== null && chosen.total === 0) return undefined;
   const items: ListedRun[] = [];
+  const fills = pageBudget(true);
   let [jobCount, rows] = [0, 0];
   for (const { name } of chosen.items) {
     if (items.length === limit || rows >= rowsMax) break;
@@ -290,6 +296,7 @@ export async function listNewestRuns(
     await pause();
     rows += page?.rows ?? 0;
     items.push(...(page?.items ?? []));
+    if (filter.loadsPayloads === true && page?.items.some(({ run }) => fills(run))) break;
   }
   return { items: items.sort(byTime), next: null, isCut: chosen.total > jobCount };
 }

@@ -4,7 +4,10 @@ import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { CallsAnswer, CallsMessage, WaitAnswer } from '../../calls/calls-message.ts';
-import { parseRunId } from '../../jobs/ids.ts';
+import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
+import type { StoredPayload } from '../../jobs/run.ts';
+import { unpackPayload } from '../../jobs/runs/stored-payload.ts';
+import { payloadParts } from '../../scheduler/state/events/payload-store.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
@@ -96,6 +99,19 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
       const meta = state.meta() ?? EMPTY_META;
       const source: StateSource = { get: (key) => reader.get(key), pauses: meta.pauses ?? [], meta };
       return readBlocker(source, run, { schedules, nodes: liveNodes(), nowMs: Math.max(clock.now(), meta.loggedMs) });
+    },
+    /** The JSON text of the large or gathered payload of a run that has just been read; undefined if it was deleted. */
+    storedPayload(run: string, { id, count }: StoredPayload): string | undefined {
+      const read = (): string | undefined => {
+        const parts = payloadParts(reader, partsOfRun(run)[0], id);
+        return parts.length === 0 ? undefined : unpackPayload(parts, count !== undefined);
+      };
+      try {
+        return read();
+      } catch {
+        // Another thread writes the state, and may have deleted or extended the payload between two parts.
+        return read();
+      }
     },
     /** For a run that was not found: the name of its job, if retention has probably removed the run. */
     jobOfExpired: async (run: string) => jobOfExpiredRun(reader, run),

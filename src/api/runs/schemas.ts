@@ -144,6 +144,8 @@ const OPTION_FIELDS = Object.fromEntries(
   ]),
 ) as { readonly [Option in KeptOption as Option['json']]: (typeof OPTION_SHAPES)[Option['kind']['type']] };
 
+const STORED_PAYLOAD = object({ bytes: integer(), events: optional(integer()) });
+
 export const WHOLE_RUN = object(
   {
     ...RUN_FIELDS,
@@ -153,7 +155,7 @@ export const WHOLE_RUN = object(
     event: optional(text('the name of the webhook event that triggered it')),
     stored_payload: optional(
       as(
-        object({ bytes: integer(), events: optional(integer()) }),
+        STORED_PAYLOAD,
         'in place of `payload`, if that is large or gathered: its size as JSON, and the number of events in the array',
       ),
     ),
@@ -184,6 +186,9 @@ export const LISTED_RUN = object(
     last_line: optional(text('if it failed: the last line of output')),
     exception: optional(text('the message of the stack trace that ends the output')),
     payload_preview: optional(text('its payload as JSON text, cut after 200 characters')),
+    headers: optional(mapOf(text(), 'with `payloads`: its headers')),
+    payload: optional(anything('with `payloads`: its whole payload, unless that has been deleted')),
+    stored_payload: optional(as(STORED_PAYLOAD, 'with `payloads`: the size of a large, gathered or deleted payload')),
   },
   'ListedRun',
 );

@@ -1,6 +1,6 @@
 import { levelOf } from '../../base/features.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
-import { numberUpTo, type QueryParser, shortWait } from '../query-parsers.ts';
+import { numberUpTo, type QueryParser, shortWait, yesOrNo } from '../query-parsers.ts';
 import { RUN_FILTERS } from '../runs/definitions.ts';
 import { scanCursor } from './cursor.ts';
 import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
@@ -34,13 +34,17 @@ const { phase, type, concurrency_key, schedule_key, header, batch, due_since, du
 /** The fields that the run list takes from the selector. Its own period and `group` have other meanings. */
 export const LIST_SELECTOR = { phase, type, concurrency_key, schedule_key, header, batch, due_since, due_until };
 
+export const PAYLOAD_PARAMS = {
+  payloads: param(yesOrNo, '`true`: include whole payloads and headers; a page then ends after about 2 MiB of them'),
+};
+
 export const SELECTION_OPERATIONS = {
   'run-list': {
     does: 'lists the runs of all jobs: active, then finished, newest first, with long backlogs after the other active runs; delayed runs, soonest first, only if a filter selects them',
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',
-    query: { ...RUN_FILTERS, ...LIST_SELECTOR, ...CHECK_RETRY_PARAMS },
+    query: { ...RUN_FILTERS, ...LIST_SELECTOR, ...CHECK_RETRY_PARAMS, ...PAYLOAD_PARAMS },
     answer: RUN_LIST,
     isRead: true,
   },
@@ -49,7 +53,11 @@ export const SELECTION_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/runs/find'],
     nats: 'run.find',
-    query: { ...SCAN_PARAMS, limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100') },
+    query: {
+      ...SCAN_PARAMS,
+      limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
+      ...PAYLOAD_PARAMS,
+    },
     answer: FOUND_RUNS,
     level: levelOf('run-search'),
     isRead: true,

@@ -5,6 +5,7 @@ import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, withWarnings } from '../request.ts';
 import { listedRunOf } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
+import { pageBudget } from '../runs/page-budget.ts';
 import { CountGroups } from './count-groups.ts';
 import { SELECTION_OPERATIONS } from './definitions.ts';
 import { listRunsByTime } from './list-by-time.ts';
@@ -18,11 +19,14 @@ const FOUND_DEFAULT = 100;
 async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query: params } = SELECTION_OPERATIONS['run-find'];
   const selection = await readSelection(context, request, params);
-  const { limit = FOUND_DEFAULT } = readFields(params, request.query);
+  const { limit = FOUND_DEFAULT, payloads } = readFields(params, request.query);
+  const isWhole = payloads === 'true';
   const found: ListedRun[] = [];
-  const visit = (match: Match): boolean => found.push(listedMatch(match, context.clock.now())) < limit;
+  const isFull = pageBudget(isWhole);
+  const visit = (match: Match): boolean =>
+    found.push(listedMatch(match, context.clock.now())) < limit && !isFull(match.row);
   const progress = await scanRuns(context, { ...selection, visit });
-  const body = { items: await writeListedRuns(context, request, found), ...writeProgress(progress) };
+  const body = { items: await writeListedRuns(context, request, found, isWhole), ...writeProgress(progress) };
   return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, periodWarnings(selection));
 }
 

@@ -4,6 +4,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
 import { checkRetries } from '../failures/start-review.ts';
 import { unknownJob } from '../problem.ts';
+import { readFields } from '../query.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -15,7 +16,7 @@ import {
 import type { RunFilter } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
-import { LIST_SELECTOR } from './definitions.ts';
+import { LIST_SELECTOR, PAYLOAD_PARAMS } from './definitions.ts';
 import { matchesRun } from './run-fields.ts';
 import { readSelector } from './scan.ts';
 import { selectsAll } from './selector.ts';
@@ -23,7 +24,8 @@ import { visibilityFor } from './visibility.ts';
 
 export async function listRunsByTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const filter = await readFilter(context, request);
-  const page = await context.backend.runs.list(filter);
+  const isWhole = readFields(PAYLOAD_PARAMS, request.query).payloads === 'true';
+  const page = await context.backend.runs.list({ ...filter, loadsPayloads: isWhole });
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const warnings =
     page.isCut === true
@@ -32,7 +34,7 @@ export async function listRunsByTime(context: ApiContext, request: ApiRequest): 
   const ids = page.items.map(({ run }) => run.id);
   const { obstacles, warnings: surprises } = await checkRetries(context, request, ids);
   const headers = { ...indexHeader(page.index), ...warningHeader([...warnings, ...surprises]) };
-  const listed = await writeListedRuns(context, request, page.items);
+  const listed = await writeListedRuns(context, request, page.items, isWhole);
   const items = obstacles
     ? listed.map((run, at) => ({ ...(run as object), retry_obstacle: obstacles.get(ids[at] ?? '')?.code }))
     : listed;

@@ -64,6 +64,8 @@ type AttemptPosition = Pick<ScanCursor, 'ordinal' | 'attempt'>;
 export const JOBS_PER_STEP = 1_000;
 const TURN_MS = 3;
 const ROWS_PER_READ = 500;
+/** A row can hold a payload of 64 KiB, and a step that ends early discards the rest of its read. */
+const BYTES_PER_READ = 1024 * 1024;
 const RUN_START: AttemptPosition = { ordinal: 0, attempt: 0 };
 
 export class ScanStep {
@@ -159,6 +161,7 @@ export class ScanStep {
       `${keys.run(uid, high)}\0`,
       ROWS_PER_READ,
       !isOldestFirst,
+      BYTES_PER_READ,
     ))
       yield readEach(rows, ({ value }) => decodeRow<RunRow>(value));
   }

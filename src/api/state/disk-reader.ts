@@ -9,6 +9,7 @@ import type { StateDamage } from '../../store/damage.ts';
 import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
 
 const PAGE_ROWS = 1_000;
+const FIRST_PAGE_ROWS = 50;
 const JOBS_PER_TURN = 200;
 
 export class DiskReader {
@@ -51,8 +52,15 @@ export class DiskReader {
     return this.#storage().fileBytes?.(from, to) ?? 0;
   }
 
-  /** Iterates over [from, to) a page at a time. */
-  async *pages(from: string, to: string, limit: number, reverse = false): AsyncGenerator<readonly Row[], undefined> {
+  /** Iterates over [from, to) a page at a time. With `pageBytes`, the size of each page's rows limits the next page. */
+  async *pages(
+    from: string,
+    to: string,
+    rowsMax: number,
+    reverse = false,
+    pageBytes?: number,
+  ): AsyncGenerator<readonly Row[], undefined> {
+    let limit = pageBytes === undefined ? rowsMax : Math.min(rowsMax, FIRST_PAGE_ROWS);
     for (let [first, end] = [from, to]; ; ) {
       const rows = await this.page(first, end, limit, reverse);
       yield rows;
@@ -60,6 +68,9 @@ export class DiskReader {
       if (last === undefined || rows.length < limit) return undefined;
       if (reverse) end = last.key;
       else first = `${last.key}\0`;
+      if (pageBytes === undefined) continue;
+      const bytes = rows.reduce((sum, { value }) => sum + value.length, 0);
+      limit = Math.min(rowsMax, Math.ceil((limit * pageBytes) / bytes));
     }
   }
 
