@@ -150,12 +150,20 @@ export function isNoBacklog(cursor: string): boolean {
   return !cursor.startsWith('backlog.');
 }
 
-export async function* everyItem({ ask }: Pick<Requester, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
+export async function* everyItem(requester: Pick<Requester, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
+  for await (const { page } of everyPage(requester, call)) yield* page.items;
+}
+
+/** Requests each page only when the caller has finished with the previous one. */
+export async function* everyPage(
+  { ask }: Pick<Requester, 'ask'>,
+  call: ClientCall,
+): AsyncGenerator<{ readonly reply: ClientReply; readonly page: CursorPage }> {
   const pages = new Pages(ask);
   for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null; ) {
     const reply = await pages.ask(call, cursor, call.query?.['limit']);
     const page = parseReply(reply) as unknown as CursorPage;
-    yield* page.items;
+    yield { reply, page };
     cursor = page.next ?? null;
   }
 }

@@ -30,7 +30,14 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   ],
   'carillon queue enqueue': [[/too many arguments/, 'to pass a payload: carillon queue enqueue NAME --payload TEXT']],
   'carillon queue retry': [[/option '--failed'/, 'to retry all failed runs: carillon queue retry NAME --all']],
-  'carillon run list': [[/option '--stat(?:us|e)\b/, 'to list failed runs: carillon run list --job NAME --failed']],
+  'carillon run list': [
+    [/option '--stat(?:us|e)\b/, 'to list failed runs: carillon run list --job NAME --failed'],
+    [/option '(?:-o'|--(?:csv|jsonl|ndjson|export|output)\b)/, 'to export runs: carillon run list --format csv > FILE'],
+    [
+      /option '--(?:headers|full|(?:with|include)-(?:payload|header))/,
+      'to include payloads and headers, use --payloads',
+    ],
+  ],
   'carillon secret set': [
     [
       /too many arguments/,

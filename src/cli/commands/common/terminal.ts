@@ -5,6 +5,12 @@ export function printOut(text: string): void {
   process.stdout.write(escapeControls(text));
 }
 
+/** Resolves once the reader has taken the text, or to false if it has closed the pipe. */
+export function printOutAndWait(text: string): Promise<boolean> {
+  if (process.stdout.isTTY && process.stderr.isTTY) printProgress('');
+  return new Promise((resolve) => process.stdout.write(escapeControls(text), (error) => resolve(!error)));
+}
+
 export function printError(text: string): void {
   process.stderr.write(escapeControls(text));
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { Execution, ListedRun, OmittedRuns, WholeRun } from '../../../api/runs/schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
@@ -9,23 +10,13 @@ import { describeRepair } from '../../../jobs/runs/work-state.ts';
 import { duration, oneLine, relativeTime, table, tableWithTypes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
-import {
-  addSelectorFlags,
-  hasFilterBeyond,
-  noteNoMatch,
-  type SelectorFlags,
-  selectorQuery,
-  stateQuery,
-} from '../common/selector-flags.ts';
+import { addSelectorFlags, hasFilterBeyond, noteNoMatch, selectorQuery, stateQuery } from '../common/selector-flags.ts';
 import { answerOf, cellText, itemsOf, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
 import type { Ask } from '../common/typed-calls.ts';
+import { exportRuns, type ListFlags } from './export.ts';
 import { resultLine } from './finished-run.ts';
 import { nextTryText } from './waiting-notes.ts';
-
-interface ListFlags extends SelectorFlags {
-  readonly limit?: string;
-}
 
 const LIMIT = '20';
 
@@ -40,13 +31,22 @@ export function addRunList(run: Command): void {
     )
     .option('--failed', 'show only runs that were missed or failed on at least one node');
   addSelectorFlags(list)
-    .option('--limit <n>', `maximum number of runs (default: ${LIMIT})`)
+    .option('--limit <n>', `maximum number of runs (default: ${LIMIT}; with --format, all)`)
+    .option('--format <format>', 'export all matching runs, job by job, as csv or jsonl (JSON lines)')
+    .option('--payloads', 'with --format or --json, include whole payloads and headers')
     .addHelpText(
       'after',
-      '\nWith a filter other than --job, --label, --node, --key or --since, runs are listed job by job, including delayed ones.\n\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h\n  carillon run list --header x-request-id=4f2a',
+      '\nWith a filter other than --job, --label, --node, --key or --since, runs are listed job by job, including delayed ones.\n\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h\n  carillon run list --header x-request-id=4f2a\n  carillon run list --since 30d --format csv > runs.csv',
     );
   sessionAction<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;
+    if (flags.format !== undefined) {
+      await exportRuns(session, flags);
+      return 0;
+    }
+    if (flags.payloads && !isJson)
+      throw new CodedError('invalid', '--payloads requires --json or --format (csv or jsonl)');
+    const extra = flags.payloads && { payloads: 'true' };
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
     // Only `run-list` has the newest runs of all jobs first, but it knows fewer filters.
     const isScan = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label');
@@ -58,14 +58,15 @@ export function addRunList(run: Command): void {
     };
     const { items, next, text } = isScan
       ? await withProgress(session, (ask) =>
-          fetchPages({ ask }, { operation: 'run-find', query: selectorQuery(flags) }, limit),
+          fetchPages({ ask }, { operation: 'run-find', query: { ...selectorQuery(flags), ...extra } }, limit),
         )
-      : await fetchPages({ ask: askList }, { operation: 'run-list', query: stateQuery(flags) }, limit);
+      : await fetchPages({ ask: askList }, { operation: 'run-list', query: { ...stateQuery(flags), ...extra } }, limit);
     print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
     if (!isJson && items.length === 0) noteNoMatch(session, flags);
     if (omitted !== undefined) session.note(omittedText(omitted));
-    const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
+    const remedy = extra ? '--format jsonl exports all runs' : 'older runs were not searched; use --job to find them';
+    const hint = items.length < limit ? remedy : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
   });

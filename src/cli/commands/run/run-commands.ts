@@ -27,6 +27,7 @@ const LOADERS: CommandLoaders = {
 };
 
 const SUGGESTIONS: Readonly<Record<string, string>> = {
+  export: 'carillon run list --format csv exports runs; so does --format jsonl',
   find: 'carillon run search TEXT finds runs',
   get: 'carillon run show ID shows a run',
   promote: 'carillon run now ID runs a delayed or retrying run now',

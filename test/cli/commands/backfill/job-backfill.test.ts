@@ -173,7 +173,10 @@ test('`job backfill` runs nothing if the range has too many scheduled times or -
   assert.deepEqual([tooMany.code, invalidFrom.code], [125, 125]);
   assert.match(tooMany.error, /more than 10000 times, so nothing was run; the first 10000 end at 2026-11-25T14:46:39Z/);
   assert.match((await cli(['job', 'backfill', 'a', '--from', '24'])).error, /--from 24: write 24h/);
-  assert.match(invalidFrom.error, /--from noon: write 24h for a day ago, now, yesterday, 18:00 \(in the job's time zone\)/);
+  assert.match(
+    invalidFrom.error,
+    /--from noon: write 24h for a day ago, now, yesterday, 18:00 \(in the job's time zone\)/,
+  );
   assert.equal(backend.submissions.length, 0);
 });
 

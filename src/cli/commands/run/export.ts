@@ -1,0 +1,53 @@
+/** `run list --format`: writes each page of a scan before it requests the next one. */
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { everyPage, isTooLarge } from '../../../client/pagination.ts';
+import { type ExportFormat, RunExport } from '../../../jobs/runs/run-export.ts';
+import { withProgress } from '../common/scan-progress.ts';
+import { noteNoMatch, type SelectorFlags, selectorQuery } from '../common/selector-flags.ts';
+import { type Session, wholeNumber } from '../common/session.ts';
+import { printOutAndWait } from '../common/terminal.ts';
+
+export interface ListFlags extends SelectorFlags {
+  readonly limit?: string;
+  readonly format?: string;
+  readonly payloads?: boolean;
+}
+
+export async function exportRuns(session: Session, flags: ListFlags): Promise<void> {
+  const limit = flags.limit === undefined ? undefined : wholeNumber('--limit', flags.limit);
+  const file = new RunExport({ format: readFormat(flags), hasPayloads: flags.payloads === true, limit });
+  const query = { ...selectorQuery(flags), ...file.query };
+  let hasStarted = false;
+  let isPipeOpen = true;
+  try {
+    await withProgress(session, async (ask) => {
+      for await (const { reply } of everyPage({ ask }, { operation: 'run-find', query })) {
+        hasStarted = true;
+        isPipeOpen = await printOutAndWait(file.write(reply.text));
+        if (!isPipeOpen || file.isCut) return;
+      }
+    });
+  } catch (error) {
+    if (!(error instanceof CodedError) || !(hasStarted || isTooLarge(error))) throw error;
+    const cause = isTooLarge(error)
+      ? 'a run is too large for a NATS message: use an HTTP address as --url'
+      : error.message;
+    const message = `the export is incomplete: it failed after ${pluralize(file.runs, 'run')}: ${cause}`;
+    await printOutAndWait(file.failureLine(message));
+    throw new CodedError(error.code, message);
+  }
+  if (!isPipeOpen) return;
+  for (const warning of file.warnings()) session.warn(warning);
+  if (file.isCut) session.warn(`the export ends at --limit ${limit}, but more runs match; they are listed job by job`);
+  else if (file.runs === 0) noteNoMatch(session, flags);
+  if (flags.delayed) session.note('runs waiting for their concurrency key are omitted: use --phase delayed,waiting');
+}
+
+function readFormat({ format = '', json }: ListFlags): ExportFormat {
+  if (/^(jsonl|ndjson|json[-_ ]?lines)$/i.test(format)) return 'jsonl';
+  if (format.toLowerCase() !== 'csv')
+    throw new CodedError('invalid', `--format ${format}: use --format csv, --format jsonl, or --json for one document`);
+  if (json) throw new CodedError('invalid', '--json and --format csv cannot be used together');
+  return 'csv';
+}
