@@ -76,6 +76,7 @@ import { SELECTION_HANDLERS } from './selection/handlers.ts';
 import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
 import { RANGE_HANDLERS } from './streams/handlers.ts';
+import { readUpcoming } from './upcoming/read-upcoming.ts';
 import { WEBHOOK_HANDLERS } from './webhooks/handlers.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
 import { saveCheckpoint } from './workers/save-checkpoint.ts';
@@ -157,6 +158,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   missed: readMissedTimes,
   score: readTimeline,
   starts: readStarts,
+  upcoming: readUpcoming,
   check: checkDocument,
   openapi: describeApi,
   work: handleWorkerPoll,

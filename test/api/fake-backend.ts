@@ -321,15 +321,12 @@ export class FakeBackend implements Backend {
     },
     missed: async (job, range) => {
       this.missedRange = range;
-      const noMissedTimes = {
-        stretches: [],
-        times: [],
-        others: { paused: 0, restored: 0, skipped: 0 },
-        lackingParents: [],
-      };
+      const others = { paused: 0, restored: 0, skipped: 0 };
+      const noMissedTimes = { stretches: [], times: [], others, lackingParents: [] };
       return this.stored.has(job) ? { ...(this.missedTimes.get(job) ?? noMissedTimes), index: this.index } : undefined;
     },
     starts: async ({ steps }) => ({ counts: Array.from({ length: steps }, (_, step) => step), index: this.index }),
+    upcoming: async () => ({ items: [], total: 0, notShown: [], index: this.index }),
     ended: async ({ steps }) => Array.from({ length: steps }, (_, step) => ({ succeeded: step, failed: 1 })),
   };
 

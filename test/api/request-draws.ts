@@ -311,7 +311,7 @@ export class RequestDraws {
   #read(): ApiRequest {
     const url = this.#one(
       `${this.#jobUrl()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions', '/ranges')}`,
-      `/v1/${this.#one('jobs', 'jobs?root=true', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts', 'starts?queues=true')}`,
+      `/v1/${this.#one('jobs', 'jobs?root=true', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts', 'upcoming?periods=true', 'starts?queues=true')}`,
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,

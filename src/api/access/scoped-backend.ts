@@ -31,6 +31,7 @@ export function scopedBackend(
     fires: {
       ended: (range) => unscoped.fires.ended({ ...range, ...own }),
       starts: (range, nowMs) => unscoped.fires.starts({ ...range, ...own }, nowMs),
+      upcoming: (filter) => unscoped.fires.upcoming({ ...filter, ...own }),
       list: scopedRead(unscoped.fires.list),
       missed: scopedRead(unscoped.fires.missed),
       at: scopedRead(unscoped.fires.at),

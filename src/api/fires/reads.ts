@@ -5,6 +5,7 @@ import { scheduleMisses, scheduleSummary } from '../../scheduler/state/model/sch
 import type { FireView, MissView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
 import type { StoredState } from '../state/stored-state.ts';
+import { listUpcoming, type UpcomingFilter } from '../upcoming/list-upcoming.ts';
 import { countFinished, countStarts, type StartsRange } from './count-starts.ts';
 import { type MissedRange, readMissed } from './missed-times.ts';
 import { type FireRange, readFires, unplannedRuns } from './read-fires.ts';
@@ -43,6 +44,8 @@ export function fireReads({ reader, jobIndex, stored, indexed, ofJob }: StoredSt
       indexed(async (index) => ({
         counts: await countStarts(reader, schedules, await jobIndex.entries(index), range, nowMs),
       })),
+    upcoming: (filter: UpcomingFilter) =>
+      indexed(async (index) => listUpcoming(reader, schedules, await jobIndex.entries(index), filter)),
     ended: (range: StartsRange) => stored().then(() => countFinished(reader, range)),
   };
 }

@@ -24,6 +24,7 @@ import {
   LABELS,
   type OperationDefinition,
   OVERRIDE_PARAMS,
+  PAGE,
   param,
   START_PARAMS,
 } from '../operation-definition.ts';
@@ -40,6 +41,7 @@ import {
   timeText,
   yesOrNo,
 } from '../query-parsers.ts';
+import { UPCOMING } from '../upcoming/schemas.ts';
 
 export const FIRES_MAX = 1_000;
 export const PUT_PARAMS = {
@@ -311,6 +313,22 @@ export const JOB_OPERATIONS = {
       step: param(durationUpToDay, 'the minimum spacing between upcoming times'),
     },
     answer: JOB_TIMELINES,
+    isRead: true,
+  },
+  upcoming: {
+    does: 'lists the jobs that are scheduled to run in a window, the rarest first',
+    role: 'viewer',
+    http: ['GET /v1/upcoming'],
+    nats: 'job.upcoming',
+    query: {
+      metadata: LABELS,
+      from: param(timeText, 'start: `2h`, `22:00`, `Saturday 22:00`, or a time; default and earliest: now'),
+      to: param(timeText, 'end, exclusive, within 366 days from now; default: a week after `from`'),
+      periods: param(yesOrNo, '`true`: adds the field `periods`, and limits a page to 200 jobs instead of 1000'),
+      _start: PAGE._start,
+      _end: PAGE._end,
+    },
+    answer: UPCOMING,
     isRead: true,
   },
   starts: {

@@ -39,6 +39,9 @@ export interface JobEntry
   readonly newest: NewestFire | null;
   /** Scheduled runs left under `max_runs`; absent if unlimited. */
   readonly runsLeft?: number;
+  readonly jitterMs?: number;
+  /** Its parents trigger it, instead of a schedule. */
+  readonly isDependent?: true;
   readonly nats?: NatsJob;
   /** Absent unless the job is quarantined. */
   readonly quarantinedMs?: number;
@@ -178,6 +181,8 @@ export class JobEntries {
         mayNeedAttention(status),
       newest: fire === undefined ? null : newestOf(fire, row),
       ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
+      ...(job.jitterMs ? { jitterMs: job.jitterMs } : {}),
+      ...(triggersOf(job).isScheduled ? {} : { isDependent: true }),
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
       ...queueOf(job, status),

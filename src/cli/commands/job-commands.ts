@@ -41,6 +41,7 @@ const LOADERS: CommandLoaders = {
   executions: history,
   fires: history,
   why: async () => (await import('./job/why.ts')).addWhy,
+  upcoming: async () => (await import('./job/upcoming.ts')).addUpcoming,
   ranges: async () => (await import('./job/ranges.ts')).addRanges,
   versions,
   'restore-version': versions,
@@ -55,7 +56,7 @@ const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
 const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
 const CHANGE = 'carillon job update NAME --schedule @daily changes one field';
-const NEXT = "carillon schedule preview NAME lists a job's next times";
+const NEXT = "carillon schedule preview NAME lists a job's next times, and carillon job upcoming lists all due jobs";
 const RENAME =
   'carillon job copy NAME NEW && carillon job delete NAME renames a job, but deletes its history, waiting runs and queue schedules. Copy a paused job with --disabled. For a JetStream job, stop its publishers, let it finish, and copy it with --starts-at set to the current time. To keep everything, change only the name that the web UI displays: carillon job update NAME --displayname TEXT';
 
@@ -84,6 +85,7 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   restore: ROLLBACK,
   new: 'carillon job add NAME creates a job',
   next: NEXT,
+  due: NEXT,
   preview: NEXT,
   rename: RENAME,
   mv: RENAME,

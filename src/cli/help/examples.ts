@@ -11,6 +11,7 @@ export const EXAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   'carillon job stop': ['backup', 'remind --delayed'],
   'carillon job logs': ['backup', 'backup --follow'],
   'carillon job missed': ['backup', '--label team=db --since 72h'],
+  'carillon job upcoming': ["--from 'Saturday 22:00' --to 06:00", '--label team=db --to 24h'],
   'carillon run': ['list --active', 'logs "$RUN" --follow'],
   'carillon run show': ['"$RUN"', '"$RUN" --json'],
   'carillon run wait': ['"$RUN" --timeout 10m', '--batch "$BATCH"'],

@@ -28,6 +28,12 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
     [/option '--[\w-]+-exit-codes/, 'use --executor-config success_exit_codes=CODES or no_retry_exit_codes=CODES'],
     [HTTP_OPTION, "to create an HTTP job: carillon job add NAME --http-url URL --method POST --header 'Name: value'"],
   ],
+  'carillon job upcoming': [
+    [
+      /too many arguments/,
+      "quote a time with spaces, as in --from 'Saturday 22:00'; to list one job's times: carillon schedule preview NAME",
+    ],
+  ],
   'carillon queue enqueue': [[/too many arguments/, 'to pass a payload: carillon queue enqueue NAME --payload TEXT']],
   'carillon queue retry': [[/option '--failed'/, 'to retry all failed runs: carillon queue retry NAME --all']],
   'carillon run list': [

@@ -22,6 +22,7 @@ export const COMMAND_SECTIONS: Readonly<Record<Section, readonly string[]>> = {
   'jobs-in-git#import-jobs': ['import'],
   'migrate#from-dkron': ['import dkron', 'import dkron-results'],
   schedules: ['schedule'],
+  'schedules#upcoming-runs': ['job upcoming'],
   'schedules#calendars': ['calendar'],
   queue: ['queue'],
   'queue#enqueue-runs': ['queue enqueue'],

@@ -71,6 +71,7 @@ function templates(): Read[] {
     logs: { from: undefined },
     version: { from: undefined },
     score: { limit: 200 },
+    upcoming: { from: Date.now() + 6 * HOUR_MS, to: Date.now() + 7 * HOUR_MS },
     failures: { limit: 500 },
     backfills: { limit: 500 },
     'run-list': { until: undefined, phase: 'active,finished' },

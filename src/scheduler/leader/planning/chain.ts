@@ -46,7 +46,7 @@ export function undecided(
 }
 
 /** Returns the next run's jitter. It is derived from the job's name and ends before the following scheduled time. */
-export function delayMs({ name, jitterMs }: Job, source: FireSource): number {
+export function delayMs({ name, jitterMs }: Pick<Job, 'name' | 'jitterMs'>, source: FireSource): number {
   const dueMs = jitterMs === null ? null : nextDue(source);
   if (jitterMs === null || dueMs === null) return 0;
   const afterMs = nextDue({ ...source, cursorMs: dueMs }) ?? Number.POSITIVE_INFINITY;

@@ -1,0 +1,40 @@
+/** The JSON schema of the list of upcoming jobs. */
+import { integer, listOf, mapOf, object, optional, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import { NOT_SHOWN_REASONS } from './not-shown.ts';
+
+const TIMES = {
+  count: integer('the number of scheduled times that will run'),
+  first: time('the first of them'),
+  last: time('the last of them'),
+};
+
+export const UPCOMING = object(
+  {
+    from: time('the start of the window'),
+    to: time('the end of the window'),
+    zone: text("the cluster's time zone, in which the window was read"),
+    total: integer('the number of due jobs, on all pages'),
+    items: listOf(
+      object({
+        job: text('the name of the job'),
+        schedule: text('its schedule'),
+        zone: text('the time zone of the schedule'),
+        ...TIMES,
+        jitter_ms: optional(integer('runs start up to this much later, so `first` may be before the window')),
+        skipped: mapOf(integer(), 'the number of other scheduled times in the window, by why they will be skipped'),
+        periods: optional(listOf(object(TIMES), 'the times, merged if at most 1/150 of the window apart')),
+      }),
+      'the due jobs, those with the fewest runs first',
+    ),
+    not_shown: listOf(
+      object({
+        reason: word(NOT_SHOWN_REASONS, 'why all their times are skipped, or which of their runs are not predicted'),
+        jobs: integer('the number of jobs'),
+        examples: listOf(text(), 'the first five names'),
+      }),
+      'the jobs with times or runs that `items` omits',
+    ),
+  },
+  'Upcoming',
+);
+export type Upcoming = ValueOf<typeof UPCOMING>;

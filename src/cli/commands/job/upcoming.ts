@@ -1,0 +1,86 @@
+/** `carillon job upcoming` lists the jobs that are due in a window. */
+import { type Command, Option } from 'commander';
+import { describeSkipped, NOT_SHOWN } from '../../../api/upcoming/not-shown.ts';
+import type { Upcoming } from '../../../api/upcoming/schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { duration, formatTime, requireUnit, table } from '../common/output.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  collect,
+  definedFields,
+  noteMore,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
+
+interface UpcomingFlags extends ClientFlags {
+  readonly from?: string;
+  readonly since?: string;
+  readonly to?: string;
+  readonly until?: string;
+  readonly label?: readonly string[];
+  readonly start?: string;
+  readonly limit?: string;
+}
+
+export function addUpcoming(job: Command): void {
+  const upcoming = job
+    .command('upcoming')
+    .description('list the jobs that are scheduled to run in a window, the rarest first')
+    .option('--from <time>', "start: 2h, 22:00, 'Saturday 22:00' (cluster time zone) or RFC 3339 (default: now)")
+    .addOption(new Option('--since <time>', 'alias for --from').hideHelp().conflicts('from'))
+    .option('--to <time>', 'end, exclusive; 06:00 means the first 06:00 after the start (default: a week later)')
+    .addOption(new Option('--until <time>', 'alias for --to').hideHelp().conflicts('to'))
+    .option('--label <name=value>', 'filter by label (repeatable)', collect)
+    .option('--start <n>', 'skip the first n jobs')
+    .option('--limit <n>', 'maximum number of jobs (default and maximum: 1000)');
+  sessionAction(upcoming, listUpcoming);
+}
+
+async function listUpcoming(session: Session, flags: UpcomingFlags): Promise<number> {
+  const { since, until, from = since, to = until, limit } = flags;
+  requireUnit(since === undefined ? '--from' : '--since', from ?? '');
+  requireUnit(until === undefined ? '--to' : '--until', to ?? '');
+  const start = wholeNumber('--start', flags.start ?? '0');
+  const end = limit === undefined ? undefined : String(start + wholeNumber('--limit', limit));
+  const query = { ...definedFields({ from, to, _start: String(start), _end: end }), ...metadataQuery(flags.label) };
+  const reply = await session.ask({ operation: 'upcoming', query }).catch((error: unknown) => {
+    if (!(error instanceof CodedError && error.code === 'not-found')) throw error;
+    throw new CodedError('conflict', 'the server is too old for job upcoming');
+  });
+  const answer = answerOf(reply);
+  const { items, total } = answer;
+  session.print(session.isJson ? `${reply.text}\n` : upcomingText(answer));
+  const next = start + items.length;
+  if (next < total) noteMore(session, `${items.length} of ${total} jobs; --start ${next} shows the next ones`, limit);
+  for (const { reason, jobs, examples } of session.isJson ? [] : answer.not_shown) {
+    const names = `${examples.join(', ')}${jobs > examples.length ? ', …' : ''}`;
+    session.note(`not shown: ${jobs} ${jobs === 1 ? 'job' : 'jobs'} ${NOT_SHOWN[reason]}: ${names}`);
+  }
+  return 0;
+}
+
+function upcomingText({ from, to, zone, total, items }: Upcoming): string {
+  const hasSeconds = items.some(({ first, last }) => !first.endsWith(':00Z') || !last.endsWith(':00Z'));
+  const local = (instant: string, length = hasSeconds ? 19 : 16): string => {
+    const [date, time] = formatTime(Date.parse(instant), zone).slice(0, length).split('T');
+    return `${WEEKDAYS[new Date(`${date}T00:00Z`).getUTCDay()]} ${date} ${time}`;
+  };
+  const jobs = total === 1 ? '1 job is' : `${total || 'no'} jobs are`;
+  const heading = `${jobs} due from ${local(from, 16)} to ${local(to, 16)} (${zone})\n`;
+  const rows = items.map(({ job, count, first, last, schedule, zone: own, jitter_ms: jitterMs, skipped }) => [
+    job,
+    String(count),
+    local(first),
+    count === 1 ? '-' : local(last),
+    own === zone ? schedule : `${schedule} (${own})`,
+    [...describeSkipped(skipped), ...(jitterMs ? [`starts up to ${duration(jitterMs)} later`] : [])].join(', '),
+  ]);
+  const header = ['JOB', 'RUNS', 'FIRST', 'LAST', 'SCHEDULE', 'NOTE'];
+  return rows.length === 0 ? heading : `${heading}\n${table(header, rows, '')}`;
+}
+
+const WEEKDAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
