@@ -1,4 +1,5 @@
-/** What the restore of a version returns to a job that has been deleted: its pause and its position in a stream. */
+/** What the restore of a version returns to a job that has been deleted: its pause, stream position and statistics. */
+import { definedFields } from '../../base/defined-fields.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { hasPauseEnded, type Pause, reasonSuffix } from '../../jobs/pause.ts';
@@ -18,7 +19,9 @@ interface VersionRestore {
 
 export function remainsOf(context: ApiContext, restore: VersionRestore): JobRemains | undefined {
   const [pause, stream] = [deletedPause(context, restore), streamOf(context, restore)];
-  return (pause ?? stream) && { ...(pause && { pause }), ...(stream && { stream }) };
+  const hasStatistics = restore.versions.some(({ deleted }) => deleted?.statistics !== undefined);
+  const remains = definedFields({ pause, stream, statisticsSinceMs: hasStatistics ? restore.version.atMs : undefined });
+  return Object.keys(remains).length === 0 ? undefined : remains;
 }
 
 export function remainsWarnings(context: ApiContext, restore: VersionRestore): readonly string[] {

@@ -28,6 +28,7 @@ import type { StreamLedger, StreamSource } from '../../jobs/runs/stream-ledger.t
 import { RANGE_REASONS, RANGE_STATES, type StreamRange } from '../../jobs/runs/stream-ranges.ts';
 import type { StagedPart } from '../../scheduler/state/model/intent.ts';
 import { RESTORED_RUNS_MAX, type RestoredRun, type RestoreRuns } from '../../scheduler/state/model/job-restore.ts';
+import { isDaysText, type KeptStatistics } from '../../scheduler/state/model/statistics-rows.ts';
 import type { ParentRunEnd } from '../../scheduler/state/model/status-row.ts';
 
 export type RunsStep = Omit<RestoreRuns, 'type' | 'name'>;
@@ -47,8 +48,13 @@ export function readJobRestoreStep(body: unknown): JobRestoreStep {
 
 function whyOutOfRange(step: JobRestoreStep): string | undefined {
   if ('part' in step) return PAYLOAD_ID.test(step.part.id) ? undefined : 'the payload ID is invalid';
-  const { source, position, runs, startedRuns = 0 } = step.restore;
+  const { source, position, runs, startedRuns = 0, statistics } = step.restore;
   if (source.length > SOURCE_LENGTH_MAX || position < 0 || startedRuns < 0) return 'the source or a count is invalid';
+  if (
+    statistics &&
+    !(isDaysText(statistics.days) && statistics.begin.atMs >= 0 && statistics.begin.atMs <= TIME_MS_MAX)
+  )
+    return 'the statistics are invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
   for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, checkpoint, attempt, options } of runs) {
     if (options?.type !== undefined && !isRunType(options.type)) return 'a type is invalid';
@@ -174,6 +180,12 @@ const STEP = shapeOf<RunsStep>({
   knownRetries: optional(INTEGER),
   hasLatestPayloads: optional(bool()),
   startedRuns: optional(INTEGER),
+  statistics: optional(
+    shapeOf<KeptStatistics>({
+      begin: object({ atMs: NUMBER, reason: word(['created', 'upgrade', 'limit']) }),
+      days: TEXT,
+    }),
+  ),
   stream: optional(object({ cursor: CURSOR, ledger: orNull(LEDGER) })),
 });
 

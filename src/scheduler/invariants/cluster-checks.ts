@@ -1,10 +1,12 @@
 /** Invariants of the rows that belong to no job, and the cluster-wide counters in `meta`. */
+
 import type { AgentRow } from '../state/model/agent-rows.ts';
 import { AUDIT_LISTS, type AuditList, type AuditRow, type VersionRow } from '../state/model/audit-rows.ts';
 import { NO_MESSAGES } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
 import { type Checks, type Inspection, owned } from './inspection.ts';
+import { STATISTICS_BYTES } from './statistics-checks.ts';
 
 export const CLUSTER_CHECKS = {
   meta: checkMeta,
@@ -49,6 +51,7 @@ function checkMeta(inspection: Inspection, meta: MetaRow): void {
     waits: meta.waits,
     lanes: meta.lanes,
     'bytes of pinned payloads': meta.pinnedPayloadBytes,
+    [STATISTICS_BYTES]: meta.statistics?.bytes,
     timers: meta.later,
     'stored responses': meta.requests,
     'due notifications': due,

@@ -15,6 +15,7 @@ export const INDEX_CHECKS = {
   units: checkPage,
   history: checkPage,
   ended: checkPage,
+  statisticsOrder: checkPage,
   joins: checkPage,
   pinnedPayloads: checkPage,
   schedulesDue: checkPage,
@@ -56,5 +57,5 @@ function checkTimer(inspection: Inspection, id: string, atMs: number): void {
 function rootOf(key: string): string {
   if (kindOfKey(key) !== 'page') return key;
   const [, kind, owner] = key.split('/');
-  return kind === keys.ended ? keys.ended : `${kind}/${owner}`;
+  return kind === keys.ended || kind === keys.statisticsOrder ? kind : `${kind}/${owner}`;
 }

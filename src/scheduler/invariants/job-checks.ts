@@ -1,4 +1,5 @@
 /** Invariants of jobs: their names, dependencies, time indexes and schedule outcomes. */
+
 import { triggersOf } from '../../jobs/triggers.ts';
 import { calendarsOf } from '../state/cluster/records.ts';
 import { BOOT } from '../state/dependencies/children.ts';
@@ -9,6 +10,7 @@ import { countCalendarUse } from './cluster-checks.ts';
 import { claimHistory } from './history-checks.ts';
 import { type Checks, type Inspection, owned } from './inspection.ts';
 import { claimRuns } from './run-checks.ts';
+import { checkOpenDay, checkStatisticsPage } from './statistics-checks.ts';
 
 export const JOB_CHECKS = {
   job: checkJob,
@@ -20,7 +22,7 @@ export const JOB_CHECKS = {
   fire: checkFire,
   generation: null,
   purge: checkPurge,
-  statistics: null,
+  statistics: checkStatisticsPage,
   activity: null,
   activityPage: (inspection, _row, uid) => inspection.need(keys.activity(uid)),
 } satisfies Checks;
@@ -47,6 +49,7 @@ function checkStatus(inspection: Inspection, status: StatusRow, uid: string): vo
   if (status.quarantine !== null) inspection.count(keys.meta, 'quarantined jobs');
   for (const child of status.children) inspection.claim(`child ${child}`, 1);
   inspection.claim('pending approvals', status.approvals?.count ?? 0);
+  checkOpenDay(inspection, status);
   claimRuns(inspection, status);
   claimHistory(inspection, status, uid);
 }

@@ -1,6 +1,8 @@
 /** How each kind of row returns from the false future. A step leaves a row's timers and index entries consistent. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { countsUntil } from '../../jobs/placement/rate-limit.ts';
+import { dayOf } from '../../jobs/statistics.ts';
 import { addTimer, removeTimer } from '../state/core/timers.ts';
 import { deleteActivity } from '../state/history/activity.ts';
 import { keys, type RowOfKind } from '../state/model/row-keys.ts';
@@ -13,6 +15,7 @@ import { armSchedules } from '../state/stores/schedule-store.ts';
 import type { FalseFuture } from './false-future.ts';
 import { rewindRun } from './rewind-runs.ts';
 import { type Rewinding, rewindJob, rewindQueueSchedule } from './rewind-schedules.ts';
+import { rewoundKeptStatistics } from './rewind-statistics.ts';
 
 export interface RowContext extends Rewinding {
   readonly key: string;
@@ -78,7 +81,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   open: timestamps,
   payloads: timestamps,
   pinnedPayload: timestamps,
-  ...none('pinnedPayloads', 'statistics'),
+  ...none('pinnedPayloads', 'statistics', 'statisticsOrder'),
   failed: timestamps,
   failure: timestamps,
   errors: timestamps,
@@ -119,7 +122,13 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   audit: timestamps,
   version: rewrite({
     change: ({ deleted }, { future }) =>
-      deleted?.pause && { deleted: { ...future.rewound(deleted), pause: future.period(deleted.pause) } },
+      deleted && {
+        deleted: {
+          ...future.rewound(deleted),
+          ...(deleted.pause && { pause: future.period(deleted.pause) }),
+          ...(deleted.statistics && { statistics: rewoundKeptStatistics(future, deleted.statistics) }),
+        },
+      },
   }),
   versions: timestamps,
   request: timestamps,
@@ -148,7 +157,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
 
 export function rewoundMeta(future: FalseFuture, { jumps: _jumps, gaps: _gaps, ...before }: MetaRow): MetaRow {
   const { nowMs } = future;
-  const { pauses, limits, restored } = before;
+  const { pauses, limits, restored, statistics } = before;
   const { minute: _minute, ...lists } = before.audit ?? {};
   const audit = Object.fromEntries(Object.entries(lists).map(([list, ends]) => [list, future.rewound(ends)]));
   return {
@@ -160,6 +169,9 @@ export function rewoundMeta(future: FalseFuture, { jumps: _jumps, gaps: _gaps, .
       limits: limits.map((limit) =>
         limit.rate && limit.started ? { ...limit, started: countsUntil(limit.started, limit.rate, nowMs) } : limit,
       ),
+    }),
+    ...(statistics?.firstDay && {
+      statistics: { ...future.rewound(statistics), firstDay: Math.min(statistics.firstDay, dayOf(nowMs)) },
     }),
     ...(restored && { restored: { ...restored, untilMs: Math.min(restored.untilMs, nowMs - 1) } }),
   };

@@ -1,4 +1,5 @@
 /** Forgets the outcomes of scheduled times in the false future, and plans jobs and queue schedules from the present. */
+
 import { nextDue, type ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, previousInstant } from '../../jobs/schedule/next.ts';
 import { delayMs, undecided } from '../leader/planning/chain.ts';
@@ -11,6 +12,7 @@ import { jobOfSchedule, type ScheduleFire, type ScheduleRow } from '../state/mod
 import { addCheck, takeChecks } from '../state/notifications/checks.ts';
 import { storeSchedule } from '../state/stores/schedule-store.ts';
 import type { FalseFuture } from './false-future.ts';
+import { type ForgottenTimes, rewindStatistics } from './rewind-statistics.ts';
 
 export interface Rewinding extends Writing {
   readonly future: FalseFuture;
@@ -23,7 +25,7 @@ export function rewindJob(rewinding: Rewinding, before: JobRow): void {
   const { uid } = before;
   const row = future.rewound(before);
   state.put(keys.job(uid), row);
-  rewindFires(rewinding, before);
+  rewindStatistics(state, future, uid, rewindFires(rewinding, before));
   // A scheduled time gets its SLA deadlines again when it comes.
   for (const check of takeChecks(state, uid, ({ nominalMs }) => nominalMs > nowMs))
     if (check.what === 'summary' || check.what === 'waiting')
@@ -36,20 +38,23 @@ export function rewindJob(rewinding: Rewinding, before: JobRow): void {
   moveDue(rewinding, uid, dueMs, nextMs);
 }
 
-function rewindFires({ state, future: { nowMs }, schedules }: Rewinding, row: JobRow): void {
+function rewindFires({ state, future: { nowMs }, schedules }: Rewinding, row: JobRow): readonly ForgottenTimes[] {
   const { uid } = row;
+  const forgotten: ForgottenTimes[] = [];
   let head = newestFire(state, uid);
   for (; head !== undefined && head.firstMs > nowMs; head = newestFire(state, uid)) {
+    forgotten.push(head);
     state.delete(keys.fire(uid, head.firstMs));
     patchStatus(state, uid, { fireHead: head.older, ...(head.older === null && { fireTail: null }) });
     if (newestFire(state, uid)?.generation !== head.generation) state.delete(keys.generation(uid, head.generation));
   }
-  if (head === undefined) return;
+  if (head === undefined) return forgotten;
   const kept =
     head.isTrigger === true
       ? { ...head, lastMs: Math.min(head.lastMs, nowMs) }
       : truncated(head, schedules.timesOf(state, row, head.generation), nowMs);
   state.put(keys.fire(uid, head.firstMs), { ...kept, newer: null });
+  return [...forgotten, { ...head, count: head.count - kept.count }];
 }
 
 export function rewindQueueSchedule({ state, future, schedules }: Rewinding, uid: string, before: ScheduleRow): void {
@@ -64,6 +69,8 @@ export function rewindQueueSchedule({ state, future, schedules }: Rewinding, uid
       const timed = { ...(closed ?? before), job: { ...job, schedule: closed?.schedule ?? job.schedule } };
       return truncated(fire, schedules.sourceOf(timed, 0), nowMs);
     });
+  const forgotten = before.fires.map((fire, at) => ({ ...fire, count: fire.count - (fires[at]?.count ?? 0) }));
+  rewindStatistics(state, future, uid, forgotten);
   const row = future.rewound({ ...before, fires });
   const cursorMs = cursorAt(schedules.sourceOf({ ...row, job }, 0), row.openedMs, nowMs);
   const source = undecided(schedules, { ...row, job }, { cursorMs, startedRuns: 0 });

@@ -36,6 +36,7 @@ import { noteStream, settleRanges } from './events/apply-streams.ts';
 import { noteDeliveries } from './events/note-deliveries.ts';
 import { discardUpload, stagePayload } from './events/stored-payloads.ts';
 import { recordActivity } from './history/activity.ts';
+import { beginStatistics } from './history/count-statistics.ts';
 import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
 import { forgetRuns, importResults } from './jobs/job-results.ts';
 import { setPayloadShortage, setShortage } from './limits/backpressure.ts';
@@ -113,6 +114,7 @@ export function apply(
   notifyChildren(applying);
   if (statuses?.size) contain(applying, undefined, () => recordActivity(applying, statuses, command));
   if (statuses?.size) contain(applying, undefined, () => endEmptiedProblems(state, statuses));
+  beginStatistics(state);
   state.statusesBefore = null;
   state.endEntry();
   return applying.events;

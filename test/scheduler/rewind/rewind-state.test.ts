@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { setImmediate as turn } from 'node:timers/promises';
-import { rewindState } from '../../../src/scheduler/rewind/rewind-state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { NEVER_MS } from '../../../src/scheduler/state/model/rows.ts';
 import { kindOfTimer } from '../../../src/scheduler/state/model/timer-kinds.ts';
@@ -8,21 +6,11 @@ import { restoreStep } from '../../helpers/job-restore.ts';
 import { test } from '../../helpers/slow.ts';
 import { allRows, busyState } from '../invariants/busy-state.ts';
 import { checkRows } from '../invariants.ts';
-import { Machine, MINUTE_MS, NOON_MS, schedules } from '../machine.ts';
+import { Machine, MINUTE_MS, NOON_MS } from '../machine.ts';
 import { DAY_MS, settle } from '../workflow-graph.ts';
+import { rewind } from './rewind.ts';
 
 const YEAR_MS = 365 * DAY_MS;
-
-async function rewind(machine: Machine, nowMs: number): Promise<void> {
-  let isDone = false;
-  const rewinding = rewindState(machine.state, schedules.zones, nowMs).finally(() => {
-    isDone = true;
-  });
-  for (; !isDone; await turn()) machine.clock.advance(10);
-  await rewinding;
-  machine.nowMs = nowMs;
-  checkRows(allRows(machine));
-}
 
 /** The kinds of rows and their fields that have a later time. */
 function timesAfter(machine: Machine, afterMs: number): string[] {

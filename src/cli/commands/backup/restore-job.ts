@@ -4,10 +4,13 @@
  *
  *   preview ─► create the job, disabled ─► pause it ─► runs ─► enable it ─► queue schedules ─► done
  */
+
 import type { Backup } from '../../../backup/backup-file.ts';
+import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
+import { keptStatisticsOf } from '../../../scheduler/state/history/kept-statistics.ts';
 import { mayHaveRun, placeholderName, type RestoredRun } from '../../../scheduler/state/model/job-restore.ts';
 import { RESTORED } from '../../../scheduler/state/model/meta-fields.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
@@ -164,8 +167,10 @@ async function restore(
   const isDefining = live === undefined || isReplacing || live.displayname === placeholderName(row);
   const sender = senderTo(uid);
   const { streamCursor: cursor, streamLedger: ledger, startedRuns } = statusRow(state, row.uid);
+  const statistics = plan.cluster.feature_level >= levelOf('job-statistics') && keptStatisticsOf(state, row);
   await sender.send({
     reachesDeletion,
+    ...(statistics && { statistics }),
     ...(!plan.isAddition && { startedRuns }),
     ...(cursor && { stream: { cursor, ledger } }),
   });

@@ -13,6 +13,7 @@ import { type Applied, type ApplyContext, statusRow } from '../core/apply-contex
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import { commandRules } from '../core/writes.ts';
+import { keptStatisticsOf } from '../history/kept-statistics.ts';
 import {
   AUDIT_LISTS,
   AUDIT_MAX,
@@ -150,7 +151,9 @@ export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext,
   const { nextMs, paused, streamCursor: cursor, streamLedger: ledger } = status;
   const owedRuns = status.openRuns + status.delayedRuns + status.failedRuns;
   const isDue = nextMs !== null && nextMs <= loggedMs && hasFeature(state, 'deletion-gaps');
+  const statistics = keptStatisticsOf(state, before);
   const remains = hasFeature(state, 'faithful-restores') && {
+    ...(statistics && { statistics }),
     ...(paused !== null && !hasPauseEnded(paused, loggedMs) && { pause: paused }),
     ...(cursor !== null && { stream: { cursor, ledger }, owedRuns }),
     ...(cursor === null && before.job.natsStream !== '' && { isStreamUnread: true as const }),

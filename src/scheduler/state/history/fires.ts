@@ -5,6 +5,7 @@
  *
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
+
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
@@ -14,6 +15,7 @@ import type { BackfillPosition } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { FireRow, JobRow } from '../model/rows.ts';
 import type { RunRequest, RunRow } from '../model/run-row.ts';
+import { countTimes } from './count-statistics.ts';
 
 export interface NewFire {
   readonly firstMs: number;
@@ -59,6 +61,7 @@ export function appendFire(applying: ApplyContext, uid: string, generation: numb
       ...(head === undefined ? { fireTail: fire.firstMs } : {}),
     });
   }
+  countTimes(applying, uid, fire);
   dropExpired(applying, uid);
 }
 

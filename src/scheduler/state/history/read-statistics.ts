@@ -5,7 +5,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, MetaRow } from '../model/rows.ts';
 import type { RowLookup } from '../model/state-row.ts';
-import { dayFromStored, decodePage, pageOf } from '../model/statistics-rows.ts';
+import { dayFromStored, decodeDays, pageOf } from '../model/statistics-rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 
 /**
@@ -19,36 +19,44 @@ export function readStatistics(
   fromDay: number,
   toDay: number,
 ): readonly DayStatistics[] {
-  if (openDay === null) return [];
   const days: DayStatistics[] = [];
   // The open day may have been closed since the status row was read.
-  const lastClosedDay = Math.min(toDay, openDay[0] - 1);
+  const lastClosedDay = openDay === null ? toDay : Math.min(toDay, openDay[0] - 1);
   for (const page of statisticsPages ?? []) {
     if (page < pageOf(fromDay) || page > pageOf(lastClosedDay)) continue;
     const row = source.get(keys.statistics(uid, page));
     if (row === undefined) continue;
-    for (const closed of decodePage(page, row))
+    for (const closed of decodeDays(page, row.days))
       if (closed.day >= fromDay && closed.day <= lastClosedDay) days.push(closed);
   }
-  if (openDay[0] >= fromDay && openDay[0] <= toDay) days.push(dayFromStored(openDay));
+  if (openDay !== null && openDay[0] >= fromDay && openDay[0] <= toDay) days.push(dayFromStored(openDay));
   return days;
 }
 
 /** Returns from when the job's statistics are complete. Until the cluster is upgraded, that is `nowMs`. */
 export function statisticsBeginMs(
   meta: MetaRow,
-  { createdMs }: Pick<JobRow, 'createdMs'>,
-  { restoredStatistics }: Pick<StatusRow, 'restoredStatistics'>,
+  job: Pick<JobRow, 'createdMs'>,
+  status: Pick<StatusRow, 'restoredStatistics'>,
   nowMs: number,
 ): StatisticsBegin {
   if (!hasFeature({ meta }, 'job-statistics')) return { atMs: nowMs, reason: 'upgrade' };
-  const { sinceMs = 0, firstDay = 0 } = meta.statistics ?? {};
-  const own: StatisticsBegin =
-    createdMs < sinceMs ? { atMs: sinceMs, reason: 'upgrade' } : { atMs: createdMs, reason: 'created' };
-  const begins: readonly StatisticsBegin[] = [
-    restoredStatistics ?? own,
-    { atMs: (dayOf(nowMs) - STATISTICS_DAYS + 1) * DAY_MS, reason: 'age' },
-    { atMs: firstDay * DAY_MS, reason: 'limit' },
-  ];
-  return begins.reduce((latest, begin) => (begin.atMs > latest.atMs ? begin : latest));
+  return later(beginOfCounting(meta, job, status), {
+    atMs: (dayOf(nowMs) - STATISTICS_DAYS + 1) * DAY_MS,
+    reason: 'age',
+  });
+}
+
+/** Like `statisticsBeginMs`, but ignores the age of days. */
+export function beginOfCounting(
+  { statistics: { sinceMs = 0, firstDay = 0 } = {} }: MetaRow,
+  { createdMs }: Pick<JobRow, 'createdMs'>,
+  { restoredStatistics }: Pick<StatusRow, 'restoredStatistics'>,
+): StatisticsBegin {
+  const own = later({ atMs: createdMs, reason: 'created' }, { atMs: sinceMs, reason: 'upgrade' });
+  return later(restoredStatistics ?? own, { atMs: firstDay * DAY_MS, reason: 'limit' });
+}
+
+function later(first: StatisticsBegin, second: StatisticsBegin): StatisticsBegin {
+  return second.atMs > first.atMs ? second : first;
 }

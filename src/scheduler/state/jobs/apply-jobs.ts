@@ -35,6 +35,7 @@ import { contain, containUnlessSuspended, failedRequest, refusedByQuarantine } f
 import type { State } from '../core/state.ts';
 import { adoptOrphans, attachToParent, detachFromParent, findDependencyCycle } from '../dependencies/children.ts';
 import { lastTriggerMs } from '../history/fires.ts';
+import { returnDeletedStatistics } from '../history/kept-statistics.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
 import { capRefusal } from '../limits/waiting-cap.ts';
@@ -158,6 +159,7 @@ function putOne(
   if (remains !== undefined) returnRemains(state, uid, remains, known === undefined);
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
+  if (remains?.statisticsSinceMs !== undefined) returnDeletedStatistics(applying, row, remains.statisticsSinceMs);
   if (firstRun !== null) runOnCreate(applying, row, firstRun);
   const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
   const view = jobView(state, row);

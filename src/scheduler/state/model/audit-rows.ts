@@ -6,6 +6,7 @@ import type { Pause } from '../../../jobs/pause.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { Json } from '../../../jobs/values/field-types.ts';
+import type { KeptStatistics } from './statistics-rows.ts';
 
 /** Maximum rows per list. The lists are separate so that frequent runs cannot push out changes. */
 export const AUDIT_MAX = { change: 100_000, run: 200_000, refusal: 50_000 } as const;
@@ -76,6 +77,8 @@ export interface JobRemains {
   /** Its own pause. A shared one outlasts the deletion. */
   readonly pause?: Pause;
   readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
+  /** It gets the statistics of the jobs of its name that were deleted since this time. */
+  readonly statisticsSinceMs?: number;
 }
 
 export interface WithRemains {
@@ -83,13 +86,15 @@ export interface WithRemains {
   readonly remains?: JobRemains;
 }
 
-export interface DeletionStamp extends ChangeStamp, JobRemains {
+export interface DeletionStamp extends ChangeStamp, Omit<JobRemains, 'statisticsSinceMs'> {
   /** The oldest scheduled time that was due but had no outcome yet, for example because of jitter. */
   readonly dueMs?: number;
   /** With `stream`: the active runs and kept failures. Their messages precede the position, so they are not read again. */
   readonly owedRuns?: number;
   /** The job had a stream, but no position in it yet. From feature level 17. */
   readonly isStreamUnread?: true;
+  /** Until the deletion is undone. From feature level 17. */
+  readonly statistics?: KeptStatistics;
 }
 
 /** `version/<name>/<n>`: an earlier definition of a job. */

@@ -1,9 +1,11 @@
 /** The write that returns a deleted job's runs from a backup (`runs/restore-runs.ts`). From feature level 15. */
+
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { ExecutionRow, JobRow } from './rows.ts';
 import type { Run } from './run-row.ts';
+import type { KeptStatistics } from './statistics-rows.ts';
 
 export const RESTORED_RUNS_MAX = 75;
 export const UNKNOWN_RETRIES = -1;
@@ -32,6 +34,8 @@ export interface RestoreRuns {
   /** Counts towards `max_runs`. Like `stream`, it applies only in the first step. */
   readonly startedRuns?: number;
   readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
+  /** Those in the backup, for the first step. The record of the deletion takes precedence. From feature level 17. */
+  readonly statistics?: KeptStatistics;
   /**
    * `QueuePurge.retries` where the sender stopped reading the archive. If the job's differs, a purged run that retention has
    * dropped may have been retried since. From feature level 16.

@@ -36,7 +36,10 @@ export const keys = {
 };
 
 /** The kinds whose rows have a prefix to themselves. */
-export type ScannedKind = Exclude<KindName, 'activity' | 'activityPage' | 'meta' | 'ended' | 'joinTokens'>;
+export type ScannedKind = Exclude<
+  KindName,
+  'activity' | 'activityPage' | 'meta' | 'ended' | 'statisticsOrder' | 'joinTokens'
+>;
 
 export type KeyRange = [from: string, to: string];
 

@@ -118,6 +118,7 @@ export const ROW_KINDS = {
     'removed',
     (uid: string, page: number) => `statistics/${uidKey(uid)}/${padded(page, 5)}`,
   ),
+  statisticsOrder: ofCluster('index', 'kept', 'statistics-order'),
   ended: ofCluster('index', 'kept', 'ended'),
 
   // Batches and backfills.

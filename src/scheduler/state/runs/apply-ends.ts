@@ -20,6 +20,7 @@ import type { State } from '../core/state.ts';
 import { markEnded, markRunning } from '../core/transitions.ts';
 import { errorGroupOf } from '../failures/error-groups.ts';
 import { acknowledgedRunError, noteRunError } from '../failures/new-errors.ts';
+import { countRunEnd } from '../history/count-statistics.ts';
 import { endBackfill, fireTimeOf, resolveFire } from '../history/fires.ts';
 import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
@@ -115,6 +116,7 @@ export function endRun(
     reason,
     number,
   });
+  countRunEnd(applying, uid, ended);
   const acknowledgedError = acknowledgedRunError(state, status);
   const run = settleUnit(applying, ended);
   if (run.request !== undefined) releaseResponse(applying, run.request);

@@ -18,6 +18,7 @@ import { releasePayload } from '../events/stored-payloads.ts';
 import { detachFailures } from '../failures/kept-failures.ts';
 import { deleteActivity } from '../history/activity.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, assignedAttempts, attemptsOfTarget, isLarge } from '../history/large-run.ts';
+import { deletePages } from '../history/statistics-pages.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, PurgeRow } from '../model/rows.ts';
@@ -62,6 +63,7 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
   state.delete(keys.job(uid));
   state.delete(keys.status(uid));
   deleteActivity(state, uid);
+  deletePages(state, uid, status.statisticsPages);
   state.meta = { ...state.meta, jobs: state.meta.jobs - 1, namesIndex: applying.index };
   // An earlier purge of ended runs may still be in progress.
   const { finishedFirst, failedFirst = status.failedFirst } = state.get(keys.purge(uid)) ?? status;

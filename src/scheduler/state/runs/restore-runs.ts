@@ -2,6 +2,7 @@
  * Adds a deleted job's runs from a backup to a live job, which the first step pauses. The runs were accepted once, so no
  * backlog limit or overlap policy refuses them. Ended runs become kept failures without notifications or dependent runs.
  */
+
 import type { FireReason } from '../../../jobs/fire.ts';
 import { executionIdOf, orderedRunIdOf, parseRunId } from '../../../jobs/ids.ts';
 import type { RunEnd } from '../../../jobs/run.ts';
@@ -19,6 +20,7 @@ import {
 } from '../core/apply-context.ts';
 import { markEnded } from '../core/transitions.ts';
 import { admitPayload, completePayload, holdPayload } from '../events/stored-payloads.ts';
+import { addEarlierStatistics, returnDeletedStatistics } from '../history/kept-statistics.ts';
 import { countRun } from '../limits/max-runs.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import {
@@ -26,6 +28,7 @@ import {
   RESTORE_PAUSE,
   type RestoredRun,
   type RestoreRuns,
+  readSource,
   restoreSourceOf,
 } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
@@ -76,6 +79,7 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   if (known === undefined) {
     setPause(applying, { of: { type: 'job', name }, pause: RESTORE_PAUSE });
     restoreStream(applying, row, step);
+    restoreStatistics(applying, row, step);
     if (step.startedRuns) countRun(applying, row, step.startedRuns);
   }
   const retries = statusRow(state, row.uid).purge?.retries ?? 0;
@@ -122,6 +126,13 @@ function restoreStream(applying: ApplyContext, row: JobRow, { stream, reachesDel
   const streamLedger = ledger && { ...ledger, source: { ...ledger.source, unknownUntilMs } };
   patchStatus(state, row.uid, { streamCursor: cursor, streamLedger });
   markSubjectsChanged(applying, row.job);
+}
+
+/** The restored runs are not counted, since the statistics have those that had ended. */
+function restoreStatistics(applying: ApplyContext, row: JobRow, { source, statistics, backupMs }: RestoreRuns): void {
+  const { createdMs, isDeletion } = readSource(source);
+  if (isDeletion) returnDeletedStatistics(applying, row, createdMs);
+  if (statistics !== undefined) addEarlierStatistics(applying, row, statistics, backupMs);
 }
 
 /** Returns the current time if the cluster knows of no deletion since the backup. */

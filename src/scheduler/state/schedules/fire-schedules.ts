@@ -12,6 +12,7 @@ import { withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
+import { countTimes } from '../history/count-statistics.ts';
 import type { Command, ScheduleSteps, Target } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
@@ -172,7 +173,10 @@ export function advance(
   { nextMs, delayMs, opening }: Pick<ScheduleStep, 'nextMs' | 'delayMs' | 'opening'>,
 ): ScheduleRow {
   const { key, generation, timing, earlier = [], droppedUntilMs, droppedMisses, droppedTimes } = row;
-  for (const fire of added) applying.events.push({ type: 'schedule-fired', uid, key, ...fire });
+  for (const fire of added) {
+    applying.events.push({ type: 'schedule-fired', uid, key, ...fire });
+    countTimes(applying, uid, fire);
+  }
   const history = compactHistory(applying, {
     fires: [...row.fires, ...added],
     earlier: opening ? [...earlier, { generation, schedule: timing.schedule, ...scheduleSettingsOf(row) }] : earlier,
