@@ -9,6 +9,7 @@ import { pluralize } from '../../src/base/text/pluralize.ts';
 import { HOUR_MS } from '../../src/base/time-units.ts';
 import { documentTriggers } from '../../src/jobs/dependencies.ts';
 import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
+import { describeRetention } from '../../src/jobs/runs/retention-text.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
@@ -254,6 +255,7 @@ function JobSummary({ job }: { readonly job: Job }) {
     <Card title="Summary">
       <pre className="command">{taskOf(executor, config ?? {})}</pre>
       <p className="soft">{rules(job).join(' ')}</p>
+      <p className="soft">{describeRetention(job)}</p>
       {job.webhook !== undefined && (
         <p className="soft">
           Webhook URL: <code>{new URL(job.webhook.replace(/^\//, ''), ROOT).href}</code>.

@@ -5,6 +5,7 @@ import { Link } from 'wouter';
 import type { Limit } from '../../src/api/cluster/schemas.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { describeRetention } from '../../src/jobs/runs/retention-text.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { QUEUE_POLL_MS, useApi, useWrites } from '../api/queries.ts';
@@ -86,6 +87,7 @@ export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
           ))}
         </tbody>
       </table>
+      <p className="soft">{describeRetention(job)}</p>
       {dialog === 'own' && <OwnLimitsDialog name={job.name} stated={stated} onClose={close} />}
       {typeof dialog === 'object' && <SharedLimitDialog limit={dialog} onClose={close} />}
     </Card>

@@ -141,7 +141,7 @@ export async function prepareJob(
       ...ownerWarnings(job, messages),
       ...secretWarnings(context, job),
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
-      ...(await retentionWarnings(context, job)),
+      ...(await retentionWarnings(context, (assumed ?? backend).schedules, job)),
       ...resolved.warnings,
       ...notRun,
       ...notKept,

@@ -9,7 +9,7 @@ export const BACKLOG_MAX = 100_000_000;
 const KEY_CONCURRENCY_MAX = 100;
 const KEEP_MAX = 10_000_000;
 /** Ten years. */
-const KEEP_MS_MAX = 10 * 366 * 86_400_000;
+export const KEEP_MS_MAX = 10 * 366 * 86_400_000;
 
 const UP_TO_AN_HOUR = duration(3_600_000, '15s');
 /** A shorter lease could expire during a long poll. */

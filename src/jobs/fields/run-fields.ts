@@ -50,7 +50,7 @@ export function dailyCronAt(timeOfDay: string): string {
 }
 
 const TARGETS_MAX = 1_000;
-const KEEP_RUNS_MAX = 100_000;
+export const KEEP_RUNS_MAX = 100_000;
 export const KEEP_OUTPUT_MAX = 64_000_000;
 /** The longest `grace` that a job may set. A graceful shutdown of a node may have to wait this long. */
 const GRACE_MS_MAX = 3_600_000;
@@ -105,7 +105,8 @@ export const RUN_FIELDS = {
     kind: duration(),
     standard: null,
     standardText: 'as long as `keep_runs` allows',
-    meaning: 'how long to keep finished runs; expired runs are deleted when the next run finishes',
+    meaning:
+      'a maximum age for the runs that `keep_runs` keeps; older ones are deleted as new runs finish. To keep more runs, raise `keep_runs` or set `keep_results_for`',
   }),
   catchUp: field({
     json: 'catch_up',

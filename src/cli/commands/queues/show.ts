@@ -1,25 +1,30 @@
 import type { Command } from 'commander';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
+import { describeRetention } from '../../../jobs/runs/retention-text.ts';
 import { oneLine, relativeTime, table } from '../common/output.ts';
-import { answerOf, requestAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, sessionAction } from '../common/session.ts';
 import { drainText, rateText } from './list.ts';
 
 const TYPES_MAX = 8;
 
 export function addQueueShow(queue: Command): void {
-  requestAction(
+  sessionAction<ClientFlags>(
     queue
       .command('show')
       .description('show the depth, throughput and workers of a queue, and what its oldest run is waiting for')
       .argument('<name>', 'the name of a queue or any other job')
       .addHelpText('after', '\nFor a past period, such as last night, see carillon queue history.'),
-    (_flags, name) => ({ operation: 'queue', name }),
-    (reply, { where }) => queueText(answerOf(reply), Date.now(), where),
+    async ({ ask, isJson, print, where }, _flags, name) => {
+      const reply = await ask({ operation: 'queue', name });
+      const job = isJson ? undefined : answerOf(await ask({ operation: 'get', name }));
+      print(job ? queueText(answerOf(reply), describeRetention(job), Date.now(), where) : `${reply.text}\n`);
+      return 0;
+    },
   );
 }
 
-function queueText(queue: WholeQueue, nowMs: number, where: string): string {
+function queueText(queue: WholeQueue, retention: string, nowMs: number, where: string): string {
   const { paused, max_backlog: backlogMax, worker_list: workers } = queue;
   const stalled = workers.filter((worker) => worker.stalled).map(({ name }) => name);
   const lines: Readonly<Record<string, string | number | undefined>> = {
@@ -42,6 +47,7 @@ function queueText(queue: WholeQueue, nowMs: number, where: string): string {
     'time to drain': drainText(queue),
     workers: queue.executor === 'worker' ? `${queue.workers}, with ${pluralize(queue.slots, 'slot')}` : undefined,
     stalled: stalled.length === 0 ? undefined : `${stalled.join(', ')} (blocked by a handler)`,
+    retention,
   };
   const text = Object.entries(lines)
     .filter(([, value]) => value !== undefined)
