@@ -17,6 +17,7 @@ const FILES = readdirSync(new URL('test', ROOT), { recursive: true })
 const SYSTEM_TOOLS = [
   'busybox',
   'curl',
+  'gettext-base',
   'iproute2',
   'jq',
   'procps',

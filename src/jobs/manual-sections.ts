@@ -17,6 +17,8 @@ export function sectionFile(section: Section): string {
 export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/feature level|older version/, 'reference/upgrade-notes#older-feature-levels'],
   [/unknown fields/, 'reference/job-fields'],
+  [/^keep_runs/, 'reference/limits#retention'],
+  [/url is not replaced/, 'jobs-in-git#staging-and-production'],
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
   [/executor_config:/, 'reference/executors'],
   [/pipefail|\b(a|its|the) pipe| hides |fails the run|run fails if|was not checked/, 'defaults#pipelines'],

@@ -14,8 +14,8 @@ export async function virtualCli(fields: object = {}, rewrite = (url: string) =>
   const server = createServer(async (request, response) => {
     const body = (await readAll(request)) || undefined;
     const { status, headers, text } = await queue.call(request.method ?? '', rewrite(request.url ?? ''), body);
-    const warning = headers['carillon-warning'];
-    if (warning !== undefined) response.setHeader('carillon-warning', String(warning));
+    for (const name of ['carillon-warning', 'x-total-count'])
+      if (headers[name] !== undefined) response.setHeader(name, String(headers[name]));
     response.writeHead(status, { 'content-type': String(headers['content-type']) }).end(text);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -28,5 +28,5 @@ export async function virtualCli(fields: object = {}, rewrite = (url: string) =>
     assert.equal(code, 0, `${line}: ${error}`);
     return out;
   };
-  return { ...queue, cli, ok };
+  return { ...queue, env, cli, ok };
 }

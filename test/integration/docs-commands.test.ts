@@ -117,6 +117,8 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
         "mkdir jobs; echo '{name: backup, schedule: 0 3 * * *, command: date}' >jobs/backup.yaml; " +
         'carillon dev; until_up; carillon apply -f jobs',
     },
+    // The page's own template is covered by environments.test.ts.
+    { prefix: 'DEPLOY_HOST=', before: 'cp jobs/backup.yaml jobs.template' },
     { prefix: 'crontab -l', before: "crontab() { echo '0 4 * * * /opt/sweep.sh'; }" },
   ],
   'docs/migrate.md': [{ prefix: 'carillon job pause', before: 'begin_dkron' }],

@@ -76,6 +76,15 @@ export function contentTypeWarnings({ body, headers = '' }: ExecutorConfig): rea
   return isUntyped ? [UNTYPED_JSON] : [];
 }
 
+/** No shell expands a URL. The credentials are skipped, because a password may contain `$` and must not be shown. */
+export function urlVariableWarnings({ url = '' }: ExecutorConfig): readonly string[] {
+  const [variable] = URL_VARIABLE.exec(String(url).replace(/\/\/[^/?#]*@/, '//')) ?? [];
+  if (variable === undefined) return [];
+  return [
+    `${variable} in executor_config.url is not replaced, and is sent as written: fill it in before you save the job, for example with envsubst`,
+  ];
+}
+
 function parseMethod(text: string): string | undefined {
   return TOKEN.test(text) && text.length <= METHOD_CHARACTERS_MAX ? text.toUpperCase() : undefined;
 }
@@ -142,6 +151,8 @@ export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, s
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
 /** A body may become valid JSON only once its secrets are filled in. */
 const JSON_START = /^\s*(?:\{\s*["}]|\[\s*(?:[[\]{"]|(?:-?[\d.]+|true|false|null)\s*[,\]]))/;
+/** Without braces, only a whole upper-case name at the start of the host or a path segment: OData has `?$filter`. */
+const URL_VARIABLE = /\$\{(?!secret:)[A-Za-z_][^{}\s]{0,100}\}|(?<=\/)\$[A-Z][A-Z0-9_]{0,100}\b/;
 const UNTYPED_JSON =
   'body is JSON but has no content type, so many servers ignore or reject it: add the header "Content-Type: application/json"';
 const ANY_STATUS =
