@@ -73,7 +73,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'carillon cluster replace': ['--with'],
   transfer: ['to'],
   'carillon cluster transfer': ['<server>'],
-  'carillon job update': ['<name>'],
+  'carillon job update': ['<name>', '--with-label'],
   'carillon job pause': ['<name>', '--label'],
   'carillon job resume': ['<name>', '--label'],
 };

@@ -8,7 +8,7 @@ import { scheduleInWords } from '../../src/jobs/schedule/schedule-words.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { Allowed } from '../api/permissions.ts';
-import { FAST_POLL_MS, useApi } from '../api/queries.ts';
+import { FAST_POLL_MS, SLOW_POLL_MS, useApi } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
@@ -51,9 +51,10 @@ export function JobsPage() {
   const page = Math.max(0, Number(read('page') || 1) - 1) || 0;
   const [text, status, label, sort] = [useDebounced(read('q')), read('status'), read('label'), read('sort')];
   const [key = '', value] = label.split(/=(.*)/s);
+  const isInCommands = read('in') === 'commands';
   const found = useJobs(
     {
-      find: text,
+      [isInCommands ? 'uses' : 'find']: text,
       status,
       disabled: read('disabled'),
       paused: read('paused'),
@@ -63,7 +64,8 @@ export function JobsPage() {
       _start: page * PER_PAGE,
       _end: (page + 1) * PER_PAGE,
     },
-    FAST_POLL_MS,
+    // The server reads every job from disk to search its command.
+    isInCommands ? SLOW_POLL_MS : FAST_POLL_MS,
   );
   const hasLeader = useHasLeader();
   const [{ jobs, seen }, hold] = useFrozenOnHover(
@@ -78,6 +80,7 @@ export function JobsPage() {
   const lines = new Map(score.data?.body.map((line) => [line.job, line]));
   const { total = 0 } = found;
   const isKnown = found.total !== undefined;
+  const searched = isInCommands ? 'Command or URL' : 'Name, label or owner';
   const isFiltered =
     text !== '' || status !== '' || label !== '' || STATE_FILTERS.some(([field]) => read(field) !== '');
   const choose = (some: readonly string[], isChosen: boolean) =>
@@ -100,11 +103,16 @@ export function JobsPage() {
       <div className="filters">
         <input
           type="search"
-          aria-label="Name, label or owner"
-          placeholder="Name, label or owner"
+          aria-label={searched}
+          placeholder={searched}
           value={read('q')}
           onChange={({ target }) => write('q', target.value)}
         />
+        {(text !== '' || isInCommands) && (
+          <button type="button" aria-pressed={isInCommands} onClick={() => write('in', isInCommands ? '' : 'commands')}>
+            In commands and URLs
+          </button>
+        )}
         <Choice label="Last outcome" values={STATES} value={status} onChange={(next) => write('status', next)} />
         {STATE_FILTERS.map(([field, words]) => (
           <button

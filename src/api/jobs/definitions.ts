@@ -57,7 +57,14 @@ export const JOB_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/jobs'],
     nats: 'job.list',
-    query: { ...JOB_FILTERS, ...WITH_SCHEDULES },
+    query: {
+      ...JOB_FILTERS,
+      uses: param(
+        plain,
+        'a case-insensitive substring of the command, URL, other executor options or `env`, apart from secrets',
+      ),
+      ...WITH_SCHEDULES,
+    },
     answer: listOf(JOB),
     isRead: true,
   },

@@ -288,7 +288,8 @@ async function getJob(context: ApiContext, request: ApiRequest): Promise<ApiResp
 
 async function listJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { filter, warnings } = readJobsQuery(request.query, clusterNow(context));
-  const page = await context.backend.jobs.list(filter);
+  const { uses } = readFields(OPERATIONS.list.query, request.query);
+  const page = await context.backend.jobs.list(uses ? { ...filter, uses } : filter);
   const headers = { ...pageHeaders(page), ...zoneWarning(context, page.items) };
   const nowMs = clusterNow(context);
   const write = writerFor(request);

@@ -1,7 +1,9 @@
 /** Lists jobs. An unfiltered list by name reads just its page from disk; all others use the job index. */
 import { pause } from '../../base/system-clock.ts';
-import type { Job } from '../../jobs/job.ts';
+import type { Job, Json } from '../../jobs/job.ts';
 import { hasPauseEnded, pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
+import { withoutPlainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import { WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
 import { type KeyOfKind, keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
@@ -22,6 +24,8 @@ export interface JobFilter extends JobScope, Order<keyof typeof SORT_KEYS> {
   readonly paused?: { readonly isPaused: boolean; readonly nowMs: number };
   /** Lowercase search words; see `hasWords`. */
   readonly words?: readonly string[];
+  /** Case-insensitive substring of an executor option or environment variable. */
+  readonly uses?: string;
   readonly calendar?: string;
   readonly receiver?: string;
   readonly isRoot?: boolean;
@@ -46,7 +50,11 @@ export async function listJobs({ reader, marks, entries }: JobSource, filter: Jo
   if (isPlain(filter)) return listByName(reader, marks, filter);
   const { start, end } = filter;
   const compare = comparator(filter, reader.pauses);
-  const selection = { fits: jobPredicate(filter, reader.pauses), compare, start, end };
+  const [fitsEntry, uses] = [jobPredicate(filter, reader.pauses), filter.uses?.toLowerCase()];
+  // The index has no commands, so the jobs that pass the other filters are read from disk.
+  const fits = (entry: JobEntry): boolean =>
+    fitsEntry(entry) && (uses === undefined || usesText(reader.get(keys.job(entry.uid))?.job, uses));
+  const selection = { fits, compare, start, end };
   const { items, total } = await selectPage(await entries(), selection);
   const source = reader.asSource();
   const views: JobView[] = [];
@@ -70,6 +78,7 @@ function isPlain(filter: JobFilter): boolean {
     filter.disabled === null &&
     filter.paused === undefined &&
     filter.words === undefined &&
+    filter.uses === undefined &&
     filter.calendar === undefined &&
     filter.receiver === undefined &&
     filter.isRoot === undefined &&
@@ -192,6 +201,16 @@ function comparator(
     if (a === null || b === null) return a === null ? 1 : -1;
     return a < b ? -sign : sign;
   };
+}
+
+/** Searches only the masked values, or the matches would reveal a secret letter by letter. `text` must be lowercase. */
+function usesText(job: Job | undefined, text: string): boolean {
+  const { [WRITTEN_INPUT]: _written, ...options } = job?.executorConfig ?? {};
+  const contains = (value: Json): boolean =>
+    typeof value === 'object' ? Object.values(value ?? {}).some(contains) : String(value).toLowerCase().includes(text);
+  return Object.entries({ executor_config: options, env: job?.env ?? null }).some(([field, value]) =>
+    contains(withoutPlainSecrets(field, value)),
+  );
 }
 
 type Named = Pick<Job, 'name' | 'displayName' | 'metadata' | 'owner'>;

@@ -9,6 +9,7 @@ export function jobCommands(typed?: string): Promise<Command> {
 }
 
 const copy = async () => (await import('./job/add.ts')).addCopy;
+const get = async () => (await import('./job/list.ts')).addGet;
 const put = async () => (await import('./job/put-command.ts')).addPut;
 const switches = async () => (await import('./job/pause.ts')).addEnableCommands;
 const pauses = async () => (await import('./job/pause.ts')).addPauseCommands;
@@ -23,7 +24,8 @@ const LOADERS: CommandLoaders = {
   export: async () => (await import('./apply/job-export.ts')).addExport,
   put,
   create: put,
-  get: async () => (await import('./job/list.ts')).addGet,
+  get,
+  show: get,
   list: async () => (await import('./job/list.ts')).addListCommand,
   delete: async () => (await import('./job/delete.ts')).addDelete,
   enable: switches,
@@ -89,7 +91,7 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   preview: NEXT,
   rename: RENAME,
   mv: RENAME,
-  show: 'carillon job get NAME shows a job',
+  skip: "carillon job pause NAME --until 06:00 skips the scheduled runs until then, in the job's time zone",
   rm: 'carillon job delete NAME deletes a job',
   remove: 'carillon job delete NAME deletes a job',
 };

@@ -17,7 +17,17 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
     ],
   ],
   'carillon apply': [[/option '--dry-run'/, 'to see what would change: carillon plan -f FILE']],
-  'carillon job update': [CALENDAR],
+  'carillon job update': [
+    CALENDAR,
+    [/option '(?:-l|--(?:select|where|filter|match)\w*)\b/, 'to select jobs by label, use --with-label NAME=VALUE'],
+  ],
+  'carillon job list': [
+    [/option '--(?:command|host|http-url|grep)\b/, 'to search commands and URLs: carillon job list --uses TEXT'],
+    [
+      /option '--(?:not-run|stale|idle|unused|older|since)/,
+      'to list jobs by their last success, oldest first and those without one last: carillon job list --sort last_success',
+    ],
+  ],
   'carillon job add': [
     CALENDAR,
     [/missing required argument/, 'the name comes first: carillon job add NAME --command COMMAND'],
@@ -37,6 +47,7 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   'carillon queue enqueue': [[/too many arguments/, 'to pass a payload: carillon queue enqueue NAME --payload TEXT']],
   'carillon queue retry': [[/option '--failed'/, 'to retry all failed runs: carillon queue retry NAME --all']],
   'carillon run list': [
+    [/option '--(?:search|grep|query|contains)\b/, 'to find runs by text: carillon run search TEXT'],
     [/option '--stat(?:us|e)\b/, 'to list failed runs: carillon run list --job NAME --failed'],
     [/option '(?:-o'|--(?:csv|jsonl|ndjson|export|output)\b)/, 'to export runs: carillon run list --format csv > FILE'],
     [

@@ -140,7 +140,7 @@ export const OPTION_HEADINGS: Readonly<Record<string, Headings>> = {
   'carillon server': NODE,
   'carillon agent': NODE,
   'carillon job add': JOB,
-  'carillon job update': { Update: ['all', 'dry-run', 'reset'], ...JOB },
+  'carillon job update': { Update: ['with-label', 'all', 'dry-run', 'reset'], ...JOB },
   'carillon job put': JOB,
   'carillon job run': RUN,
   'carillon queue schedule': QUEUE_SCHEDULE,

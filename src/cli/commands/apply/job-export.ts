@@ -7,6 +7,7 @@ import { maskedSecrets, plainSecrets } from '../../../jobs/secrets/plain-secrets
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import { metadataQuery } from '../common/name-values.ts';
+import { isPaused } from '../common/pause-text.ts';
 import { type ClientFlags, collect, sessionAction } from '../common/session.ts';
 import { definitionOf, readJobs } from '../job/definitions.ts';
 import { type WarnedJob, warnAboutJobs } from './job-warnings.ts';
@@ -27,7 +28,7 @@ export function addExport(job: Command): void {
     const documents = jobs.map((stored) => withCommand(definitionOf(stored)));
     if (session.isJson || jobs.length === 0) session.print(`${writeJson(documents.map(withRawInput))}\n`);
     else session.print((await Promise.all(documents.map(yamlOf))).join('---\n'));
-    warnAboutJobs(session, jobs.map(secretWarnings));
+    warnAboutJobs(session, [...jobs.map(secretWarnings), ...jobs.map(pauseWarnings)]);
     return 0;
   });
 }
@@ -51,6 +52,12 @@ async function yamlOf(document: JsonMap): Promise<string> {
   const written = (document['executor_config'] as JsonMap | undefined)?.[WRITTEN_INPUT];
   const shown = typeof written === 'string' && isExactInYaml(written) ? withRawInput(document) : document;
   return writeYamlJob(shown, (value) => (value instanceof RawJson ? value.text : undefined));
+}
+
+function pauseWarnings({ name, paused }: JsonMap): WarnedJob {
+  const warning =
+    'the export omits the pause, so the job runs where it is saved; to pause it there: carillon job pause NAME';
+  return { name: String(name), warnings: isPaused(paused, Date.now()) ? [warning] : [] };
 }
 
 function secretWarnings(job: JsonMap): WarnedJob {

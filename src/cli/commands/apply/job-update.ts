@@ -5,9 +5,11 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { failureOf, type Problem } from '../../../client/client.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
-import { type Document, type Session, sessionAction } from '../common/session.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { collect, type Document, type Session, sessionAction } from '../common/session.ts';
 import { definitionOf, forServer, readJobs, readServerDefaults } from '../job/definitions.ts';
 import {
   addEditOptions,
@@ -26,6 +28,7 @@ import { type PlannedPut, planBatch } from './plan.ts';
 import { planJson, putText } from './plan-text.ts';
 
 interface UpdateFlags extends EditFlags {
+  readonly withLabel?: readonly string[];
   readonly all?: boolean;
   readonly dryRun?: boolean;
 }
@@ -37,6 +40,7 @@ export function addUpdate(job: Command): void {
     .argument('[name...]', 'job names');
   addEditOptions(update)
     .option(...RESET_OPTION)
+    .option('--with-label <name=value>', 'update the jobs that have this label (repeatable); --label sets one', collect)
     .option('--all', 'update all jobs and queues')
     .option('--dry-run', 'show what would change, and save nothing')
     .addHelpText(
@@ -44,6 +48,7 @@ export function addUpdate(job: Command): void {
       `
 Examples:
   carillon job update report --schedule '0 4 * * *' --retries 3
+  carillon job update --with-label team=billing --timeout 30m
   carillon job update --all --defaults 2027 --dry-run
   carillon job update report backup --reset timeout --no-pipefail --tag zone-`,
     );
@@ -51,7 +56,7 @@ Examples:
     const edit = readEdit(flags);
     checkUsage(flags, names, edit);
     await refuseOtherSite(flags);
-    const jobs = await readJobs(session, names);
+    const jobs = await (flags.withLabel ? readLabelledJobs(session, flags.withLabel) : readJobs(session, names));
     checkRemovals(jobs, edit);
     const accepted = await planUpdates(session, jobs, edit);
     const puts = accepted.filter(({ planned }) => planned.outcome !== 'unchanged');
@@ -71,17 +76,36 @@ Examples:
   });
 }
 
-function checkUsage({ all = false, url, label }: UpdateFlags, names: readonly string[], { fields }: Edit): void {
+function checkUsage(
+  { all = false, url, label, withLabel }: UpdateFlags,
+  names: readonly string[],
+  { fields }: Edit,
+): void {
   // Other commands select jobs with `--label`.
-  if (label !== undefined && names.length === 0)
-    throw new CodedError(
-      'invalid',
-      '--label does not select jobs here: give their names, or set a label with --metadata',
-    );
-  if (all === names.length > 0) throw new CodedError('invalid', 'specify either job names or --all');
+  if (label !== undefined && names.length === 0 && withLabel === undefined) {
+    const selector = [label]
+      .flat()
+      .map((one) => `--with-label ${shellQuote(String(one))}`)
+      .join(' ');
+    const advice = `select jobs with ${selector} instead, or label all jobs with --all --metadata`;
+    throw new CodedError('invalid', `--label sets a label here, and does not select jobs: ${advice}`);
+  }
+  if ([names.length > 0, withLabel !== undefined, all].filter(Boolean).length !== 1)
+    throw new CodedError('invalid', 'specify either job names, --with-label or --all');
   if (Object.keys(fields).length > 0) return;
   const advice = url === undefined ? '' : `; ${URL_ADVICE}`;
   throw new CodedError('invalid', `nothing to change: add an option such as --schedule @daily${advice}`);
+}
+
+async function readLabelledJobs(session: Session, labels: readonly string[]): Promise<readonly JsonMap[]> {
+  const query = metadataQuery(labels, '--with-label');
+  const names = [...new Set(labels)].map((label) => label.split('=', 1)[0]);
+  const repeated = names.find((name, at) => names.indexOf(name) !== at);
+  if (repeated !== undefined)
+    throw new CodedError('invalid', `--with-label: ${repeated} is given twice, but a job must have all of the labels`);
+  const jobs = await readJobs(session, [], query);
+  if (jobs.length > 0) return jobs;
+  throw new CodedError('not-found', `no job has the label${labels.length === 1 ? '' : 's'} ${labels.join(' and ')}`);
 }
 
 /** Reports and omits each job that is refused, so that one job cannot block an update of all. */

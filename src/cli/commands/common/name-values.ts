@@ -5,8 +5,11 @@ import type { ExecutorConfig } from '../../../jobs/options/option-reader.ts';
 import { withInput } from '../../../jobs/values/raw-input.ts';
 
 /** Builds the query that selects jobs by labels such as `team=web`. */
-export function metadataQuery(labels: string | readonly string[] = []): Readonly<Record<string, string>> {
-  const wanted = Object.entries(pairs('--label', [labels].flat()));
+export function metadataQuery(
+  labels: string | readonly string[] = [],
+  flag = '--label',
+): Readonly<Record<string, string>> {
+  const wanted = Object.entries(pairs(flag, [labels].flat()));
   return Object.fromEntries(wanted.map(([name, value]) => [`metadata[${name}]`, String(value)]));
 }
 

@@ -1,9 +1,13 @@
 /** `carillon job list` and `carillon job get`. */
 import { type Command, Option } from 'commander';
 import type { Job } from '../../../api/job-schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
 import { isNoBacklog } from '../../../client/pagination.ts';
 import { describeTriggers, documentTriggers, nextRunTime } from '../../../jobs/dependencies.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
+import { describeRetention } from '../../../jobs/runs/retention-text.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, relativeTime, table } from '../common/output.ts';
 import { fetchList, fetchPages } from '../common/pages.ts';
@@ -17,15 +21,19 @@ import {
   itemsOf,
   noteMore,
   requestAction,
+  type Session,
   sessionAction,
   wholeNumber,
+  withoutWarnings,
 } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { nextTryText } from '../run/waiting-notes.ts';
 import { listDeleted } from './list-deleted.ts';
+import { jobTable } from './list-table.ts';
 
 interface ListFlags extends ClientFlags {
   readonly search?: string;
+  readonly uses?: string;
   readonly status?: string;
   readonly disabled?: boolean;
   readonly enabled?: boolean;
@@ -39,13 +47,25 @@ interface ListFlags extends ClientFlags {
   readonly limit?: string;
 }
 
-const LIVE_JOB_FLAGS = ['status', 'disabled', 'enabled', 'paused', 'label', 'metadata', 'sort', 'descending', 'start'];
+const LIVE_JOB_FLAGS = [
+  'uses',
+  'status',
+  'disabled',
+  'enabled',
+  'paused',
+  'label',
+  'metadata',
+  'sort',
+  'descending',
+  'start',
+];
 
 export function addListCommand(job: Command): void {
   const list = job
     .command('list')
     .description('list jobs; the OK and FAILED columns count attempts, including retries')
     .option('--search <text>', 'filter by part of the name or display name')
+    .option('--uses <text>', 'filter by text, such as a host, in the command, URL, other executor options or env')
     .option('--status <status>', 'filter by status: success, failed, partially_failed, untriggered or missed')
     .option('--disabled', 'show only disabled jobs')
     .option('--enabled', 'show only enabled jobs')
@@ -59,7 +79,7 @@ export function addListCommand(job: Command): void {
     .option('--limit <n>', 'maximum number of jobs (default: all)')
     .addHelpText(
       'after',
-      '\nExamples:\n  carillon job list --label team=db\n  carillon job list --status failed --sort last_error --descending',
+      '\nA narrow terminal gets shortened columns; a pipe gets all of them.\n\nExamples:\n  carillon job list --label team=db\n  carillon job list --status failed --sort last_error --descending',
     );
   sessionAction<ListFlags>(list, async (session, flags) => {
     if (flags.deleted === true) return listDeleted(session, flags);
@@ -67,10 +87,15 @@ export function addListCommand(job: Command): void {
     const start = wholeNumber('--start', flags.start ?? '0');
     const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);
     const reply = await fetchList(
-      session,
+      flags.uses === undefined ? session : { ...session, ask: requiringFilters(ask) },
       { operation: 'list', query: { ...listQuery(flags), ...schedulesQuery(isJson) } },
       { start, end },
     );
+    const state = flags.status?.toLowerCase() ?? '';
+    if (['paused', 'disabled', 'enabled'].includes(state))
+      session.note(
+        `--status selects by the last run; to list ${state} jobs: carillon job list --${state}${session.where}`,
+      );
     if (isJson) {
       print(`${reply.text}\n`);
       return 0;
@@ -91,12 +116,36 @@ export function addListCommand(job: Command): void {
       // The words follow as a note, so that the columns stay where scripts expect them.
       documentTriggers(item).isScheduled ? scheduleInWords(item) : '',
     ]);
-    print(table(['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED', ''], rows, 'no jobs'));
+    print(jobTable(rows));
     const total = Number(reply.header('X-Total-Count') ?? items.length);
     if (total > items.length)
       noteMore(session, `${items.length} of ${total} jobs; --start and --limit show others`, flags.limit);
+    if (total === 0 || process.stdout.isTTY) await suggestUses(session, flags);
     return 0;
   });
+}
+
+/** An older server ignores `uses`, and would list all jobs. */
+function requiringFilters(ask: Ask): Ask {
+  return async (call) => {
+    const reply = await ask(call);
+    if (/fields were ignored: uses\b/.test(reply.header('Carillon-Warning') ?? ''))
+      throw new CodedError('conflict', '--uses requires upgraded servers');
+    return reply;
+  };
+}
+
+const SUGGESTION_TIMEOUT_MS = 3_000;
+
+/** `--search` covers only names, but people try it for a host too. The suggestion is optional, so errors are ignored. */
+async function suggestUses(session: Session, { search, uses }: ListFlags): Promise<void> {
+  if (!search || uses !== undefined) return;
+  const call = { operation: 'list', query: { uses: search, _end: '1' }, timeoutMs: SUGGESTION_TIMEOUT_MS } as const;
+  const reply = await requiringFilters(withoutWarnings(session))(call).catch(() => undefined);
+  const count = Number(reply?.header('X-Total-Count') ?? 0);
+  if (count === 0) return;
+  const jobs = `${pluralize(count, 'job')} ${count === 1 ? 'has' : 'have'} this text in a command, URL or option`;
+  session.note(`--search covers only names; ${jobs}: carillon job list --uses ${shellQuote(search)}${session.where}`);
 }
 
 const RUNNING_MAX = 10_000;
@@ -138,11 +187,11 @@ function statusText({ disabled, paused, zone, status, missed, parent_status: par
 }
 
 function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
-  const { search, status, enabled, sort, descending, label = [], metadata = [] } = flags;
+  const { search, uses, status, enabled, sort, descending, label = [], metadata = [] } = flags;
   const disabled = enabled === true ? 'false' : flags.disabled === true ? 'true' : undefined;
   const paused = flags.paused === true ? 'true' : undefined;
   const order = descending === true ? 'DESC' : undefined;
-  const query = definedFields({ q: search, status, disabled, paused, _sort: sort, _order: order });
+  const query = definedFields({ q: search, uses, status, disabled, paused, _sort: sort, _order: order });
   return { ...query, ...metadataQuery([...label, ...metadata]) };
 }
 
@@ -159,7 +208,7 @@ function later(left: string | null, right: string | null): string | null {
 
 export function addGet(job: Command): void {
   requestAction(
-    job.command('get').description('show a job').argument('<name>', 'job name'),
+    job.command('get').alias('show').description('show a job').argument('<name>', 'job name'),
     (flags, name) => ({ operation: 'get', name, query: schedulesQuery(flags.json === true) }),
     (reply) => {
       const nowMs = Date.now();
@@ -168,7 +217,7 @@ export function addGet(job: Command): void {
       const rows = Object.entries({ ...job, next: nextRunTime(job) })
         .filter(([key, value]) => key !== 'id' && value !== null && value !== '' && !(isPausedNow && key === 'next'))
         .map(([key, value]) => [key, TIME_FIELDS.has(key) ? relativeTime(value, nowMs, job.zone) : cellText(value)]);
-      return table(['FIELD', 'VALUE'], rows, '');
+      return table(['FIELD', 'VALUE'], [...rows, ['retention', describeRetention(job)]], '');
     },
   );
 }

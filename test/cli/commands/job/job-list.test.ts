@@ -91,7 +91,20 @@ test('list output distinguishes a run that is waiting for a retry from a running
 test('`job list` sends its filter flags to the server', async () => {
   const { cli, backend } = await serve();
 
-  await cli(['job', 'list', '--enabled', '--metadata', 'x=y', '--start', '5', '--limit', '7', '--search', 'q']);
+  await cli([
+    'job',
+    'list',
+    '--enabled',
+    '--metadata',
+    'x=y',
+    '--start',
+    '5',
+    '--limit',
+    '7',
+    '--search',
+    'q',
+    '--json',
+  ]);
 
   const { metadata, ...filter } = backend.filter ?? { metadata: {} };
   assert.deepEqual({ ...metadata }, { x: 'y' });
