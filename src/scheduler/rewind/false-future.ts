@@ -9,7 +9,7 @@ const setOf = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/)
 /** Fields that record when something happened. */
 const TIMESTAMPS = setOf(`anchorMs applyFailedMs assignedMs atMs calledMs closedMs createdMs cursorMs delayFromMs
   droppedUntilMs endedMs exitCodesSinceMs failuresSinceMs finishedMs firstMs forMs fullSinceMs joinedMs lastErrorMs
-  lastExpiredMs
+  lastDroppedMs lastExpiredMs
   lastMs lastSeenMs lastSuccessMs linedUpMs logicalMs modifiedMs natsProblemMs needsSinceMs openedMs recordedMs
   renewedMs resumedMs revokedMs sinceMs startedMs triedMs changedMs goneMs toldMs acknowledgedUntilMs backupMs
   expiryFromMs`);

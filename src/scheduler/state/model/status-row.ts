@@ -46,6 +46,8 @@ export interface StatusRow extends ResultSummary {
   readonly failedNext: number;
   /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
   readonly failuresSinceMs: number | null;
+  /** When the newest dropped run ended that had not failed. Null also if it was dropped below feature level 17. */
+  readonly lastDroppedMs: number | null;
   /** Kept failures: their count and the ends of their list. */
   readonly failedRuns: number;
   readonly oldestFailure: number | null;
@@ -305,6 +307,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   openDay: null,
   statisticsPages: null,
   restoredStatistics: null,
+  lastDroppedMs: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

@@ -27,6 +27,7 @@ import {
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
 import { isFreeingSpace } from '../limits/backpressure.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
 import { type HistoryEntry, historyEntry, historyText, type Seal } from '../model/run-history.ts';
@@ -103,6 +104,8 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   const trimmed = state.editStatus(uid, status);
   trimmed.finishedFirst = number + 1;
   if (untilMs > loggedMs) trimmed.droppedResults += 1;
+  if (!hasFailed && hasFeature(state, 'job-statistics'))
+    trimmed.lastDroppedMs = Math.max(trimmed.lastDroppedMs ?? 0, end?.finishedMs ?? 0);
   trimmed.failuresSinceMs = Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0);
   return trimmed;
 }
