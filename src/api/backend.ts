@@ -30,6 +30,7 @@ import type { runReads } from './runs/reads.ts';
 import type { secretReads } from './secrets/reads.ts';
 import type { selectionReads } from './selection/reads.ts';
 import type { ChangeListener } from './state/change-feed.ts';
+import type { statisticsReads } from './statistics/reads.ts';
 import type { WorkflowReads } from './workflows/reads.ts';
 
 export type Failed = {
@@ -62,6 +63,7 @@ export interface Backend {
   readonly queues: ReturnType<typeof queueReads>;
   readonly queueSchedules: ReturnType<typeof queueScheduleReads>;
   readonly selection: ReturnType<typeof selectionReads>;
+  readonly statistics: ReturnType<typeof statisticsReads>;
   readonly audit: ReturnType<typeof auditReads>;
   readonly notifications: ReturnType<typeof notificationReads>;
   readonly tokens: ReturnType<typeof tokenReads>;

@@ -75,6 +75,7 @@ import { ACTION_HANDLERS } from './selection/actions/handlers.ts';
 import { SELECTION_HANDLERS } from './selection/handlers.ts';
 import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
+import { STATISTICS_HANDLERS } from './statistics/handlers.ts';
 import { RANGE_HANDLERS } from './streams/handlers.ts';
 import { readUpcoming } from './upcoming/read-upcoming.ts';
 import { WEBHOOK_HANDLERS } from './webhooks/handlers.ts';
@@ -113,6 +114,7 @@ async function describeApi({ operations, version }: ApiContext): Promise<ApiResp
 const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...RUN_READ_HANDLERS,
   ...JOB_HANDLERS,
+  ...STATISTICS_HANDLERS,
   ...RUN_START_HANDLERS,
   ...BULK_RUN_HANDLERS,
   ...BATCH_HANDLERS,

@@ -29,12 +29,14 @@ import { SECRET_OPERATIONS } from './secrets/definitions.ts';
 import { ACTION_OPERATIONS } from './selection/actions/definitions.ts';
 import { SELECTION_OPERATIONS } from './selection/definitions.ts';
 import { SIGN_IN_OPERATIONS } from './sign-in/definitions.ts';
+import { STATISTICS_OPERATIONS } from './statistics/definitions.ts';
 import { RANGE_OPERATIONS } from './streams/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
 import { WORKFLOW_OPERATIONS } from './workflows/definitions.ts';
 
 export const OPERATIONS = {
   ...JOB_OPERATIONS,
+  ...STATISTICS_OPERATIONS,
   ...RUN_OPERATIONS,
   ...SEARCH_OPERATIONS,
   ...SELECTION_OPERATIONS,

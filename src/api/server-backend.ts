@@ -41,6 +41,7 @@ import { Freshness } from './state/freshness.ts';
 import { JobIndex } from './state/job-index.ts';
 import { ReadableState, type ReadableStateOptions } from './state/readable-state.ts';
 import { storedState } from './state/stored-state.ts';
+import { statisticsReads } from './statistics/reads.ts';
 import { WorkflowReader } from './workflows/reads.ts';
 
 export interface ServerBackendOptions extends ReadableStateOptions, ClusterSources, OutputSources {
@@ -108,6 +109,7 @@ export function serverBackend(options: ServerBackendOptions) {
     queues: queueReads(state, queues),
     queueSchedules: queueScheduleReads(state, schedules),
     selection: selectionReads(state, { reader, clock, readOutput }),
+    statistics: statisticsReads(state),
     audit: auditReads(state),
     notifications: notificationReads(state),
     tokens: tokenReads(state),

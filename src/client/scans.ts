@@ -10,7 +10,7 @@ export type BulkResult = Pick<
   ChangedRuns,
   'matched' | 'changed' | 'skipped' | 'skipped_because' | 'sample' | 'scanned' | 'skipped_payloads'
 >;
-export type RunCount = Pick<CountedRuns, 'count' | 'groups' | 'scanned' | 'skipped_payloads'>;
+export type RunCount = Pick<CountedRuns, 'count' | 'groups' | 'scanned' | 'skipped_payloads' | 'dropped_runs'>;
 
 export const SAMPLE_MAX = 10;
 
@@ -42,10 +42,12 @@ export async function countRuns(
   let total: Omit<RunCount, 'groups'> = { count: 0, scanned: 0 };
   const groups = new Map<string | null, CountGroup>();
   for await (const step of stepsOf<CountedRuns>(ask, call)) {
+    const dropped = total.dropped_runs ?? step.dropped_runs;
     total = {
       count: total.count + step.count,
       scanned: total.scanned + step.scanned,
       ...sumSkippedPayloads(total, step),
+      ...(dropped && { dropped_runs: dropped }),
     };
     for (const group of step.groups) {
       const earlier = groups.get(group.value);

@@ -16,6 +16,7 @@ export function sectionFile(section: Section): string {
 /** Warnings have no codes in the API, so they are matched by their terms. The first match applies. */
 export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/feature level|older version/, 'reference/upgrade-notes#older-feature-levels'],
+  [/so the result may be incomplete/, 'statistics#incomplete-results'],
   [/unknown fields/, 'reference/job-fields'],
   [/^keep_runs/, 'reference/limits#retention'],
   [/url is not replaced/, 'jobs-in-git#staging-and-production'],

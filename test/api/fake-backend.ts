@@ -341,6 +341,12 @@ export class FakeBackend implements Backend {
     review: (nowMs, options) => new RetryReview({ get: () => undefined } as unknown as DiskReader, nowMs, options),
   };
 
+  readonly statistics: Backend['statistics'] = {
+    ofJob: async () => undefined,
+    rank: async () => this.#page([]),
+    dropped: async () => undefined,
+  };
+
   readonly audit: Backend['audit'] = {
     list: async () => {
       const newest = { change: 0, run: 0, refusal: 0 };

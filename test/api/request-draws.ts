@@ -310,8 +310,8 @@ export class RequestDraws {
 
   #read(): ApiRequest {
     const url = this.#one(
-      `${this.#jobUrl()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions', '/ranges')}`,
-      `/v1/${this.#one('jobs', 'jobs?root=true', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts', 'upcoming?periods=true', 'starts?queues=true')}`,
+      `${this.#jobUrl()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions', '/ranges', '/stats?since=500d')}`,
+      `/v1/${this.#one('jobs', 'jobs?root=true', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts', 'upcoming?periods=true', 'starts?queues=true', 'stats/jobs?_sort=change&days=true', 'runs?since=1m')}`,
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,

@@ -43,6 +43,11 @@ export function scopedBackend(
     },
     queueSchedules: { of: scopedRead(unscoped.queueSchedules.of) },
     selection: scopedSelection(guard),
+    statistics: {
+      ofJob: scopedRead(unscoped.statistics.ofJob),
+      rank: (filter) => unscoped.statistics.rank({ ...filter, ...own }),
+      dropped: (filter) => unscoped.statistics.dropped({ ...filter, ...own }),
+    },
     audit: scopedAudit(guard),
     notifications: scopedNotifications(guard),
     tokens: { list: async () => [], recordsIndex: () => 0 },

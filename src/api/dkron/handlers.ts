@@ -19,6 +19,7 @@ import { afterWrite } from '../partial-write.ts';
 import { invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
+import { droppedNote } from '../statistics/dropped-note.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 
 export const DKRON_HANDLERS = {
@@ -146,7 +147,8 @@ async function deleteExecutions(context: ApiContext, request: ApiRequest): Promi
   return { status: 200, headers: {}, body: writeJob(job, clusterNow(context)), isPlain: isPlainJob(job) };
 }
 
-async function readStats({ backend, clock }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
+async function readStats(context: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
+  const { backend, clock } = context;
   const { days = 30 } = readFields(OPERATIONS.stats.query, query);
   const fromMs = (Math.floor(clock.now() / DAY_MS) - days + 1) * DAY_MS;
   const counts = await backend.fires.ended({ fromMs, stepMs: DAY_MS, steps: days });
@@ -155,7 +157,8 @@ async function readStats({ backend, clock }: ApiContext, { query }: ApiRequest):
     success_count: succeeded,
     failed_count: failed,
   }));
-  return { status: 200, headers: {}, body: { stats } };
+  const { warnings } = await droppedNote(context, { sinceMs: fromMs });
+  return { status: 200, headers: warningHeader(warnings), body: { stats } };
 }
 
 async function leave(context: ApiContext): Promise<ApiResponse> {

@@ -15,6 +15,7 @@ import { withRepair } from '../runs/repair-view.ts';
 import { writeScanCursor } from '../selection/cursor.ts';
 import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
 import { visibilityFor } from '../selection/visibility.ts';
+import { droppedNote } from '../statistics/dropped-note.ts';
 import { writeRun } from '../view-json.ts';
 import { SEARCH_OPERATIONS } from './definitions.ts';
 
@@ -40,6 +41,7 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
       row.createdMs <= untilMs && (row.finishedMs ?? sinceMs) >= sinceMs && states?.includes(stateOf(row)) !== false,
     visit: ({ reader, row, hit }) => items.push({ run: writeRun(withRepair(reader, row)), ...hit }) < limit,
   });
+  const dropped = await droppedNote(context, given, { cursor, states });
   const body = {
     items,
     next: page.next && writeScanCursor({ ...page.next, start: undefined }),
@@ -47,9 +49,10 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
     total: page.total,
     skipped_payloads: page.skippedPayloads,
     partial_outputs: page.partialOutputs,
+    ...dropped.fields,
   };
-  return withWarnings(
-    { status: 200, headers: indexHeader(page.index), body },
-    periodWarnings({ selector: given, ...clock }),
-  );
+  return withWarnings({ status: 200, headers: indexHeader(page.index), body }, [
+    ...periodWarnings({ selector: given, ...clock }),
+    ...dropped.warnings,
+  ]);
 }

@@ -1,6 +1,7 @@
 import { integer, listOf, object, optional, orNull, text, type ValueOf, word } from '../../base/json/shape.ts';
 import { RUN } from '../runs/schemas.ts';
 import { TEXT_FIELDS } from '../selection/schemas.ts';
+import { DROPPED_FIELD } from '../statistics/schemas.ts';
 
 const EXCERPT = object(
   {
@@ -30,6 +31,7 @@ export const SEARCH_PAGE = object(
     total: orNull(integer('an estimate of the runs to examine; only on the first page, and for up to 1,000 jobs')),
     skipped_payloads: integer('large or gathered payloads, which the API neither shows nor searches'),
     partial_outputs: integer('outputs of which only the end was searched, as no reachable server has the rest'),
+    ...DROPPED_FIELD,
   },
   'SearchPage',
 );

@@ -6,6 +6,7 @@ import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, withWa
 import { listedRunOf } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { pageBudget } from '../runs/page-budget.ts';
+import { droppedNote } from '../statistics/dropped-note.ts';
 import { CountGroups } from './count-groups.ts';
 import { SELECTION_OPERATIONS } from './definitions.ts';
 import { listRunsByTime } from './list-by-time.ts';
@@ -26,8 +27,11 @@ async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiRe
   const visit = (match: Match): boolean =>
     found.push(listedMatch(match, context.clock.now())) < limit && !isFull(match.row);
   const progress = await scanRuns(context, { ...selection, visit });
-  const body = { items: await writeListedRuns(context, request, found, isWhole), ...writeProgress(progress) };
-  return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, periodWarnings(selection));
+  const dropped = await droppedNote(context, selection.selector, selection);
+  const items = await writeListedRuns(context, request, found, isWhole);
+  const body = { items, ...writeProgress(progress), ...dropped.fields };
+  const warnings = [...periodWarnings(selection), ...dropped.warnings];
+  return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, warnings);
 }
 
 /** Describes the row that matched. Reading the run again could show a phase that was not selected. */
@@ -51,6 +55,8 @@ async function countRuns(context: ApiContext, request: ApiRequest): Promise<ApiR
   };
   // The store reads faster forwards.
   const progress = await scanRuns(context, { ...selection, isOldestFirst: true, visit });
-  const body = { count, groups: groups?.largestFirst() ?? [], ...writeProgress(progress) };
-  return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, periodWarnings(selection));
+  const dropped = await droppedNote(context, selection.selector, selection);
+  const body = { count, groups: groups?.largestFirst() ?? [], ...writeProgress(progress), ...dropped.fields };
+  const warnings = [...periodWarnings(selection), ...dropped.warnings];
+  return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, warnings);
 }

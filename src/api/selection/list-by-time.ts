@@ -16,6 +16,7 @@ import {
 import type { RunFilter } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { type DroppedNote, droppedNote } from '../statistics/dropped-note.ts';
 import { LIST_SELECTOR, PAYLOAD_PARAMS } from './definitions.ts';
 import { matchesRun } from './run-fields.ts';
 import { readSelector } from './scan.ts';
@@ -33,12 +34,20 @@ export async function listRunsByTime(context: ApiContext, request: ApiRequest): 
       : [];
   const ids = page.items.map(({ run }) => run.id);
   const { obstacles, warnings: surprises } = await checkRetries(context, request, ids);
-  const headers = { ...indexHeader(page.index), ...warningHeader([...warnings, ...surprises]) };
+  const dropped = await droppedNoteOf(context, filter);
+  const headers = { ...indexHeader(page.index), ...warningHeader([...warnings, ...surprises, ...dropped.warnings]) };
   const listed = await writeListedRuns(context, request, page.items, isWhole);
   const items = obstacles
     ? listed.map((run, at) => ({ ...(run as object), retry_obstacle: obstacles.get(ids[at] ?? '')?.code }))
     : listed;
-  return { status: 200, headers, body: { items, next: page.next && writeRunCursor(page.next), omitted: page.omitted } };
+  const next = page.next && writeRunCursor(page.next);
+  return { status: 200, headers, body: { items, next, omitted: page.omitted, ...dropped.fields } };
+}
+
+function droppedNoteOf(context: ApiContext, filter: RunFilter): Promise<DroppedNote> {
+  const { job, metadata: labels, sinceMs, untilMs, cursor, states, text: jobText } = filter;
+  const selector = { job: job ?? undefined, labels, sinceMs: sinceMs ?? undefined, untilMs: untilMs ?? undefined };
+  return droppedNote(context, selector, { cursor, states, jobText });
 }
 
 async function readFilter(context: ApiContext, request: ApiRequest): Promise<RunFilter> {

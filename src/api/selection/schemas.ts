@@ -1,5 +1,6 @@
 import { as, integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
 import { LISTED_RUN, OMITTED_RUNS } from '../runs/schemas.ts';
+import { DROPPED_FIELD } from '../statistics/schemas.ts';
 
 /** The values of `by`, apart from `label:NAME` and `header:NAME`. */
 export const COUNT_FIELDS = [
@@ -29,7 +30,11 @@ export const STEP_FIELDS = {
 };
 
 export const FOUND_RUNS = object(
-  { items: listOf(LISTED_RUN, 'the matching runs; may be empty although there is a `next`'), ...STEP_FIELDS },
+  {
+    items: listOf(LISTED_RUN, 'the matching runs; may be empty although there is a `next`'),
+    ...STEP_FIELDS,
+    ...DROPPED_FIELD,
+  },
   'FoundRuns',
 );
 export type FoundRuns = ValueOf<typeof FOUND_RUNS>;
@@ -38,6 +43,7 @@ export const RUN_LIST = object({
   items: listOf(LISTED_RUN),
   next: orNull(text('the `cursor` for the next page; null on the last page')),
   omitted: optional(as(OMITTED_RUNS, 'on the first page of a list with pending runs: the active runs that it omits')),
+  ...DROPPED_FIELD,
 });
 
 const COUNT_GROUP = object(
@@ -56,6 +62,7 @@ export const COUNTED_RUNS = object(
     count: integer('the matching runs that this request found; add up all responses'),
     groups: listOf(COUNT_GROUP, 'the same runs grouped by the field `by`, largest first; empty without `by`'),
     ...STEP_FIELDS,
+    ...DROPPED_FIELD,
   },
   'CountedRuns',
 );

@@ -43,6 +43,8 @@ export interface JobEntry
   /** Its parents trigger it, instead of a schedule. */
   readonly isDependent?: true;
   readonly nats?: NatsJob;
+  /** No dropped run finished later. Absent if all its runs are in its history. */
+  readonly droppedMs?: number;
   /** Absent unless the job is quarantined. */
   readonly quarantinedMs?: number;
   /** Absent unless the job is listed as a queue. */
@@ -185,6 +187,7 @@ export class JobEntries {
       ...(triggersOf(job).isScheduled ? {} : { isDependent: true }),
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
+      ...(status.finishedFirst > 0 && { droppedMs: droppedMsOf(status) }),
       ...queueOf(job, status),
       ...httpHostOf(job),
       ...secretsOf(job),
@@ -229,6 +232,10 @@ function mayNeedAttention(row: StatusRow): boolean {
   if (row.refusals !== null || visibleRanges(row.streamLedger).length > 0) return true;
   const { waiting, running, retrying } = runCounts(row);
   return failedRuns + waiting + running + retrying + (told?.attention?.length ?? 0) > 0;
+}
+
+function droppedMsOf({ lastDroppedMs, failuresSinceMs }: StatusRow): number {
+  return Math.max(lastDroppedMs ?? Number.POSITIVE_INFINITY, failuresSinceMs ?? 0);
 }
 
 function httpHostOf({ executor, executorConfig }: Job): Pick<JobEntry, 'httpHost'> {

@@ -1,9 +1,7 @@
+import { levelOf } from '../../base/features.ts';
 import { JOB_FILTERS, LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
 import { oneOf, past, yesOrNo } from '../query-parsers.ts';
-import { JOB_RANKING, JOB_STATISTICS } from './schemas.ts';
-
-export const RANKING_SORTS = ['success_rate', 'duration', 'change', 'success_rate_change', 'runs', 'name'] as const;
-export type RankingSort = (typeof RANKING_SORTS)[number];
+import { JOB_RANKING, JOB_STATISTICS, RANKING_SORTS } from './schemas.ts';
 
 export const RANKED_JOBS_MAX = 1_000;
 /** A job's days take up to 70 kB of JSON. */
@@ -29,12 +27,12 @@ export const STATISTICS_OPERATIONS = {
         oneOf(...RANKING_SORTS),
         'the sort field; `duration` is the mean, and `change` is its change. Default: `success_rate`',
       ),
-      _order: { ...PAGE._order, meaning: '`ASC` or `DESC`; default: the worst or busiest job first, or `ASC` by name' },
+      _order: param(oneOf('ASC', 'DESC'), 'default: the worst or busiest job first, or `ASC` by name'),
       _start: PAGE._start,
       _end: { ...PAGE._end, meaning: 'index after the last item; a page has at most 1000, or 100 with `days`' },
     },
     answer: JOB_RANKING,
-    level: 17,
+    level: levelOf('job-statistics'),
     isRead: true,
   },
   'job-stats': {
@@ -44,7 +42,7 @@ export const STATISTICS_OPERATIONS = {
     nats: 'job.stats',
     query: PERIOD,
     answer: JOB_STATISTICS,
-    level: 17,
+    level: levelOf('job-statistics'),
     isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -12,6 +12,11 @@ import {
   type ValueOf,
 } from '../../base/json/shape.ts';
 
+export const RANKING_SORTS = ['success_rate', 'duration', 'change', 'success_rate_change', 'runs', 'name'] as const;
+export type RankingSort = (typeof RANKING_SORTS)[number];
+/** The others ascend by default. */
+export const DESCENDING_SORTS: readonly RankingSort[] = ['duration', 'change', 'runs'];
+
 const FIGURES = {
   runs: integer('the runs that succeeded, failed or were cancelled; a run counts on the day on which it ends'),
   succeeded: integer('the successful runs'),
@@ -47,7 +52,7 @@ const JOB_FIELDS = {
   duration_change: orNull(decimal('the mean duration divided by that of the period before; null unless both have one')),
   success_rate_change: orNull(decimal('the success rate minus that of the period before; null unless both have one')),
   begins_at: time("the time from which the job's statistics are complete"),
-  begins_because: text('why they begin then: `created`, `upgraded`, `age` (400 days) or `limit` (of the total size)'),
+  begins_because: text('why they begin then: `created`, `upgrade`, `age` (400 days) or `limit` (of the total size)'),
   partial: bool('the statistics begin after the start of the period'),
   previous_partial: bool('they begin after the start of the period before, so the changes compare with only a part'),
 };
@@ -82,3 +87,19 @@ export const JOB_STATISTICS = object(
   'JobStatistics',
 );
 export type JobStatistics = ValueOf<typeof JOB_STATISTICS>;
+
+const DROPPED_RUNS = object(
+  {
+    jobs: listOf(text(), 'up to three jobs that have dropped runs of the period, by name'),
+    has_more_jobs: bool('other jobs are affected too'),
+    is_certain: bool('false if it is only known that the period overlaps the time from which runs were dropped'),
+  },
+  'DroppedRuns',
+);
+export type DroppedRuns = ValueOf<typeof DROPPED_RUNS>;
+
+export const DROPPED_FIELD = {
+  dropped_runs: optional(
+    as(DROPPED_RUNS, 'in the first response for a period: retention has dropped runs of it, which may have matched'),
+  ),
+};

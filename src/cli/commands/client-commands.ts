@@ -70,6 +70,7 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   workflows: 'carillon workflow list lists workflow runs',
   queues: 'carillon queue list lists queues',
   failures: 'carillon run failures lists recent failures',
+  stats: 'carillon job stats shows success rates and durations',
   why: 'carillon job why NAME explains the outcome of a scheduled run',
   add: 'carillon job add NAME creates a job',
   edit: 'carillon job update NAME changes a job',

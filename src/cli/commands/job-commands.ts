@@ -44,6 +44,7 @@ const LOADERS: CommandLoaders = {
   fires: history,
   why: async () => (await import('./job/why.ts')).addWhy,
   upcoming: async () => (await import('./job/upcoming.ts')).addUpcoming,
+  stats: async () => (await import('./job/stats.ts')).addStats,
   ranges: async () => (await import('./job/ranges.ts')).addRanges,
   versions,
   'restore-version': versions,
@@ -57,6 +58,7 @@ const SILENCE = 'carillon job acknowledge NAME silences its current problems';
 const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
 const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
+const STATS = 'carillon job stats shows success rates and durations';
 const CHANGE = 'carillon job update NAME --schedule @daily changes one field';
 const NEXT = "carillon schedule preview NAME lists a job's next times, and carillon job upcoming lists all due jobs";
 const RENAME =
@@ -65,6 +67,8 @@ const RENAME =
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
 const SUGGESTIONS: Readonly<Record<string, string>> = {
   kill: STOP,
+  statistics: STATS,
+  report: STATS,
   ack: SILENCE,
   silence: SILENCE,
   take: SILENCE,

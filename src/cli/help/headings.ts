@@ -15,7 +15,7 @@ export const COMMAND_HEADINGS: Readonly<Record<string, Headings>> = {
   job: {
     Define: ['add', 'update', 'copy', 'export', 'put', 'get', 'list', 'delete', 'versions', 'restore-version'],
     Run: ['run', 'run-many', 'backfill*', 'stop'],
-    Inspect: ['why', 'logs', 'attempts', 'fires', 'missed', 'upcoming', 'ranges'],
+    Inspect: ['why', 'logs', 'stats', 'attempts', 'fires', 'missed', 'upcoming', 'ranges'],
     Suspend: ['pause', 'resume', 'disable', 'enable', 'toggle', 'unquarantine', 'acknowledge'],
   },
   queue: {

@@ -42,6 +42,7 @@ export const COMMAND_SECTIONS: Readonly<Record<Section, readonly string[]>> = {
   'on-call#find-count-and-repair-runs': ['run'],
   'on-call#what-needs-attention': ['run failures', 'job acknowledge', 'queue acknowledge'],
   'on-call#backfill': ['backfill', 'job backfill'],
+  statistics: ['job stats'],
   'troubleshooting#a-job-did-not-run': ['job why', 'job fires', 'job missed'],
   'troubleshooting#a-job-is-quarantined': ['job unquarantine'],
   'reference/triggers#ranges': ['job ranges'],

@@ -1,4 +1,4 @@
-/** Adds up the pages of a search and describes its progress, for the command line and the web UI. */
+/** Adds up the pages of a search, and describes its progress and omissions, for the command line and the web UI. */
 
 /** As in the API's response. */
 type SearchPage<Hit = unknown> = {
@@ -13,6 +13,7 @@ type SearchPage<Hit = unknown> = {
 export function joinPages<Hit>(earlier: SearchPage<Hit> | undefined, page: SearchPage<Hit>): SearchPage<Hit> {
   if (earlier === undefined) return page;
   return {
+    ...earlier,
     items: [...earlier.items, ...page.items],
     next: page.next,
     scanned: earlier.scanned + page.scanned,
@@ -37,6 +38,17 @@ export function omissionsText({ skipped_payloads: payloads, partial_outputs: out
     ...(outputs === 0 ? [] : [`the start of ${counted(outputs, 'long output')}, which no reachable server has`]),
   ];
   return parts.length === 0 ? '' : `not searched: ${parts.join(', and ')}`;
+}
+
+interface DroppedRuns {
+  readonly jobs: readonly string[];
+  readonly has_more_jobs: boolean;
+  readonly is_certain: boolean;
+}
+
+export function droppedRunsText({ jobs, has_more_jobs: hasMore, is_certain: isCertain }: DroppedRuns): string {
+  const which = `${jobs.length === 1 && !hasMore ? 'job' : 'jobs'} ${jobs.join(', ')}${hasMore ? ' and others' : ''}`;
+  return `retention ${isCertain ? 'has' : 'may have'} dropped runs of ${which} in this period, so the result may be incomplete`;
 }
 
 function counted(count: number, one: string, many = `${one}s`): string {

@@ -83,6 +83,8 @@ export function addListCommand(job: Command): void {
     );
   sessionAction<ListFlags>(list, async (session, flags) => {
     if (flags.deleted === true) return listDeleted(session, flags);
+    if (/duration|rate|change|slow|^runs$/i.test(flags.sort ?? ''))
+      throw new CodedError('invalid', 'to rank jobs: carillon job stats --sort duration, change, success_rate or runs');
     const { ask, isJson, print } = session;
     const start = wholeNumber('--start', flags.start ?? '0');
     const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);

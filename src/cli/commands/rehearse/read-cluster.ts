@@ -11,7 +11,7 @@ import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/setting
 import type { Scenario, ScenarioJob } from '../../rehearse/rehearsal.ts';
 import type { JobPlan } from '../apply/plan.ts';
 import { fetchList, fetchPages } from '../common/pages.ts';
-import { answerOf, cellText, type Document, itemsOf, type Session } from '../common/session.ts';
+import { answerOf, cellText, type Document, itemsOf, type Session, withoutWarnings } from '../common/session.ts';
 
 export type Cluster = Pick<Scenario, 'zones' | 'settings' | 'limits' | 'calendars'> & {
   readonly members: readonly Member[];
@@ -93,7 +93,12 @@ export interface History {
 /** Fetches past run durations. A simulated run takes as long as the real run did, or else the job's median. */
 export async function readHistory(session: Session, fromMs: number): Promise<History> {
   const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
-  const { items, next } = await fetchPages(session, { operation: 'run-list', query }, HISTORY_MAX);
+  // A sample is enough, so runs that retention has dropped need no warning.
+  const { items, next } = await fetchPages(
+    { ask: withoutWarnings(session) },
+    { operation: 'run-list', query },
+    HISTORY_MAX,
+  );
   if (next !== null) session.note(`job durations are estimated from the latest ${items.length} runs`);
   return historyOf(items);
 }

@@ -31,5 +31,6 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   find: 'carillon run search TEXT finds runs',
   get: 'carillon run show ID shows a run',
   promote: 'carillon run now ID runs a delayed or retrying run now',
+  stats: 'carillon job stats shows success rates and durations',
   why: 'carillon job why NAME explains the outcome of a scheduled run',
 };

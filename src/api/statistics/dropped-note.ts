@@ -1,0 +1,48 @@
+/** Tells the caller of a list, count or search over a period that retention has dropped runs of that period. */
+
+import { levelOf } from '../../base/features.ts';
+import { RUN_STATE_NAMES, type RunEnd, type RunState } from '../../jobs/run.ts';
+import { droppedRunsText } from '../../jobs/runs/search-progress.ts';
+import type { ApiContext } from '../request.ts';
+import { FINISHED_PHASES, type RunSelector } from '../selection/selector.ts';
+import type { DroppedRuns } from './schemas.ts';
+
+export interface DroppedNote {
+  /** For the response's body. */
+  readonly fields: { readonly dropped_runs?: DroppedRuns };
+  readonly warnings: readonly string[];
+}
+
+interface OtherFilters {
+  /** Only the first response of a list or scan has the note. */
+  readonly cursor?: unknown;
+  readonly states?: readonly RunState[] | null | undefined;
+  readonly jobText?: string;
+}
+
+const NO_NOTE: DroppedNote = { fields: {}, warnings: [] };
+
+/** Call it after reading the runs, so that it includes those that were dropped meanwhile. */
+export async function droppedNote(
+  { backend }: ApiContext,
+  { job, labels = {}, phases, sinceMs, untilMs }: RunSelector,
+  { cursor, states, jobText = '' }: OtherFilters = {},
+): Promise<DroppedNote> {
+  const ends = (states ?? RUN_STATE_NAMES).filter((state): state is RunEnd =>
+    FINISHED_PHASES.some((phase) => phase === state && phases?.includes(phase) !== false),
+  );
+  if (cursor || (sinceMs ?? untilMs) === undefined || ends.length === 0) return NO_NOTE;
+  const dropped = await backend.statistics.dropped({
+    ...{ job: job ?? null, metadata: labels, text: jobText, ends },
+    ...{ sinceMs: sinceMs ?? 0, untilMs: untilMs ?? Number.POSITIVE_INFINITY },
+  });
+  if (dropped === undefined) return NO_NOTE;
+  const level = levelOf('job-statistics');
+  const [first, second] = dropped.jobs;
+  const [command, route] = second === undefined ? [` ${first}`, `jobs/${first}/stats`] : ['', 'stats/jobs'];
+  const advice =
+    backend.cluster.facts(level).level < level
+      ? ''
+      : `: carillon job stats${command} (GET /v1/${route}) counts all runs by day`;
+  return { fields: { dropped_runs: dropped }, warnings: [droppedRunsText(dropped) + advice] };
+}

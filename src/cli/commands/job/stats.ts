@@ -1,0 +1,186 @@
+/** `carillon job stats`. */
+import type { Command } from 'commander';
+import {
+  DESCENDING_SORTS,
+  type JobRanking,
+  type JobStatistics,
+  type RankedJob,
+  type StatisticsTotals,
+} from '../../../api/statistics/schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { duration, pastTime, table } from '../common/output.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  collect,
+  definedFields,
+  noteMore,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
+
+interface StatsFlags extends ClientFlags {
+  readonly since?: string;
+  readonly until?: string;
+  readonly label?: readonly string[];
+  readonly sort?: string;
+  readonly reverse?: boolean;
+  readonly limit?: string;
+}
+
+const LIMIT = '1000';
+const RANKING_FLAGS = ['label', 'sort', 'reverse', 'limit'] as const;
+const LEGEND =
+  'SUCCESS is the share of successes among successes, failures and misses; durations are those of successes';
+
+/** For each reason why statistics begin: a table cell, and the end of a sentence. */
+const BEGINNINGS: Readonly<Record<string, readonly [string, string]>> = {
+  created: ['job created', 'when the job was created'],
+  upgrade: ['upgrade', 'when the cluster was upgraded'],
+  age: ['400-day limit', 'because they are kept for 400 days'],
+  limit: ['size limit', 'because the statistics of all jobs have reached their size limit'],
+};
+
+export function addStats(job: Command): void {
+  const stats = job
+    .command('stats')
+    .description("rank jobs by success rate, duration or change, or show one job's statistics by day")
+    .argument('[name]', 'job name (default: rank all jobs)')
+    .option('--since <time>', 'the first UTC day: a date, or a duration ago (default: 30d)')
+    .option('--until <time>', 'the last UTC day (default: today)')
+    .option('--label <name=value>', 'filter by label (repeatable)', collect)
+    .option(
+      '--sort <field>',
+      'sort by success_rate (default), duration, change (of the duration), success_rate_change, runs or name; the worst job comes first',
+    )
+    .option('--reverse', 'reverse the order')
+    .option('--limit <n>', `maximum number of jobs (default: ${LIMIT})`)
+    .addHelpText(
+      'after',
+      '\nStatistics are kept for 400 days, and include the runs that retention has dropped.\n\nExamples:\n  carillon job stats --since 30d --sort change\n  carillon job stats backup --since 2026-12-01 --until 2026-12-31',
+    );
+  sessionAction<StatsFlags>(stats, async (session, flags, name) => {
+    const { since, until } = flags;
+    const query = definedFields({
+      since: since && pastTime('--since', since),
+      until: until && pastTime('--until', until),
+    });
+    if (name === undefined) {
+      const ranking = await fetchRanking(session, flags, query);
+      session.print(session.isJson ? `${JSON.stringify(ranking)}\n` : rankingText(ranking));
+      if (ranking.items.length < ranking.total)
+        noteMore(session, `${ranking.items.length} of ${ranking.total} jobs; --limit shows more`, flags.limit);
+      return 0;
+    }
+    const misplaced = RANKING_FLAGS.find((flag) => flags[flag] !== undefined);
+    if (misplaced !== undefined)
+      throw new CodedError('invalid', `--${misplaced} applies only to a ranking: omit it, or the job's name`);
+    const reply = await session.ask({ operation: 'job-stats', name, query });
+    session.print(session.isJson ? `${reply.text}\n` : jobText(answerOf(reply)));
+    return 0;
+  });
+}
+
+async function fetchRanking(
+  { ask }: Session,
+  flags: StatsFlags,
+  period: Readonly<Record<string, string>>,
+): Promise<JobRanking> {
+  const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
+  const sort = flags.sort?.toLowerCase().replaceAll('-', '_').replace('duration_change', 'change');
+  const reversed = DESCENDING_SORTS.some((field) => field === sort) ? 'ASC' : 'DESC';
+  const order = definedFields({ _sort: sort, _order: flags.reverse === true ? reversed : undefined });
+  const items: RankedJob[] = [];
+  for (let days = period; ; ) {
+    const range = { _start: String(items.length), _end: String(limit) };
+    const query = { ...days, ...metadataQuery(flags.label), ...order, ...range };
+    const page = answerOf(await ask({ operation: 'job-ranking', query }));
+    items.push(...page.items);
+    if (page.items.length === 0 || items.length >= Math.min(limit, page.total)) return { ...page, items };
+    days = { since: page.since, until: page.until };
+  }
+}
+
+function rankingText(ranking: JobRanking): string {
+  const hasPartial = ranking.items.some((job) => job.previous_partial);
+  const rows = ranking.items.map((job) => [
+    job.name,
+    ...[job.runs, job.failed, job.missed].map(String),
+    marked(rateText(job.success_rate), job.partial),
+    marked(rateText(job.previous.success_rate), job.previous_partial),
+    ...durationCells(job),
+    marked(changeText(job.duration_change), job.previous_partial),
+    job.previous_partial
+      ? `${dateOf(job.begins_at)} (${BEGINNINGS[job.begins_because]?.[0] ?? job.begins_because})`
+      : '',
+  ]);
+  if (rows.length === 0) return 'no jobs\n';
+  const header = ['NAME', 'RUNS', 'FAILED', 'MISSED', 'SUCCESS', 'BEFORE', 'MEAN', 'MAX', 'CHANGE'];
+  const list = table([...header, hasPartial ? 'DATA SINCE' : ''], rows, '');
+  const note = hasPartial ? '* covers only a part of its period: see DATA SINCE\n' : '';
+  return `${periodText(ranking)}\n\n${list}\n${LEGEND}\n${note}`;
+}
+
+function jobText(job: JobStatistics): string {
+  const days = new Map(job.days.map((day) => [day.date, day]));
+  const dates = [...new Set([...days.keys(), ...job.edits.map(({ at }) => dateOf(at))])].sort();
+  const editsOn = (date: string): string =>
+    job.edits
+      .filter(({ at }) => dateOf(at) === date)
+      .map(({ version, fields }) => `version ${version}${fields.length === 0 ? '' : `: ${fields.join(', ')}`}`)
+      .join('; ');
+  const rows = [
+    ...dates.map((date) => [date, ...totalsCells(days.get(date)), editsOn(date)]),
+    [marked('whole period', job.partial), ...totalsCells(job)],
+    [marked('period before', job.previous_partial), ...totalsCells(job.previous)],
+  ];
+  const header = ['DAY', 'RUNS', 'SUCCEEDED', 'FAILED', 'CANCELLED', 'SKIPPED', 'MISSED', 'SUCCESS', 'MEAN', 'MAX'];
+  const why = BEGINNINGS[job.begins_because]?.[1] ?? job.begins_because;
+  const change = marked(changeText(job.duration_change), job.previous_partial);
+  return [
+    `${job.name}: ${periodText(job)}\n`,
+    table([...header, job.edits.length === 0 ? '' : 'EDITS'], rows, ''),
+    ...(job.duration_change === null ? [] : [`mean duration: ${change}`]),
+    LEGEND,
+    ...(job.previous_partial ? [`* is partial: the statistics begin on ${dateOf(job.begins_at)}, ${why}`] : []),
+    '',
+  ].join('\n');
+}
+
+function periodText({ since, until, previous_since: before }: Omit<JobRanking, 'items' | 'total'>): string {
+  const lastBefore = dateOf(new Date(Date.parse(since) - 1).toISOString());
+  return `${dateOf(since)} to ${dateOf(until)} (UTC days), compared with ${dateOf(before)} to ${lastBefore}`;
+}
+
+/** Undefined for a day with only an edit. */
+function totalsCells(totals: StatisticsTotals | undefined): readonly string[] {
+  const counts = (['runs', 'succeeded', 'failed', 'cancelled', 'skipped', 'missed'] as const).map((field) =>
+    String(totals?.[field] ?? 0),
+  );
+  return [...counts, rateText(totals?.success_rate ?? null), ...durationCells(totals)];
+}
+
+function durationCells(totals: StatisticsTotals | undefined): readonly string[] {
+  return [totals?.mean_duration_ms, totals?.max_duration_ms].map((ms) => (typeof ms === 'number' ? duration(ms) : '-'));
+}
+
+/** A rate with any failure is never rounded up to 100%. */
+function rateText(rate: number | null): string {
+  return rate === null ? '-' : `${Math.min(Math.round(1_000 * rate), rate < 1 ? 999 : 1_000) / 10}%`;
+}
+
+function changeText(ratio: number | null): string {
+  if (ratio === null) return '-';
+  const factor = Math.max(ratio, 1 / ratio).toFixed(1);
+  return factor === '1.0' ? 'unchanged' : `${factor}x ${ratio > 1 ? 'slower' : 'faster'}`;
+}
+
+function marked(text: string, isPartial: boolean): string {
+  return isPartial && text !== '-' ? `${text}*` : text;
+}
+
+function dateOf(time: string): string {
+  return time.slice(0, 10);
+}
