@@ -53,6 +53,7 @@ import { etcd } from './raft/etcd.ts';
 import { failover } from './raft/failover.ts';
 import { jobPut } from './raft/job-put.ts';
 import { raft, raftSlowDisk } from './raft/raft.ts';
+import { RANKING_TARGETS, ranking } from './ranking.ts';
 import { makeReport, type Section, writeMarkdown } from './report.ts';
 import { ROW_TARGETS, rows } from './rows.ts';
 import { runAndWait } from './run-and-wait.ts';
@@ -73,6 +74,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['put', put],
   ['file', file],
   ['list', list],
+  ['ranking', ranking],
   ['page', page],
   ['jobs', jobs],
   ['backlog', backlog],
@@ -172,6 +174,7 @@ const targets = [
   ...SCHEDULE_TARGETS,
   DUE_AT_ONCE_TARGET,
   ...SEARCH_TARGETS,
+  ...RANKING_TARGETS,
   ...SCRUB_TARGETS,
   ...ARCHIVE_TARGETS,
   ...ARCHIVE_S3_TARGETS,

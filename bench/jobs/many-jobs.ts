@@ -21,8 +21,21 @@ const JOBS_PER_INDEX = 500;
 const HOURS_AHEAD = 4;
 const HOURS = 16;
 
+/** A clone's further rows, and the fields of its status that refer to them. */
+export interface ClonePast {
+  readonly status: Partial<StatusRow>;
+  readonly rows: readonly Row[];
+}
+
+type PastOf = (uid: string, number: number) => ClonePast;
+
 /** `directories` are the servers' data directories, and `original` is the name of the job to clone. */
-export async function writeManyJobs(directories: readonly string[], original: string, count: number): Promise<void> {
+export async function writeManyJobs(
+  directories: readonly string[],
+  original: string,
+  count: number,
+  pastOf?: PastOf,
+): Promise<void> {
   const stores = await Promise.all(
     directories.map(async (directory) => {
       const disk = await openSystemDisk(directory);
@@ -30,7 +43,7 @@ export async function writeManyJobs(directories: readonly string[], original: st
     }),
   );
   const writer = new RowWriter(stores.map(({ storage }) => storage));
-  for (const row of rowsOf(stores[0]?.storage as Storage, original, count)) await writer.put(row);
+  for (const row of rowsOf(stores[0]?.storage as Storage, original, count, pastOf)) await writer.put(row);
   await writer.end(count);
   for (const { disk, name, storage } of stores) {
     await recordCleanStop(disk, name, storage);
@@ -40,7 +53,7 @@ export async function writeManyJobs(directories: readonly string[], original: st
 }
 
 /** Yields rows roughly in key order, to minimise LevelDB compaction. */
-function* rowsOf(storage: Storage, original: string, count: number): Generator<Row> {
+function* rowsOf(storage: Storage, original: string, count: number, pastOf?: PastOf): Generator<Row> {
   const read = <RowType extends JobRow | StatusRow | NameRow>(key: string) =>
     decodeRow<RowType>(storage.get(key) as Uint8Array);
   const { uid: originalUid } = read<NameRow>(keys.name(original));
@@ -60,7 +73,9 @@ function* rowsOf(storage: Storage, original: string, count: number): Generator<R
     const nextMs = nextDue(schedules.sourceOf(row, status.cursorMs)) as number;
     dueKeys.push(keys.due(nextMs, uid));
     yield { key: keys.job(uid), value: encodeRow(row) };
-    yield { key: keys.status(uid), value: encodeRow({ ...status, nextMs }) };
+    const past = pastOf?.(uid, number);
+    yield* past?.rows ?? [];
+    yield { key: keys.status(uid), value: encodeRow({ ...status, ...past?.status, nextMs }) };
     const name: NameRow = { type: 'name', uid };
     yield { key: keys.name(row.job.name), value: encodeRow(name) };
   }
