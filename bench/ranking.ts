@@ -12,7 +12,7 @@ import { encodeDays, pageOf, storedDay } from '../src/scheduler/state/model/stat
 import { busyDays } from '../test/helpers/year-of-statistics.ts';
 import { echoJob, putJob } from './bench-jobs.ts';
 import { type Figure, type Target, target } from './figure.ts';
-import { type BenchContext, pause } from './harness.ts';
+import { type BenchContext, type NodeProcess, pause, watchCosts } from './harness.ts';
 import { callJson, HttpConnection } from './http-client.ts';
 import { type ClonePast, writeManyJobs } from './jobs/many-jobs.ts';
 import { startNode } from './node.ts';
@@ -42,7 +42,7 @@ export async function ranking({ scale, progress }: BenchContext): Promise<Figure
     await withNode(directory, (connection) => putJob(connection, echoJob(ORIGINAL)));
     await writeManyJobs([directory], ORIGINAL, scale.listJobs, yearOf);
     progress.step('ranking: measuring');
-    return await withNode(directory, (connection, probe) => measure(connection, probe, scale.listJobs));
+    return await withNode(directory, (...node) => measure(scale.listJobs, ...node));
   } finally {
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   }
@@ -50,13 +50,13 @@ export async function ranking({ scale, progress }: BenchContext): Promise<Figure
 
 async function withNode<Result>(
   directory: string,
-  use: (first: HttpConnection, second: HttpConnection) => Promise<Result>,
+  use: (first: HttpConnection, second: HttpConnection, node: NodeProcess) => Promise<Result>,
 ): Promise<Result> {
   const node = await startNode({ directory });
   const [url = ''] = node.urls;
   const connections = [new HttpConnection(url), new HttpConnection(url)] as const;
   try {
-    return await use(...connections);
+    return await use(...connections, node);
   } finally {
     for (const connection of connections) connection.close();
     await node.close();
@@ -82,12 +82,18 @@ function yearOf(uid: string, number: number): ClonePast {
   };
 }
 
-async function measure(connection: HttpConnection, probe: HttpConnection, jobs: number): Promise<Figure[]> {
+async function measure(
+  jobs: number,
+  connection: HttpConnection,
+  probe: HttpConnection,
+  node: NodeProcess,
+): Promise<Figure[]> {
   // Waits for the job index, which a server loads when it starts.
   await callJson(connection, { method: 'GET', path: '/v1/jobs?q=none', status: 200 });
   const figures: Figure[] = [];
   let probeMs = 0;
   for (const [label, query] of Object.entries(QUERIES)) {
+    const costs = watchCosts(node);
     let maxMs = 0;
     for (let round = 0; round < REPEATS; round += 1) {
       let isRanking = true;
@@ -97,7 +103,8 @@ async function measure(connection: HttpConnection, probe: HttpConnection, jobs: 
       const [tookMs, longestMs] = await Promise.all([ranked, longestProbeMs(probe, () => isRanking)]);
       [maxMs, probeMs] = [Math.max(maxMs, tookMs), Math.max(probeMs, longestMs)];
     }
-    figures.push({ benchmark: BENCHMARK, label, measures: { maxMs, count: REPEATS }, note: `${jobs} jobs` });
+    const measures = { maxMs, count: REPEATS, ...costs(REPEATS) };
+    figures.push({ benchmark: BENCHMARK, label, measures, note: `${jobs} jobs` });
   }
   return [...figures, { benchmark: BENCHMARK, label: STALL_LABEL, measures: { maxMs: probeMs } }];
 }

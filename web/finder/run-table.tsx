@@ -14,6 +14,7 @@ import { displayNameOf } from '../jobs/job-list.ts';
 import { errorParts } from '../runs/run-data.tsx';
 import { phaseText, RunStatus } from '../runs/run-status.tsx';
 import { RunType } from '../runs/run-type.tsx';
+import { DroppedNote } from './dropped-note.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
@@ -43,6 +44,7 @@ export function RunTable({ selector }: { readonly selector: Selector }): ReactNo
         <h2>{isRecent ? 'Most recent runs' : 'Matching runs'}</h2>
         {!isRecent && others['job'] === undefined && <small>job by job</small>}
       </div>
+      <DroppedNote dropped={found?.dropped_runs} />
       {runs.length > 0 && (
         <table className="history">
           <thead>
@@ -90,7 +92,7 @@ function isFull(found: FoundRuns | undefined): boolean {
 function join(earlier: FoundRuns | undefined, step: FoundRuns): FoundRuns {
   // A run that finishes during the scan can be found twice.
   const runs = new Map([...(earlier?.items ?? []), ...step.items].map((run) => [run.id, run]));
-  return { ...step, items: [...runs.values()], scanned: (earlier?.scanned ?? 0) + (step.scanned ?? 0) };
+  return { ...earlier, ...step, items: [...runs.values()], scanned: (earlier?.scanned ?? 0) + (step.scanned ?? 0) };
 }
 
 /** Returns why the run is waiting or why it failed, with its last line of output. */

@@ -9,6 +9,7 @@ import { formatTime, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { phaseText, RepairLink, RunStatus } from '../runs/run-status.tsx';
 import { RunType } from '../runs/run-type.tsx';
+import { DroppedNote } from './dropped-note.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
@@ -30,6 +31,7 @@ function Results({ selector }: { readonly selector: Selector }): ReactNode {
         text={found && progressText(found)}
         share={found?.total ? found.scanned / found.total : undefined}
       />
+      <DroppedNote dropped={found?.dropped_runs} />
       {omissions !== '' && <p className="soft">{capitalize(omissions)}.</p>}
       {isComplete && found.items.length === 0 && (
         <p className="soft none">

@@ -45,6 +45,8 @@ export interface JobEntry
   readonly nats?: NatsJob;
   /** No dropped run finished later. Absent if all its runs are in its history. */
   readonly droppedMs?: number;
+  /** Likewise for failures. Absent if none was dropped. */
+  readonly failureDroppedMs?: number;
   /** Absent unless the job is quarantined. */
   readonly quarantinedMs?: number;
   /** Absent unless the job is listed as a queue. */
@@ -187,7 +189,7 @@ export class JobEntries {
       ...(triggersOf(job).isScheduled ? {} : { isDependent: true }),
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
-      ...(status.finishedFirst > 0 && { droppedMs: droppedMsOf(status) }),
+      ...dropsOf(status),
       ...queueOf(job, status),
       ...httpHostOf(job),
       ...secretsOf(job),
@@ -234,8 +236,11 @@ function mayNeedAttention(row: StatusRow): boolean {
   return failedRuns + waiting + running + retrying + (told?.attention?.length ?? 0) > 0;
 }
 
-function droppedMsOf({ lastDroppedMs, failuresSinceMs }: StatusRow): number {
-  return Math.max(lastDroppedMs ?? Number.POSITIVE_INFINITY, failuresSinceMs ?? 0);
+function dropsOf(status: StatusRow): Pick<JobEntry, 'droppedMs' | 'failureDroppedMs'> {
+  if (status.finishedFirst === 0) return {};
+  const failureDroppedMs = status.failuresSinceMs ?? Number.POSITIVE_INFINITY;
+  const droppedMs = Math.max(status.lastDroppedMs ?? Number.POSITIVE_INFINITY, failureDroppedMs);
+  return failureDroppedMs === 0 ? { droppedMs } : { droppedMs, failureDroppedMs };
 }
 
 function httpHostOf({ executor, executorConfig }: Job): Pick<JobEntry, 'httpHost'> {

@@ -30,8 +30,6 @@ export interface DropFilter extends JobScope {
 }
 
 const NAMED_MAX = 3;
-/** One further job is reported as uncertain, without a check. */
-const CHECKED_MAX = 2_000;
 const JOBS_PER_TURN = 50;
 
 const FAILURES: readonly RunEnd[] = ['failed', 'partially-failed', 'missed'];
@@ -44,7 +42,7 @@ export async function findDroppedRuns(state: StoredState, filter: DropFilter): P
   const found: { readonly name: string; readonly isCertain: boolean }[] = [];
   for (const [at, { uid, name }] of candidates.entries()) {
     if (meta === undefined || found.length > NAMED_MAX) break;
-    const verdict = at === CHECKED_MAX ? 'possible' : checkJob(state.reader, meta, uid, filter);
+    const verdict = checkJob(state.reader, meta, uid, filter);
     if (verdict !== 'none') found.push({ name, isCertain: verdict === 'certain' });
     if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
   }
@@ -52,7 +50,7 @@ export async function findDroppedRuns(state: StoredState, filter: DropFilter): P
   const named = found.slice(0, NAMED_MAX);
   return {
     jobs: named.map(({ name }) => name),
-    has_more_jobs: found.length > NAMED_MAX || candidates.length > CHECKED_MAX,
+    has_more_jobs: found.length > NAMED_MAX,
     is_certain: named.every(({ isCertain }) => isCertain),
   };
 }
@@ -66,11 +64,12 @@ async function candidatesOf(
     const row = jobNamed(reader, filter.job);
     return row !== undefined && isListedJob(row.job, filter) ? [{ uid: row.uid, name: filter.job }] : [];
   }
+  const field = filter.ends.some((end) => OTHERS.includes(end)) ? 'droppedMs' : 'failureDroppedMs';
   const { items } = await selectPage(await jobIndex.entries(index), {
-    fits: (job) => job.droppedMs !== undefined && job.droppedMs >= filter.sinceMs && isListedJob(job, filter),
+    fits: (job) => (job[field] ?? -1) >= filter.sinceMs && isListedJob(job, filter),
     compare: (left, right) => (left.name < right.name ? -1 : 1),
     start: 0,
-    end: CHECKED_MAX + 1,
+    end: null,
   });
   return items;
 }

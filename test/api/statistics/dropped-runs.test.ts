@@ -80,6 +80,7 @@ test('failures that have left the history are reported only once they are droppe
 
   assert.equal(whileRetained, undefined);
   assert.deepEqual((await dropped('job=flaky&since=1h&phase=failed'))?.jobs, ['flaky']);
+  assert.deepEqual((await dropped('since=30d&phase=failed'))?.jobs, ['flaky']);
 });
 
 test("the warning lists a few jobs, and none outside the token's scope", SLOW, async () => {
