@@ -90,8 +90,8 @@ test('the HTTP options change one header or option at a time, and mistakes chang
     ['ping --timeout soon', /job ping: timeout "soon"/],
     ['ping --after nothing --dry-run', /no parent job nothing/],
     ['ping pong --retries 1', /pong/],
-    ['--all --label team=db --retries 1', /--label does not select/],
-    ['--retries 1', /names or --all/],
+    ['--all --label team=db --retries 1', /--label sets a label here, and does not select/],
+    ['--retries 1', /names, --with-label or --all/],
     ['ping', /nothing to change/],
   ] as const) {
     const { code, error } = await cli(`job update ${line}`);
