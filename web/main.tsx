@@ -16,6 +16,7 @@ import './styles/terminal.css';
 import './styles/changes.css';
 import './styles/queues.css';
 import './styles/queue-runs.css';
+import './styles/statistics.css';
 import './styles/finder.css';
 import './styles/workflows.css';
 import './styles/admin.css';

@@ -73,6 +73,7 @@ interface FailedRequest {
 }
 
 interface Route {
+  request(): { url(): string };
   /** Fetches the real response. */
   fetch(options?: { readonly timeout: number }): Promise<{ json(): Promise<object> }>;
   fulfill(response: { readonly status?: number; readonly headers?: object; readonly json: object }): Promise<void>;

@@ -29,6 +29,7 @@ const LOAD_MS = 2_000;
 const PAGES: Readonly<Record<string, string>> = {
   overview: '?span=5m',
   jobs: 'jobs',
+  ranking: 'jobs?rank=success_rate',
   job: 'jobs/invoice-export',
   edit: 'jobs/invoice-export/edit',
   new: 'new',

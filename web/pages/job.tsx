@@ -15,11 +15,9 @@ import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
 import { ROOT } from '../api/root.ts';
 import { Card, PageHeader } from '../components/card.tsx';
-import { Shape } from '../components/status-icon.tsx';
 import { definitionOf, writeDraft } from '../format/job-document.ts';
-import { statusOfRun } from '../format/status.ts';
 import { count, endOfPause, pairsOf, skippedTimes, triggersText } from '../format/text.ts';
-import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
+import { formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { BackfillsCard } from '../jobs/backfills-card.tsx';
 import { CommandWarning } from '../jobs/command-warning.tsx';
 import { DefaultWarnings } from '../jobs/default-warnings.tsx';
@@ -34,7 +32,7 @@ import { History, WhyNow } from '../jobs/run-history.tsx';
 import { Versions } from '../jobs/versions.tsx';
 import { backlogText, queuePath } from '../queues/queue-text.ts';
 import { SchedulesCard } from '../queues/schedules-card.tsx';
-import { useWidth } from '../timeline/timeline.tsx';
+import { StatisticsCard } from '../statistics/statistics-card.tsx';
 import { spanFor, TimelineCard } from '../timeline/timeline-card.tsx';
 import { DependenciesCard } from '../workflows/dependencies-card.tsx';
 
@@ -108,10 +106,10 @@ export function JobPage({ name }: { readonly name: string }) {
       {job.nats_stream !== undefined && <RangesCard job={name} />}
       {job.webhook !== undefined && <DeliveriesCard job={name} zone={zone} />}
       <DependenciesCard name={name} zone={zone} />
+      <StatisticsCard job={name} />
       <div className="cols">
         <History job={name} isExplained={!isScheduled} line={line} runs={runs} executions={executions} zone={zone} />
         <div className="side">
-          <Durations runs={runs} />
           <JobSummary job={job} />
           <Versions job={name} zone={zone} />
         </div>
@@ -205,47 +203,6 @@ function Labels({ job }: { readonly job: Job }) {
       {!isTime(job.last_success) && !isTime(job.last_error) && <span>never ran</span>}
       {job.by && <span>changed by {job.by}</span>}
     </p>
-  );
-}
-
-const COUNT = 40;
-const HEIGHT = 110;
-
-/** A scatter plot of recent run durations. */
-function Durations({ runs }: { readonly runs: readonly ListedRun[] }) {
-  const [box, width] = useWidth();
-  const points = runs
-    .slice(0, COUNT)
-    .reverse()
-    .flatMap((run) => (run.took_ms === null ? [] : [{ run, tookMs: run.took_ms }]));
-  if (points.length < 2) return null;
-  const sorted = points.map(({ tookMs }) => tookMs).sort((left, right) => left - right);
-  const [median, most] = [sorted[Math.floor(sorted.length / 2)] ?? 0, Math.max(1, sorted.at(-1) ?? 1)];
-  const y = (ms: number) => HEIGHT - 10 - (ms / most) * (HEIGHT - 24);
-  return (
-    <Card title="Duration" note={`median ${duration(median)}`}>
-      <div ref={box}>
-        <svg
-          width={width}
-          height={HEIGHT}
-          role="img"
-          aria-label={`From ${duration(sorted[0] ?? 0)} to ${duration(most)}, median ${duration(median)}`}
-        >
-          <path className="grid" d={`M0 ${HEIGHT - 2}H${width}M0 ${y(median)}H${width}`} />
-          {points.map(({ run, tookMs }, at) => (
-            <g key={run.id}>
-              <title>{duration(tookMs)}</title>
-              <Shape
-                kind={statusOfRun(run.state)}
-                x={6 + (at * (width - 12)) / (points.length - 1)}
-                y={y(tookMs)}
-                r={3.6}
-              />
-            </g>
-          ))}
-        </svg>
-      </div>
-    </Card>
   );
 }
 

@@ -12,6 +12,7 @@ import { FAST_POLL_MS, SLOW_POLL_MS, useApi } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
+import { Pagination, PER_PAGE, usePage } from '../components/pagination.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import type { Status } from '../format/status.ts';
 import { count, queuedText } from '../format/text.ts';
@@ -20,9 +21,9 @@ import { BulkActions } from '../jobs/bulk-actions.tsx';
 import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
 import { NewJob, NoJobs, OtherJobSources } from '../jobs/no-jobs.tsx';
 import { useHasLeader } from '../monitoring/health.ts';
+import { JobRankingPage } from '../statistics/job-ranking.tsx';
 import { type Marker, markersOf } from '../timeline/markers.ts';
 
-const PER_PAGE = 50;
 const STRIP = 30;
 
 const STATES = [
@@ -46,9 +47,14 @@ const SORT_ORDERS = [
 ] as const;
 
 export function JobsPage() {
+  const [read] = useUrlState();
+  return read('rank') === '' ? <JobList /> : <JobRankingPage />;
+}
+
+function JobList() {
   const [read, write] = useUrlState();
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const page = Math.max(0, Number(read('page') || 1) - 1) || 0;
+  const page = usePage();
   const [text, status, label, sort] = [useDebounced(read('q')), read('status'), read('label'), read('sort')];
   const [key = '', value] = label.split(/=(.*)/s);
   const isInCommands = read('in') === 'commands';
@@ -136,6 +142,9 @@ export function JobsPage() {
             </option>
           ))}
         </select>
+        <Link href={`/jobs${query({ rank: 'success_rate', label })}`} className="btn">
+          Statistics
+        </Link>
       </div>
       <BulkActions names={[...selected]} shown={names} onChoose={(next) => setSelected(new Set(next))} />
       <section className="card" {...hold}>
@@ -173,9 +182,7 @@ export function JobsPage() {
           </tbody>
         </table>
         {isKnown && total === 0 && <p className="soft none">No matching jobs</p>}
-        {found.lines > PER_PAGE && (
-          <Pagination page={page} total={found.lines} onTurn={(next) => write('page', String(next + 1))} />
-        )}
+        <Pagination total={found.lines} />
       </section>
       {found.hasExec && (
         <p className="soft">
@@ -184,23 +191,6 @@ export function JobsPage() {
         </p>
       )}
     </>
-  );
-}
-
-function Pagination(props: { readonly page: number; readonly total: number; readonly onTurn: (page: number) => void }) {
-  const { page, total, onTurn } = props;
-  return (
-    <div className="pages">
-      <button type="button" disabled={page === 0} onClick={() => onTurn(page - 1)}>
-        Previous
-      </button>
-      <span className="soft">
-        {page * PER_PAGE + 1} to {Math.min(total, (page + 1) * PER_PAGE)} of {total}
-      </span>
-      <button type="button" disabled={(page + 1) * PER_PAGE >= total} onClick={() => onTurn(page + 1)}>
-        Next
-      </button>
-    </div>
   );
 }
 
