@@ -9,6 +9,7 @@ import './styles/parts.css';
 import './styles/tables.css';
 import './styles/narrow-tables.css';
 import './styles/score.css';
+import './styles/due-jobs.css';
 import './styles/chain.css';
 import './styles/month.css';
 import './styles/run.css';

@@ -83,6 +83,7 @@ export function visitsOf(round: number, jobs: PageJobs, { names, run }: Examples
       address: 'upcoming',
       calls: [
         '/v1/jobs?_sort=next&disabled=false&_end=30',
+        '/v1/upcoming?periods=true',
         `/v1/score?jobs=${names.slice(0, 30).join(',')}&limit=20`,
         startsPath,
       ],

@@ -38,7 +38,7 @@ const PAGES: Readonly<Record<string, string>> = {
   queues: 'queues',
   queue: 'queues/charge-card',
   runs: 'runs',
-  upcoming: 'upcoming?span=5m',
+  upcoming: 'upcoming',
   nodes: 'nodes',
   cluster: 'cluster',
   admin: 'admin/agents',

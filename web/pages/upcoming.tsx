@@ -1,4 +1,4 @@
-/** The upcoming page: expected starts over time, and the next scheduled and delayed runs. */
+/** The upcoming page: the jobs that are due in a window, expected starts over time, and the next scheduled and delayed runs. */
 import { useMemo } from 'react';
 import { Link } from 'wouter';
 import type { ScoreLine } from '../../src/api/job-schemas.ts';
@@ -8,6 +8,7 @@ import { encodeSegment, query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
 import { Card, PageHeader } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
+import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
 import {
   formatTime,
@@ -22,8 +23,8 @@ import {
 import { useJobs } from '../jobs/job-list.ts';
 import { NoJobs } from '../jobs/no-jobs.tsx';
 import { useHasLeader } from '../monitoring/health.ts';
+import { DueCard } from '../timeline/due-card.tsx';
 import { StartsCard } from '../timeline/starts.tsx';
-import { TimelineCard } from '../timeline/timeline-card.tsx';
 
 const JOBS_MAX = 30;
 const TIMES_MAX = 25;
@@ -31,11 +32,14 @@ const TIMES_MAX = 25;
 const FETCHED_MAX = 20;
 const RESELECT_MS = 30_000;
 const NAMED_MAX = 6;
-const SPAN = '1h';
+const SPAN = '7d';
 
 export function UpcomingPage() {
   const zone = useZone();
   const nowMs = useNow();
+  const [read] = useUrlState();
+  // The other cards cover all jobs from now on, so they would contradict a filter.
+  const isFiltered = ['from', 'to', 'label'].some((field) => read(field) !== '');
   const soon = useJobs({ _sort: 'next', disabled: 'false', _end: JOBS_MAX }, RESELECT_MS);
   const names = useMemo(() => soon.jobs.filter(({ next }) => isTime(next)).map(({ name }) => name), [soon.jobs]);
   const to = Math.ceil(nowMs / RESELECT_MS) * RESELECT_MS + 7 * 86_400_000;
@@ -78,45 +82,40 @@ export function UpcomingPage() {
             : `${hasLeader ? '' : 'Due next: '}${next.jobs.slice(0, 3).join(', ')}, ${formatTimeWithZone(next.at, zone)}.`}
         </p>
       </PageHeader>
-      <TimelineCard
-        title="Upcoming timeline"
-        jobs={names.slice(0, 12)}
-        nexts={soon.nexts}
-        zone={zone}
-        span={SPAN}
-        hasPast={false}
-      />
-      <StartsCard zone={zone} span={SPAN} hasPast={false} />
-      <Card
-        title="Next runs"
-        note={
-          soon.total === undefined
-            ? ''
-            : `${isLocalOffset(zone) ? '' : `${zone}, `}for the ${count(names.length, 'job')} due first`
-        }
-        hold={hold}
-      >
-        <table className="times">
-          <tbody>
-            {shown.map(({ at, jobs }) => (
-              <tr key={at}>
-                <td className="time">{formatTime(at, zone, precision)}</td>
-                <td className="soft num">{untilNext(at, nowMs, seen)}</td>
-                <td>
-                  <span className="pills">
-                    {jobs.slice(0, NAMED_MAX).map((job) => (
-                      <Link key={job} href={`/jobs/${encodeSegment(job)}`}>
-                        {job}
-                      </Link>
-                    ))}
-                    {jobs.length > NAMED_MAX && <span>and {jobs.length - NAMED_MAX} more</span>}
-                  </span>
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Card>
+      <DueCard zone={zone} span={SPAN} />
+      {!isFiltered && <StartsCard zone={zone} span={SPAN} hasPast={false} />}
+      {!isFiltered && (
+        <Card
+          title="Next runs"
+          note={
+            soon.total === undefined
+              ? ''
+              : `${isLocalOffset(zone) ? '' : `${zone}, `}for the ${count(names.length, 'job')} due first`
+          }
+          hold={hold}
+        >
+          <table className="times">
+            <tbody>
+              {shown.map(({ at, jobs }) => (
+                <tr key={at}>
+                  <td className="time">{formatTime(at, zone, precision)}</td>
+                  <td className="soft num">{untilNext(at, nowMs, seen)}</td>
+                  <td>
+                    <span className="pills">
+                      {jobs.slice(0, NAMED_MAX).map((job) => (
+                        <Link key={job} href={`/jobs/${encodeSegment(job)}`}>
+                          {job}
+                        </Link>
+                      ))}
+                      {jobs.length > NAMED_MAX && <span>and {jobs.length - NAMED_MAX} more</span>}
+                    </span>
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </Card>
+      )}
     </>
   );
 }

@@ -13,6 +13,9 @@ const BARS = 60;
 const BARS_NARROW = 30;
 const NARROW = 500;
 const BAR_WIDTH_MAX = 20;
+/** See `due-jobs.css`. On narrow screens the due jobs have no margin, so only the values need one. */
+const DUE_JOBS_MARGIN = 460;
+const VALUES_MARGIN = 56;
 /** Past bars are multiples of the intervals in which queues record their history. */
 const PAST_STEPS: Readonly<Record<SpanName, string>> = { '5m': '1m', '1h': '1m', '6h': '10m', '1d': '30m', '7d': '3h' };
 
@@ -27,10 +30,13 @@ export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
   const nowMs = useNow();
   const [box, width] = useWidth();
   const range = queryRange(span, hasPast, Date.now(), width < NARROW ? BARS_NARROW : BARS);
-  const fields = hasPast ? { ...range, step: PAST_STEPS[span.name], queues: 'true' } : { ...range };
+  const step = hasPast || span.name === '7d' ? PAST_STEPS[span.name] : range.step;
+  const fields = { ...range, step, queues: hasPast ? 'true' : '' };
   const starts = useApi<Starts>(`/v1/starts${query(fields)}`, SLOW_POLL_MS).data?.body;
   // Uses the same axis as the timeline above, so that the two line up.
-  const axis = axisOf(width, true, hasPast ? nowMs - span.ms : nowMs, nowMs + span.ms);
+  const axis = hasPast
+    ? axisOf(width, true, nowMs - span.ms, nowMs + span.ms)
+    : axisOf(width, true, nowMs, nowMs + span.ms, innerWidth > 900 ? DUE_JOBS_MARGIN : VALUES_MARGIN);
   const { from = '', step_ms: stepMs = 1, counts = [] } = starts ?? {};
   const fromMs = Date.parse(from);
   const bars = counts

@@ -57,51 +57,36 @@ interface TimelineCardProps {
   readonly jobs: readonly string[];
   readonly zone: string;
   readonly span: SpanName;
-  readonly hasPast?: boolean;
   readonly isNamed?: boolean;
   readonly nexts?: ReadonlyMap<string, string>;
 }
 
 const MARKERS_MAX = 100;
 const KINDS: readonly Status[] = ['ok', 'run', 'late', 'bad', 'missed', 'blocked', 'skip', 'next'];
-const CHOICES = SPANS.map(({ name, text }) => [name, text] as const);
+export const SPAN_CHOICES = SPANS.map(({ name, text }) => [name, text] as const);
 
 /** Loads one timeline row per job. */
-function useTimelineRows(jobs: readonly string[], fallback: SpanName, hasPast = true): readonly ScoreLine[] {
+function useTimelineRows(jobs: readonly string[], fallback: SpanName): readonly ScoreLine[] {
   const [span] = useSpan(fallback);
-  const range = { ...queryRange(span, hasPast, Date.now()), limit: MARKERS_MAX };
+  const range = { ...queryRange(span, true, Date.now()), limit: MARKERS_MAX };
   const path = jobs.length === 0 ? null : `/v1/score${query({ jobs: jobs.join(','), ...range })}`;
   const found = useApi<readonly ScoreLine[]>(path, FAST_POLL_MS).data?.body ?? [];
   return jobs.map((job) => found.find((line) => line.job === job) ?? { job, past: [], unplanned: [], next: [] });
 }
 
-export function TimelineCard({
-  title = 'Timeline',
-  jobs,
-  zone,
-  span: fallback,
-  hasPast = true,
-  ...rest
-}: TimelineCardProps) {
+export function TimelineCard({ title = 'Timeline', jobs, zone, span: fallback, ...rest }: TimelineCardProps) {
   const [span, choose] = useSpan(fallback);
   const nowMs = useNow();
-  const lines = useTimelineRows(jobs, fallback, hasPast);
+  const lines = useTimelineRows(jobs, fallback);
   return (
     <section className="card">
       <div className="row reach">
         <h2>{title}</h2>
-        <Choice label="Time range" values={CHOICES} value={span.name} onChange={choose} />
+        <Choice label="Time range" values={SPAN_CHOICES} value={span.name} onChange={choose} />
         <small className={isLocalOffset(zone) ? '' : 'foreign'}>{zone}</small>
       </div>
-      <Timeline
-        {...rest}
-        lines={lines}
-        fromMs={hasPast ? nowMs - span.ms : nowMs}
-        toMs={nowMs + span.ms}
-        nowMs={nowMs}
-        zone={zone}
-      />
-      {hasPast && <Legend kinds={KINDS} />}
+      <Timeline {...rest} lines={lines} fromMs={nowMs - span.ms} toMs={nowMs + span.ms} nowMs={nowMs} zone={zone} />
+      <Legend kinds={KINDS} />
     </section>
   );
 }

@@ -2,7 +2,7 @@
 import { type PointerEvent, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { ScoreLine } from '../../src/api/job-schemas.ts';
-import { DAY_MS } from '../../src/base/time-units.ts';
+import { DAY_MS, HOUR_MS } from '../../src/base/time-units.ts';
 import { encodeSegment } from '../api/client.ts';
 import { Shape } from '../components/status-icon.tsx';
 import { STATUS_LABELS } from '../format/status.ts';
@@ -193,24 +193,33 @@ function describe(job: string, notes: readonly Marker[]): string {
 }
 
 /** Maps times to x coordinates, leaving room for job names on the left. */
-export function axisOf(width: number, isNamed: boolean, fromMs: number, toMs: number) {
-  const left = isNamed ? Math.min(190, Math.max(124, width * 0.17)) : 8;
+export function axisOf(width: number, isNamed: boolean, fromMs: number, toMs: number, margin?: number) {
+  const left = margin ?? (isNamed ? Math.min(190, Math.max(124, width * 0.17)) : 8);
   const right = width - 10;
   const x = (atMs: number) => left + ((atMs - fromMs) / (toMs - fromMs)) * (right - left);
   return { left, right, x, fromMs, toMs };
 }
 
 const STEPS_MIN = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1_440, 2_880, 5_760, 10_080];
+/** The room for a label with a month, in px. */
+const FULL_LABEL = 90;
 
-/** Returns ticks at round local times, spaced so that their labels fit. */
-function ticks(fromMs: number, toMs: number, width: number, zone: string) {
-  const most = Math.max(2, Math.floor(width / 90));
-  const stepMs = (STEPS_MIN.find((step) => (toMs - fromMs) / (step * 60_000) <= most) ?? 10_080) * 60_000;
+/** Returns ticks at round local times, spaced so that their labels fit. In about a week, short labels omit the month. */
+export function ticks(fromMs: number, toMs: number, width: number, zone: string, labelWidth = FULL_LABEL) {
+  const isShort = labelWidth < FULL_LABEL && toMs - fromMs <= 8 * DAY_MS;
+  const most = Math.max(2, Math.floor(width / (isShort ? Math.max(labelWidth, width / 12) : FULL_LABEL)));
+  const leastMs = (toMs - fromMs) / most;
+  const stepMs =
+    STEPS_MIN.map((step) => step * 60_000).find((ms) => ms >= leastMs) ?? Math.ceil(leastMs / DAY_MS) * DAY_MS;
   const offsetMs = offsetOf(fromMs, zone);
   const first = Math.ceil((fromMs + offsetMs) / stepMs) * stepMs - offsetMs;
   return Array.from({ length: Math.floor((toMs - first) / stepMs) + 1 }, (_, at) => {
-    const atMs = first + at * stepMs;
-    return { atMs, text: stepMs < DAY_MS ? timeOf(atMs, zone) : dayOf(atMs, zone) };
+    const evenMs = first + at * stepMs;
+    // Stay at the same local times after a DST change.
+    const atMs = stepMs > HOUR_MS ? evenMs + offsetMs - offsetOf(evenMs, zone) : evenMs;
+    const [time, day] = [timeOf(atMs, zone), dayOf(atMs, zone)];
+    if (stepMs < DAY_MS && !(isShort && time === '00:00')) return { atMs, text: time };
+    return { atMs, text: isShort ? day.split(' ', 2).join(' ') : day };
   });
 }
 

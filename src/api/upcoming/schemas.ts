@@ -21,6 +21,7 @@ export const UPCOMING = object(
         zone: text('the time zone of the schedule'),
         ...TIMES,
         jitter_ms: optional(integer('runs start up to this much later, so `first` may be before the window')),
+        mean_duration_ms: optional(integer('the mean duration of its successful runs in the last 30 days')),
         skipped: mapOf(integer(), 'the number of other scheduled times in the window, by why they will be skipped'),
         periods: optional(listOf(object(TIMES), 'the times, merged if at most 1/150 of the window apart')),
       }),

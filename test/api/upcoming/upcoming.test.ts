@@ -1,6 +1,7 @@
 /** `GET /v1/upcoming`. The virtual clock starts on Thursday, 1 January 2026, at noon UTC. */
 import assert from 'node:assert/strict';
 import type { Upcoming } from '../../../src/api/upcoming/schemas.ts';
+import { DAY_MS } from '../../../src/base/time-units.ts';
 import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
@@ -139,6 +140,19 @@ test('a time before the window is listed if its jitter delays the run into the w
   assert.equal(later.total, 0);
 });
 
+test('a job that has succeeded has its mean duration', async () => {
+  const { cluster, ok, upcoming } = await setup({ fresh: { schedule: '@daily' }, known: { schedule: '@daily' } });
+  await ok('POST', '/v1/jobs/known/run');
+  await cluster.runFor(2_000);
+
+  const { items } = await upcoming(WEEK);
+
+  assert.deepEqual(
+    items.map(({ mean_duration_ms: meanMs }) => meanMs && Math.round(meanMs / 1_000)),
+    [undefined, 4],
+  );
+});
+
 test('periods merge frequent times into bands, which end where the job does not run', async () => {
   const { ok, upcoming } = await setup({
     office: { schedule: '* 9-16 * * mon,tue' },
@@ -172,6 +186,22 @@ test("labels and a token's scope restrict both the list and what is not shown; p
   assert.deepEqual(summary(await upcoming('metadata[team]=db')), ['a,b', 2, 0]);
   assert.deepEqual(summary(await upcoming('', { authorization: `Bearer ${token}` })), ['a,b', 2, 0]);
   assert.deepEqual(summary(await upcoming('_start=1&_end=2')), ['b', 3, 1]);
+});
+
+test('a request that needs too much work is refused, and a shorter window or a label succeeds', async () => {
+  const { cluster, ok, put } = await setup({ plain: { schedule: '@hourly', metadata: { team: 'db' } } });
+  await ok('PUT', '/v1/calendars/lunch', { closed: ['12:00-13:00'] });
+  await put('office', { schedule: '@hourly', calendars: ['lunch'] });
+  await cluster.runFor(2_000);
+  const { nowMs } = cluster;
+  const totalOf = async (days: number, metadata = {}) => {
+    const filter = { metadata, nowMs, fromMs: nowMs, toMs: nowMs + days * DAY_MS, start: 0, end: 10, gapMs: Infinity };
+    return (await cluster.settled(cluster.context.backend.fires.upcoming({ ...filter, stepsMax: 400 }))).total;
+  };
+
+  await assert.rejects(totalOf(365), /shorten the window, or select a label/);
+
+  assert.deepEqual([await totalOf(7), await totalOf(365, { team: 'db' })], [2, 1]);
 });
 
 test("the window is read forwards, in the cluster's time zone", async () => {
