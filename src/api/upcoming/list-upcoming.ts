@@ -5,8 +5,10 @@ import { pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts
 import type { FireSource } from '../../jobs/schedule/catch-up.ts';
 import { previousInstant } from '../../jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../jobs/schedule/schedule-settings.ts';
+import { dayOf, sumStatistics } from '../../jobs/statistics.ts';
 import { delayMs } from '../../scheduler/leader/planning/chain.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import { readStatistics } from '../../scheduler/state/history/read-statistics.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -26,11 +28,15 @@ export interface UpcomingFilter extends JobScope {
   readonly end: number;
   /** See `DueRange`. */
   readonly gapMs: number;
+  /** Default: `STEPS_MAX`. */
+  readonly stepsMax?: number;
 }
 
 export interface DueJob {
   readonly job: JobEntry;
   readonly times: DueTimes;
+  /** Absent without a recent success. */
+  readonly meanDurationMs?: number | undefined;
 }
 
 const JOBS_PER_TURN = 5_000;
@@ -39,6 +45,10 @@ const STEPS_PER_TURN = 500;
 const STEPS_PER_SCHEDULE = 2;
 /** A request that needs more steps is refused. A job needs two for each period that its calendars close. */
 const STEPS_MAX = 5_000_000;
+/** Further results are not shared. */
+const SHARED_MAX = 20_000;
+const READS_PER_TURN = 50;
+const DURATION_DAYS = 30;
 const EXAMPLES_MAX = 5;
 
 export async function listUpcoming(
@@ -53,7 +63,9 @@ export async function listUpcoming(
     if (timerMs !== null && timerMs < toMs) withSchedules.add(key);
   });
   const timesOf = timeCounter(schedules, reader.pauses, filter);
-  const due: DueJob[] = [];
+  let due: DueJob[] = [];
+  let total = 0;
+  const ranked = (first: number) => selectPage(due, { fits: () => true, compare: rarestFirst, start: first, end });
   const omitted = new Map<NotShownReason, Upcoming['not_shown'][number]>();
   const omit = (reason: NotShownReason, { name }: JobEntry): void => {
     const { jobs: count = 0, examples = [] } = omitted.get(reason) ?? {};
@@ -71,12 +83,28 @@ export async function listUpcoming(
     const skip = times.count > 0 ? undefined : NOT_SHOWN_REASONS.find((reason) => reason in times.skipped);
     if (skip !== undefined) omit(skip, job);
     else if (times.count > 0 && job.quarantinedMs !== undefined) omit('quarantined', job);
-    else if (times.count > 0) due.push({ job, times });
+    else if (times.count > 0) {
+      due.push({ job, times });
+      total += 1;
+      if (due.length > 2 * end + JOBS_PER_TURN) due = [...(await ranked(0)).items];
+    }
   }
-  const page = await selectPage(due, { fits: () => true, compare: rarestFirst, start, end });
   const items: DueJob[] = [];
-  for (const { job } of page.items) items.push({ job, times: await timesOf(job, gapMs) });
-  return { items, total: page.total, notShown: NOT_SHOWN_REASONS.flatMap((reason) => omitted.get(reason) ?? []) };
+  for (const { job } of (await ranked(start)).items) {
+    items.push({ job, times: await timesOf(job, gapMs), meanDurationMs: meanDurationMs(reader, job, filter.nowMs) });
+    if (items.length % READS_PER_TURN === 0) await pause();
+  }
+  return { items, total, notShown: NOT_SHOWN_REASONS.flatMap((reason) => omitted.get(reason) ?? []) };
+}
+
+function meanDurationMs(reader: DiskReader, { uid, lastSuccessMs }: JobEntry, nowMs: number): number | undefined {
+  const status = lastSuccessMs === null ? undefined : reader.get(keys.status(uid));
+  if (status === undefined) return undefined;
+  const today = dayOf(nowMs);
+  const { durations, durationSumMs } = sumStatistics(
+    readStatistics(reader, uid, status, today - DURATION_DAYS + 1, today),
+  );
+  return durations === 0 ? undefined : Math.round(durationSumMs / durations);
 }
 
 function rarestFirst(left: DueJob, right: DueJob): number {
@@ -87,11 +115,12 @@ function rarestFirst(left: DueJob, right: DueJob): number {
   );
 }
 
-function timeCounter(schedules: Schedules, pauses: readonly SharedPause[], { nowMs, fromMs, toMs }: UpcomingFilter) {
+function timeCounter(schedules: Schedules, pauses: readonly SharedPause[], filter: UpcomingFilter) {
+  const { nowMs, fromMs, toMs, stepsMax = STEPS_MAX } = filter;
   const known = new Map<ScheduledJob, Map<string, DueTimes>>();
-  let [steps, turnEnd] = [0, STEPS_PER_TURN];
+  let [steps, turnEnd, results] = [0, STEPS_PER_TURN, 0];
   const nextTurn = (): Promise<void> => {
-    if (steps > STEPS_MAX)
+    if (steps > stepsMax)
       throw new CodedError('invalid', 'there are too many schedules to examine: shorten the window, or select a label');
     turnEnd = steps + STEPS_PER_TURN;
     return pause();
@@ -112,7 +141,8 @@ function timeCounter(schedules: Schedules, pauses: readonly SharedPause[], { now
       if (steps >= turnEnd) await nextTurn();
       const { done, value } = walk.next();
       if (!done) continue;
-      known.set(timing, same.set(key, value));
+      results += 1;
+      if (results <= SHARED_MAX) known.set(timing, same.set(key, value));
       return value;
     }
   };

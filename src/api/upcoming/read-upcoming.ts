@@ -53,7 +53,7 @@ function readWindow(from: string | undefined, to: string | undefined, clock: Wal
   throw invalidField('to', to, 'a later time; a duration counts from now', toMs < nowMs ? 'has passed' : start);
 }
 
-function writeDueJob({ job, times }: DueJob, hasPeriods: boolean): Upcoming['items'][number] {
+function writeDueJob({ job, times, meanDurationMs }: DueJob, hasPeriods: boolean): Upcoming['items'][number] {
   const periods = times.periods.map(({ count, firstMs, lastMs }) => ({
     count,
     first: writeInstant(firstMs),
@@ -63,6 +63,7 @@ function writeDueJob({ job, times }: DueJob, hasPeriods: boolean): Upcoming['ite
     ...{ job: job.name, schedule: job.timing.job.schedule, zone: job.timing.zone },
     ...{ count: times.count, first: periods[0]?.first ?? '', last: periods.at(-1)?.last ?? '' },
     ...(job.jitterMs === undefined ? {} : { jitter_ms: job.jitterMs }),
+    ...(meanDurationMs === undefined ? {} : { mean_duration_ms: meanDurationMs }),
     skipped: times.skipped,
     ...(hasPeriods ? { periods } : {}),
   };

@@ -190,7 +190,7 @@ test("labels and a token's scope restrict both the list and what is not shown; p
 
 test('a request that needs too much work is refused, and a shorter window or a label succeeds', async () => {
   const { cluster, ok, put } = await setup({ plain: { schedule: '@hourly', metadata: { team: 'db' } } });
-  await ok('PUT', '/v1/calendars/lunch', { closed: ['12:00-13:00'] });
+  await ok('PUT', '/v1/calendars/lunch', { closed: ['mon-fri 12:00-13:00'] });
   await put('office', { schedule: '@hourly', calendars: ['lunch'] });
   await cluster.runFor(2_000);
   const { nowMs } = cluster;

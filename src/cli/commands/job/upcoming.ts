@@ -71,15 +71,18 @@ function upcomingText({ from, to, zone, total, items }: Upcoming): string {
   };
   const jobs = total === 1 ? '1 job is' : `${total || 'no'} jobs are`;
   const heading = `${jobs} due from ${local(from, 16)} to ${local(to, 16)} (${zone})\n`;
-  const rows = items.map(({ job, count, first, last, schedule, zone: own, jitter_ms: jitterMs, skipped }) => [
-    job,
-    String(count),
-    local(first),
-    count === 1 ? '-' : local(last),
-    own === zone ? schedule : `${schedule} (${own})`,
-    [...describeSkipped(skipped), ...(jitterMs ? [`starts up to ${duration(jitterMs)} later`] : [])].join(', '),
-  ]);
-  const header = ['JOB', 'RUNS', 'FIRST', 'LAST', 'SCHEDULE', 'NOTE'];
+  const rows = items.map(
+    ({ job, count, first, last, schedule, zone: own, jitter_ms: jitterMs, mean_duration_ms: meanMs, skipped }) => [
+      job,
+      String(count),
+      local(first),
+      count === 1 ? '-' : local(last),
+      meanMs === undefined ? '-' : duration(meanMs),
+      own === zone ? schedule : `${schedule} (${own})`,
+      [...describeSkipped(skipped), ...(jitterMs ? [`starts up to ${duration(jitterMs)} later`] : [])].join(', '),
+    ],
+  );
+  const header = ['JOB', 'RUNS', 'FIRST', 'LAST', 'TAKES', 'SCHEDULE', 'NOTE'];
   return rows.length === 0 ? heading : `${heading}\n${table(header, rows, '')}`;
 }
 

@@ -27,10 +27,10 @@ test('the due jobs are listed with the window as it was understood, and with wha
   assert.deepEqual(out.replaceAll(/ {2,}/g, ' | ').split('\n'), [
     '3 jobs are due from Sat 2026-01-03 00:00 to Mon 2026-01-05 00:00 (UTC)',
     '',
-    'JOB | RUNS | FIRST | LAST | SCHEDULE | NOTE',
-    'vacuum | 1 | Sat 2026-01-03 03:00 | - | 0 4 * * sat (Europe/Berlin)',
-    'backup | 2 | Sat 2026-01-03 03:00 | Sun 2026-01-04 03:00 | 0 3 * * * | starts up to 5m later',
-    'poll | 288 | Sun 2026-01-04 00:00 | Sun 2026-01-04 23:55 | */5 * * * * | 288 skipped (paused)',
+    'JOB | RUNS | FIRST | LAST | TAKES | SCHEDULE | NOTE',
+    'vacuum | 1 | Sat 2026-01-03 03:00 | - | - | 0 4 * * sat (Europe/Berlin)',
+    'backup | 2 | Sat 2026-01-03 03:00 | Sun 2026-01-04 03:00 | - | 0 3 * * * | starts up to 5m later',
+    'poll | 288 | Sun 2026-01-04 00:00 | Sun 2026-01-04 23:55 | - | */5 * * * * | 288 skipped (paused)',
     '',
   ]);
   assert.match(error, /not shown: 1 job triggered by other jobs: verify/);
