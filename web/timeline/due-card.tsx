@@ -24,7 +24,7 @@ export const DueCard = memo(function DueCard({
   readonly span: SpanName;
 }) {
   const [read, write] = useUrlState();
-  const [span, choose] = useSpan(fallback);
+  const [span] = useSpan(fallback);
   const [from = '', to = ''] = [read('from'), read('to')].map((text) => (isInstant(text) ? text : ''));
   const label = useDebounced(read('label')).trim();
   const [key = '', value] = label.split(/\s*=\s*(.*)/s);
@@ -41,7 +41,7 @@ export const DueCard = memo(function DueCard({
   );
   const chooseSpan = (name: SpanName) => {
     write('to', '');
-    choose(name);
+    write('span', name);
   };
   const upcoming = data?.body;
   return (
@@ -87,6 +87,6 @@ function titleOf({ items, total }: Upcoming): string {
 
 function windowOf({ from, to, items }: Upcoming, zone: string): string {
   const minute = (at: string) => formatTime(Math.floor(Date.parse(at) / 60_000) * 60_000, zone);
-  const legend = items.some((job) => job.mean_duration_ms !== undefined) ? ' · a bar shows the mean duration' : '';
+  const legend = items.some((job) => job.mean_duration_ms !== undefined) ? ' · a blue bar shows the mean duration' : '';
   return `${minute(from)} to ${minute(to)}, ${zone}${legend}`;
 }
