@@ -10,20 +10,21 @@ export function usePage(): number {
   return Math.max(0, Number(read('page') || 1) - 1) || 0;
 }
 
-export function Pagination({ total }: { readonly total: number }): ReactNode {
+export function Pagination(props: { readonly total: number; readonly perPage?: number }): ReactNode {
+  const { total, perPage = PER_PAGE } = props;
   const [, write] = useUrlState();
   const page = usePage();
   const turnTo = (next: number): void => write('page', String(next + 1));
-  if (total <= PER_PAGE) return null;
+  if (total <= perPage) return null;
   return (
     <div className="pages">
       <button type="button" disabled={page === 0} onClick={() => turnTo(page - 1)}>
         Previous
       </button>
       <span className="soft">
-        {page * PER_PAGE + 1} to {Math.min(total, (page + 1) * PER_PAGE)} of {total}
+        {page * perPage + 1} to {Math.min(total, (page + 1) * perPage)} of {total}
       </span>
-      <button type="button" disabled={(page + 1) * PER_PAGE >= total} onClick={() => turnTo(page + 1)}>
+      <button type="button" disabled={(page + 1) * perPage >= total} onClick={() => turnTo(page + 1)}>
         Next
       </button>
     </div>

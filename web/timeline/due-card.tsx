@@ -5,7 +5,7 @@ import { query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
-import { Pagination } from '../components/pagination.tsx';
+import { Pagination, usePage } from '../components/pagination.tsx';
 import { TimeFilter } from '../components/time-filter.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
@@ -28,7 +28,7 @@ export const DueCard = memo(function DueCard({
   const [from = '', to = ''] = [read('from'), read('to')].map((text) => (isInstant(text) ? text : ''));
   const label = useDebounced(read('label')).trim();
   const [key = '', value] = label.split(/\s*=\s*(.*)/s);
-  const page = Math.max(0, Math.floor(Number(read('page'))) - 1) || 0;
+  const page = usePage();
   const { data, error } = useApi<Upcoming>(
     `/v1/upcoming${query({
       from,
@@ -65,14 +65,7 @@ export const DueCard = memo(function DueCard({
       {upcoming !== undefined && (
         <Card title={titleOf(upcoming)} note={windowOf(upcoming, zone)}>
           {upcoming.items.length > 0 && <DueJobs upcoming={upcoming} zone={zone} />}
-          {(page > 0 || upcoming.total > PER_PAGE) && (
-            <Pagination
-              page={page}
-              perPage={PER_PAGE}
-              total={upcoming.total}
-              onTurn={(next) => write('page', String(next + 1))}
-            />
-          )}
+          <Pagination total={upcoming.total} perPage={PER_PAGE} />
           <NotShown groups={upcoming.not_shown} />
         </Card>
       )}
