@@ -34,6 +34,7 @@ import { importLibraries, openBullMq } from '../../bench/queues/peers.ts';
 import { payloadOf } from '../../bench/queues/queue.ts';
 import { queues } from '../../bench/queues/queues.ts';
 import { waitForReplica } from '../../bench/queues/replica-wait.ts';
+import { RANKING_TARGETS, ranking } from '../../bench/ranking.ts';
 import { makeReport, writeMarkdown } from '../../bench/report.ts';
 import { runAndWait } from '../../bench/run-and-wait.ts';
 import { deleteJobs, measureBursts } from '../../bench/same-second.ts';
@@ -51,6 +52,7 @@ const BENCHMARKS: readonly (readonly [string, Benchmark])[] = [
   ['put', put],
   ['file', file],
   ['list', list],
+  ['ranking', ranking],
   ['page', page],
   ['jobs', (context) => jobs({ ...context, scale: { ...context.scale, loadSeconds: null } })],
   ['format-switch', formatSwitch],
@@ -112,6 +114,7 @@ for (const [benchmark, run] of BENCHMARKS) {
       ...WORKFLOW_TARGETS,
       ...PRODUCTION_TARGETS_WITHOUT_BASELINE,
       ...SCHEDULE_TARGETS,
+      ...RANKING_TARGETS,
       ...SOAK_TARGETS,
       ...MEMORY_TARGETS,
       ...PAYLOAD_TARGETS.filter(({ label }) => label.includes('three servers')),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { QueuePeriod } from '../../../src/api/queues/schemas.ts';
 import { Cluster } from '../../helpers/cluster.ts';
-import { type DevNode, startDevNode, until } from '../../helpers/dev-node.ts';
+import { carillon, type DevNode, startDevNode, until } from '../../helpers/dev-node.ts';
 import { enqueueEmails, failImports } from '../../helpers/run-history.ts';
 
 let node: DevNode;
@@ -40,7 +40,7 @@ test('the CLI searches the output of many runs for an error text', async () => {
   assert.deepEqual([items.length, next, first.out.includes(items[0].run.id)], [1, null, false]);
 });
 
-test('every server returns the queue history and searches all output, even a former leader that was down during the runs', async (t) => {
+test('every server returns the queue history and statistics, and searches all output, even a former leader that was down during the runs', async (t) => {
   const cluster = await Cluster.start({ agents: { a1: 'role=import' } });
   t.after(() => cluster.close());
   const leader = await cluster.leader();
@@ -58,5 +58,9 @@ test('every server returns the queue history and searches all output, even a for
     const { error } = await server.cli('run', 'search', 'db-2');
     assert.deepEqual([summary?.enqueued, summary?.failed_attempts], [3, 3]);
     assert.match(error, /^3 matches in 3 runs$/m);
+    assert.match((await server.cli('job', 'stats', 'imports')).out, /^whole period\* +3 +0 +3 /m);
   }
+  const overNats = ['--url', cluster.nats.url, '--cluster', cluster.name];
+  assert.match((await carillon(['job', 'stats', '--sort', 'runs', ...overNats])).out, /^imports +3 +3 +0 +0%/m);
+  assert.match((await carillon(['job', 'stats', 'imports', ...overNats])).out, /^whole period\* +3 /m);
 });
