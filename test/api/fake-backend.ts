@@ -331,9 +331,7 @@ export class FakeBackend implements Backend {
   };
 
   readonly failures: Backend['failures'] = { retrying: async () => undefined, kept: async () => undefined };
-
   readonly queues: Backend['queues'] = { get: async () => undefined, list: async () => this.#page([]) };
-
   readonly queueSchedules: Backend['queueSchedules'] = { of: async () => undefined };
 
   readonly selection: Backend['selection'] = {
@@ -365,11 +363,8 @@ export class FakeBackend implements Backend {
     receivers: async () => [],
     dismissedMs: async () => 0,
   };
-
   readonly tokens: Backend['tokens'] = { recordsIndex: () => this.index, list: async () => [...this.records.values()] };
-
   readonly secrets: Backend['secrets'] = { list: async () => [], users: async () => new Map(), has: () => false };
-
   readonly calendars: Backend['calendars'] = { list: async () => [] };
 
   readonly cluster: Backend['cluster'] = {

@@ -70,7 +70,7 @@ function clientCommands(parent: Command, prefix = ''): (readonly [string, Comman
 }
 
 const READS =
-  /(^| )(list|export|search|count|failures|logs|attempts|fires|why|versions|missed|history|schedules|preview|audit|plan|rehearse)$/;
+  /(^| )(list|export|search|count|failures|logs|attempts|fires|why|versions|missed|history|stats|upcoming|schedules|preview|audit|plan|rehearse)$/;
 /** Flags and arguments that look like selectors, but are data or are required. */
 const OTHERS: Readonly<Record<string, string>> = {
   'job add': '--limit --label --su',

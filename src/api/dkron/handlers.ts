@@ -19,7 +19,7 @@ import { afterWrite } from '../partial-write.ts';
 import { invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
-import { droppedNote } from '../statistics/dropped-note.ts';
+import { droppedNote } from '../selection/dropped-note.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 
 export const DKRON_HANDLERS = {

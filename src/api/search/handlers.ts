@@ -13,9 +13,9 @@ import {
 } from '../request.ts';
 import { withRepair } from '../runs/repair-view.ts';
 import { writeScanCursor } from '../selection/cursor.ts';
+import { droppedNote } from '../selection/dropped-note.ts';
 import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
 import { visibilityFor } from '../selection/visibility.ts';
-import { droppedNote } from '../statistics/dropped-note.ts';
 import { writeRun } from '../view-json.ts';
 import { SEARCH_OPERATIONS } from './definitions.ts';
 

@@ -6,9 +6,9 @@ import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, withWa
 import { listedRunOf } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { pageBudget } from '../runs/page-budget.ts';
-import { droppedNote } from '../statistics/dropped-note.ts';
 import { CountGroups } from './count-groups.ts';
 import { SELECTION_OPERATIONS } from './definitions.ts';
+import { droppedNote } from './dropped-note.ts';
 import { listRunsByTime } from './list-by-time.ts';
 import { periodWarnings, readSelection, scanRuns, writeProgress } from './scan.ts';
 import type { Match } from './scan-step.ts';

@@ -16,8 +16,8 @@ import {
 import type { RunFilter } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
-import { type DroppedNote, droppedNote } from '../statistics/dropped-note.ts';
 import { LIST_SELECTOR, PAYLOAD_PARAMS } from './definitions.ts';
+import { type DroppedNote, droppedNote } from './dropped-note.ts';
 import { matchesRun } from './run-fields.ts';
 import { readSelector } from './scan.ts';
 import { selectsAll } from './selector.ts';

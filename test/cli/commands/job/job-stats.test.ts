@@ -46,6 +46,7 @@ test("job stats NAME shows a job's days, edits and totals", SLOW, async () => {
   assert.match(text, /mean duration: 3\.0x slower\n/);
   assert.match(partly, /\nperiod before\* .*\n\* .* when the job was created\n/s);
   assert.match((await cli('job stats rollup --label team=db')).error, /--label .*ranking/);
+  assert.equal((await cli('job stats ')).code, 125);
 });
 
 test('guessed commands and sort fields point to job stats', SLOW, async () => {

@@ -4,8 +4,8 @@ import { levelOf } from '../../base/features.ts';
 import { RUN_STATE_NAMES, type RunEnd, type RunState } from '../../jobs/run.ts';
 import { droppedRunsText } from '../../jobs/runs/search-progress.ts';
 import type { ApiContext } from '../request.ts';
-import { FINISHED_PHASES, type RunSelector } from '../selection/selector.ts';
-import type { DroppedRuns } from './schemas.ts';
+import type { DroppedRuns } from '../statistics/schemas.ts';
+import { FINISHED_PHASES, type RunSelector } from './selector.ts';
 
 export interface DroppedNote {
   /** For the response's body. */
