@@ -87,8 +87,17 @@ func (c *Client) Runs(selector Selector) *Selection {
 
 // Find iterates over the runs, without their payloads and attempts. A failed request ends the iteration with its error.
 func (s *Selection) Find(ctx context.Context) iter.Seq2[Run, error] {
+	return s.find(ctx, url.Values{"consistent": {"true"}})
+}
+
+// FindWithPayloads is like Find, but includes each run's whole payload and its headers.
+func (s *Selection) FindWithPayloads(ctx context.Context) iter.Seq2[Run, error] {
+	return s.find(ctx, url.Values{"consistent": {"true"}, "payloads": {"true"}})
+}
+
+func (s *Selection) find(ctx context.Context, query url.Values) iter.Seq2[Run, error] {
 	return func(yield func(Run, error) bool) {
-		err := s.scan(ctx, http.MethodGet, "find", url.Values{"consistent": {"true"}}, func(step scanStep) bool {
+		err := s.scan(ctx, http.MethodGet, "find", maps.Clone(query), func(step scanStep) bool {
 			for _, run := range step.Items {
 				if !yield(run, nil) {
 					return false

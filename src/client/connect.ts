@@ -55,7 +55,7 @@ export type {
   RunOptions,
 } from './options.ts';
 export type { Queue } from './queue.ts';
-export type { BulkOptions, CountOptions, RunSelection, RunSelector } from './run-selection.ts';
+export type { BulkOptions, CountOptions, FindOptions, RunSelection, RunSelector } from './run-selection.ts';
 export type { BulkResult, RunCount } from './scans.ts';
 export type { KeyedSchedule, ListedSchedule, ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 export type { TypeHandle } from './type-handle.ts';

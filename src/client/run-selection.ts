@@ -19,6 +19,11 @@ export type RunSelector = {
 
 type TimeField = 'since' | 'until' | 'due_since' | 'due_until';
 
+export interface FindOptions extends CallOptions {
+  /** Includes each run's whole `payload` and its `headers`. */
+  readonly payloads?: boolean | undefined;
+}
+
 export interface CountOptions extends CallOptions {
   /** The field to group by, such as `concurrency_key`, `node` or `header:tenant`. */
   readonly by?: string | undefined;
@@ -52,8 +57,8 @@ export class RunSelection {
   }
 
   /** Iterates over the runs, job by job. */
-  find(options: CallOptions = {}): AsyncGenerator<ListedRun> {
-    const call = this.#call('run-find', { consistent: true }, options);
+  find(options: FindOptions = {}): AsyncGenerator<ListedRun> {
+    const call = this.#call('run-find', { consistent: true, ...(options.payloads && { payloads: true }) }, options);
     return everyItem({ ask: this.#ask }, call) as AsyncGenerator<ListedRun>;
   }
 

@@ -91,6 +91,8 @@ async def execute(command: dict[str, Any]) -> Any:
             selection, verb = client.runs(**command["selector"]), command["verb"]
             if verb == "find":
                 return [found["id"] async for found in selection.find()]
+            if verb == "payloads":
+                return [[one["payload"], one["headers"]["tenant"]] async for one in selection.find(payloads=True)]
             if verb == "count":
                 counted = await selection.count(command["by"])
                 return [counted.count, counted.groups[0].value, counted.groups[0].count]

@@ -47,7 +47,7 @@ interface Command {
   readonly key: string;
   readonly prefix: string;
   readonly selector: RunSelector;
-  readonly verb: 'find' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
+  readonly verb: 'find' | 'payloads' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
   readonly fields?: object;
   readonly options: {
     readonly batch: string;
@@ -103,6 +103,11 @@ async function select({ selector, verb, by, preview, as_scheduled }: Command): P
     const ids = [];
     for await (const { id } of selection.find()) ids.push(id);
     return ids;
+  }
+  if (verb === 'payloads') {
+    const found = [];
+    for await (const run of selection.find({ payloads: true })) found.push([run.payload, run.headers?.['tenant']]);
+    return found;
   }
   if (verb === 'count') {
     const { count, groups } = await selection.count({ by });

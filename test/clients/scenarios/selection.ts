@@ -24,6 +24,7 @@ export const SELECTION_SCENARIOS: Scenarios = {
     });
 
     assert.deepEqual(((await select('find', flood)) as string[]).sort(), ids.slice(2).sort());
+    assert.deepEqual(await select('payloads', { header: 'tenant=b' }), [[runs[0]?.payload, 'b']]);
     assert.deepEqual(await select('count', {}, { by: 'header:tenant' }), [103, 'a&b +é', 101]);
     await assert.rejects(select('cancel', { header: '' }), /empty/);
     await assert.rejects(select('cancel', { heder: 'tenant=b' }), /heder/);

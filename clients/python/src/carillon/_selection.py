@@ -149,6 +149,10 @@ class _Change:
             self._on_progress(self.total)
 
 
+def _find_query(payloads: bool) -> dict[str, str]:
+    return {"consistent": "true", **({"payloads": "true"} if payloads else {})}
+
+
 class _BaseSelection:
     def __init__(self, client: BaseClient, selector: Selector, request_timeout: Duration | None) -> None:
         for name, value in selector.items():
@@ -169,9 +173,9 @@ class _BaseSelection:
 class Selection(_BaseSelection):
     """The runs that match a selector."""
 
-    def find(self) -> Iterator[dict[str, Any]]:
-        """Iterates over the runs, as the API's JSON documents."""
-        for step in self._scan("GET", "find", {"consistent": "true"}):
+    def find(self, *, payloads: bool = False) -> Iterator[dict[str, Any]]:
+        """Iterates over the runs, as the API's JSON documents. `payloads` adds whole payloads and headers."""
+        for step in self._scan("GET", "find", _find_query(payloads)):
             yield from step["items"]
 
     def count(self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None) -> RunCount:
@@ -214,9 +218,9 @@ class Selection(_BaseSelection):
 class AsyncSelection(_BaseSelection):
     """The runs that match a selector."""
 
-    async def find(self) -> AsyncIterator[dict[str, Any]]:
-        """Iterates over the runs, as the API's JSON documents."""
-        async for step in self._scan("GET", "find", {"consistent": "true"}):
+    async def find(self, *, payloads: bool = False) -> AsyncIterator[dict[str, Any]]:
+        """Iterates over the runs, as the API's JSON documents. `payloads` adds whole payloads and headers."""
+        async for step in self._scan("GET", "find", _find_query(payloads)):
             for run in step["items"]:
                 yield run
 

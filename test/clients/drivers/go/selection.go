@@ -18,6 +18,15 @@ func selectRuns(ctx context.Context, c command) (any, error) {
 			ids = append(ids, run.ID)
 		}
 		return ids, nil
+	case "payloads":
+		found := []any{}
+		for run, err := range selection.FindWithPayloads(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			found = append(found, []any{run.Payload, run.Headers["tenant"]})
+		}
+		return found, nil
 	case "count":
 		total, err := selection.Count(ctx, carillon.CountOptions{By: c.By})
 		if err != nil {
