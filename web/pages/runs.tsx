@@ -5,6 +5,7 @@ import { query } from '../api/client.ts';
 import { PageHeader } from '../components/card.tsx';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { CountCard } from '../finder/count-card.tsx';
+import { ExportButton } from '../finder/export-dialog.tsx';
 import { RunTable } from '../finder/run-table.tsx';
 import { SearchResults } from '../finder/search-results.tsx';
 import { finderPath, ignoredFilter, selectorOf, upgradedFields } from '../finder/selector.ts';
@@ -31,11 +32,15 @@ export function RunsPage(): ReactNode {
         title={`Runs of ${job === undefined ? 'all jobs' : displayNameOf(job)}${node === undefined ? '' : ` on ${node}`}`}
         tab="Runs"
         actions={
-          Object.keys(selector).length === 0 || ignored !== undefined
-            ? undefined
-            : verbsFor(phase).map((verb) => (
-                <BulkButton key={verb} verb={verb} selectors={[selector]} onDone={() => setWrites(writes + 1)} />
-              ))
+          ignored === undefined && (
+            <>
+              {Object.keys(selector).length > 0 &&
+                verbsFor(phase).map((verb) => (
+                  <BulkButton key={verb} verb={verb} selectors={[selector]} onDone={() => setWrites(writes + 1)} />
+                ))}
+              <ExportButton selector={selector} />
+            </>
+          )
         }
       />
       {ignored !== undefined && (
