@@ -18,6 +18,7 @@ import { DKRON_LOADS, DKRON_SIDES, dkron } from './dkron/dkron.ts';
 import { LATENESS_TARGETS } from './dkron/scheduled.ts';
 import { ENCRYPTION_TARGETS, encryption } from './encryption.ts';
 import { entries } from './entries.ts';
+import { EXPORT_TARGETS, exportRuns } from './export.ts';
 import {
   backlogTargets,
   CLUSTER_TARGETS,
@@ -82,6 +83,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['schedules', schedules],
   ['outage', outage],
   ['search', search],
+  ['export', exportRuns],
   ['scrub', scrub],
   ['archive', archive],
   ['archive-s3', archiveS3],
@@ -175,6 +177,7 @@ const targets = [
   DUE_AT_ONCE_TARGET,
   ...SEARCH_TARGETS,
   ...RANKING_TARGETS,
+  ...EXPORT_TARGETS,
   ...SCRUB_TARGETS,
   ...ARCHIVE_TARGETS,
   ...ARCHIVE_S3_TARGETS,

@@ -10,6 +10,7 @@ import type { ClusterConfig } from '../../bench/cluster-config.ts';
 import { cost } from '../../bench/cost.ts';
 import { findRedis } from '../../bench/debian-programs.ts';
 import { repeatIfVoid } from '../../bench/due-time.ts';
+import { EXPORT_TARGETS, exportRuns } from '../../bench/export.ts';
 import { checkTargets, type Figure, TARGETS } from '../../bench/figure.ts';
 import { file } from '../../bench/file.ts';
 import { formatSwitch, formatSwitchTargets } from '../../bench/format-switch/format-switch.ts';
@@ -64,6 +65,7 @@ const BENCHMARKS: readonly (readonly [string, Benchmark])[] = [
   ['soak', (context) => soak({ ...context, scale: { ...context.scale, loadSeconds: 12 } })],
   ['agents', agents],
   ['memory', memory],
+  ['export', exportRuns],
   ['payloads', (context) => payloads({ ...context, scale: { ...context.scale, loads: ['200kB', 'nats'] } })],
 ];
 
@@ -117,6 +119,7 @@ for (const [benchmark, run] of BENCHMARKS) {
       ...RANKING_TARGETS,
       ...SOAK_TARGETS,
       ...MEMORY_TARGETS,
+      ...EXPORT_TARGETS,
       ...PAYLOAD_TARGETS.filter(({ label }) => label.includes('three servers')),
       ...formatSwitchTargets(SMALL_CONTEXT.scale),
     ].filter((target) => target.benchmark === benchmark);
