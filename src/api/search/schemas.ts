@@ -29,7 +29,7 @@ export const SEARCH_PAGE = object(
     next: orNull(text('the cursor that continues the search; null when it is complete')),
     scanned: integer('the runs that this request examined, including those outside the period'),
     total: orNull(integer('an estimate of the runs to examine; only on the first page, and for up to 1,000 jobs')),
-    skipped_payloads: integer('large or gathered payloads, which the API neither shows nor searches'),
+    skipped_payloads: integer('large or gathered payloads, which are not searched'),
     partial_outputs: integer('outputs of which only the end was searched, as no reachable server has the rest'),
     ...DROPPED_FIELD,
   },
