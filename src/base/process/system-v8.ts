@@ -16,6 +16,12 @@ export function compileEarly(): void {
   if (Number(major) < EARLY_V8) setFlagsFromString(`--interrupt-budget=${BYTECODE_BUDGET}`);
 }
 
+/** For a command that streams data: V8 would let about 100 MB of garbage accumulate. */
+export function keepHeapSmall(): void {
+  setFlagsFromString('--semi-space-growth-factor=1');
+  systemHeap.setGrowth(50);
+}
+
 export const systemHeap: Heap = {
   usedBytes: () => getHeapStatistics().used_heap_size,
   setGrowth: (percent) => setFlagsFromString(`--heap-growing-percent=${percent}`),

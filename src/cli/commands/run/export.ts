@@ -1,5 +1,6 @@
 /** `run list --format`: writes each page of a scan before it requests the next one. */
 import { CodedError } from '../../../base/errors.ts';
+import { keepHeapSmall } from '../../../base/process/system-v8.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { everyPage, isTooLarge } from '../../../client/pagination.ts';
 import { type ExportFormat, RunExport } from '../../../jobs/runs/run-export.ts';
@@ -18,6 +19,7 @@ export async function exportRuns(session: Session, flags: ListFlags): Promise<vo
   const limit = flags.limit === undefined ? undefined : wholeNumber('--limit', flags.limit);
   const file = new RunExport({ format: readFormat(flags), hasPayloads: flags.payloads === true, limit });
   const query = { ...selectorQuery(flags), ...file.query };
+  keepHeapSmall();
   let hasStarted = false;
   let isPipeOpen = true;
   try {
