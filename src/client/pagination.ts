@@ -1,6 +1,7 @@
 /** Fetches paginated lists, by offset or by cursor, in pages that are small enough for NATS. */
 
 import { CodedError } from '../base/errors.ts';
+import { membersOf } from '../base/json/json-parts.ts';
 import { endsOfValues } from '../base/text/decode.ts';
 import { type ClientCall, type ClientReply, parseItems, parseReply, type SendRequest } from './client.ts';
 
@@ -71,13 +72,13 @@ function rangeQuery({ start, end }: Required<ListRange>): Readonly<Record<string
 /** Returns each item's raw JSON, because parsing would round numbers above 2^53. */
 function itemsOf(reply: ClientReply): readonly string[] {
   parseItems(reply);
-  const inside = insideOf(reply);
+  const inside = insideOf(reply.text);
   const ends = endsOfValues(inside);
   return ends.map((end, position) => inside.slice(ends[position - 1] ?? 0, end).replace(/^[\s,]+/, ''));
 }
 
 /** Returns the text between the list's brackets. */
-function insideOf({ text }: ClientReply): string {
+function insideOf(text: string): string {
   return text.slice(text.indexOf('[') + 1, text.lastIndexOf(']'));
 }
 
@@ -138,7 +139,7 @@ export async function fetchPages(
     const page = parseReply(reply) as unknown as CursorPage;
     items.push(...page.items);
     left -= page.items.filter(isCounted).length;
-    if (page.items.length > 0) texts.push(insideOf(reply));
+    if (page.items.length > 0) texts.push(insideOf(membersOf(reply.text).get('items') ?? '[]'));
     next = page.next ?? null;
     if (next !== null && !isWanted(next)) break;
   }

@@ -110,3 +110,18 @@ test('other guesses at an export get advice', async () => {
   }
   assert.match((await cli('run list --headers')).error, /--payloads/);
 });
+
+test('an export and a JSON list warn once that retention has dropped runs of the period', { slow: true }, async () => {
+  const { cli, enqueue } = await virtualCli({ keep_runs: 5, keep_failures: 1 }, (url) =>
+    url.replace(/limit=\d+/, 'limit=4'),
+  );
+  await enqueue(...makeRuns(150, () => ({})));
+
+  for (const format of ['--format csv', '--json', '--json --phase failed']) {
+    const { code, out, error } = await cli(`run list --job mail --since 30d ${format}`);
+
+    assert.equal(code, 0, error);
+    assert.equal(error.match(/retention has dropped runs of job mail.*job stats mail/g)?.length, 1, error);
+    if (format !== '--format csv') assert.ok(JSON.parse(out).items.length >= 5);
+  }
+});
