@@ -14,7 +14,7 @@ export interface DroppedNote {
 }
 
 interface OtherFilters {
-  /** Only the first response of a list or scan has the note. */
+  /** A response that continues a list or scan has no note. */
   readonly cursor?: unknown;
   readonly states?: readonly RunState[] | null | undefined;
   readonly jobText?: string;

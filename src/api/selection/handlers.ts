@@ -27,7 +27,8 @@ async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiRe
   const visit = (match: Match): boolean =>
     found.push(listedMatch(match, context.clock.now())) < limit && !isFull(match.row);
   const progress = await scanRuns(context, { ...selection, visit });
-  const dropped = await droppedNote(context, selection.selector, selection);
+  // The last response repeats the check, since retention can drop runs before a long export reaches them.
+  const dropped = await droppedNote(context, selection.selector, progress.next === null ? {} : selection);
   const items = await writeListedRuns(context, request, found, isWhole);
   const body = { items, ...writeProgress(progress), ...dropped.fields };
   const warnings = [...periodWarnings(selection), ...dropped.warnings];

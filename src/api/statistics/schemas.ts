@@ -100,6 +100,9 @@ export type DroppedRuns = ValueOf<typeof DROPPED_RUNS>;
 
 export const DROPPED_FIELD = {
   dropped_runs: optional(
-    as(DROPPED_RUNS, 'in the first response for a period: retention has dropped runs of it, which may have matched'),
+    as(
+      DROPPED_RUNS,
+      'in the first response for a period, and the last of `run-find`: retention has dropped runs of it, which may have matched',
+    ),
   ),
 };

@@ -183,3 +183,17 @@ test('a misspelt, empty or repeated field is refused instead of selecting other 
     await assert.rejects(call('GET', `/v1/runs/count?${query}`), /400 /, query);
   await assert.rejects(call('GET', '/v1/runs/find?job=none'), /404 /);
 });
+
+test('the last response of a list says that retention has dropped runs during the scan', async () => {
+  const { cluster, call, enqueue, follow } = await startQueues();
+  await call('PUT', '/v1/queues/push', { command: 'send', keep_runs: 3 });
+  await enqueue('push', [{}, {}, {}]);
+  await cluster.runFor(1_000);
+  const first = (await call('GET', '/v1/runs/find?job=push&since=1h&limit=1')) as FoundRuns;
+
+  await enqueue('push', [{}, {}, {}]);
+  await cluster.runFor(60_000);
+
+  const rest = await follow<FoundRuns>('GET', '/v1/runs/find', { job: 'push', since: '1h', cursor: `${first.next}` });
+  assert.deepEqual([first.dropped_runs, rest.at(-1)?.dropped_runs?.jobs], [undefined, ['push']]);
+});

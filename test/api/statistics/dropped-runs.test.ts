@@ -95,12 +95,12 @@ test("the warning lists a few jobs, and none outside the token's scope", SLOW, a
   assert.equal(await dropped('since=7d', { authorization: `Bearer ${at(json, 'token')}` }), undefined);
 });
 
-test('only the first page has the warning', SLOW, async () => {
+test('the pages between the first and the last do not repeat the warning', SLOW, async () => {
   const { ok } = await setup();
 
   for (const route of ['/v1/runs?', '/v1/runs/find?']) {
-    const first = await ok('GET', `${route}since=7d&limit=1`);
-    const second = await ok('GET', `${route}since=7d&limit=1&cursor=${at(first.json, 'next')}`);
+    const first = await ok('GET', `${route}since=30d&limit=1`);
+    const second = await ok('GET', `${route}since=30d&limit=1&cursor=${at(first.json, 'next')}`);
 
     assert.deepEqual(
       [first, second].map(({ headers }) => 'carillon-warning' in headers),

@@ -70,3 +70,13 @@ test('an export repeats a failed request, and saves nothing if it cannot continu
   assert.equal(new Set(lines.map((line) => JSON.parse(line).id)).size, 2_800);
   assert.equal(lines.length, 2_800);
 });
+
+test('an export says that retention has dropped runs of its period', async () => {
+  await node.call('PUT', '/v1/jobs/tick', { body: { command: 'true', keep_runs: 1 } });
+  for (let count = 0; count < 3; count += 1) await node.cli('job', 'run', 'tick');
+  await openDialog('job=tick&since=30d');
+
+  await start();
+
+  await tab.getByRole('dialog').getByText('Warning: retention has dropped runs of job tick').waitFor();
+});
