@@ -8,10 +8,11 @@ import { join } from 'node:path';
 import { BACKLOG_JOB, fill } from './backlog/fill.ts';
 import { noopJob, putJob } from './bench-jobs.ts';
 import { type Figure, type Target, target } from './figure.ts';
-import { type BenchContext, pause } from './harness.ts';
+import { type BenchContext, type NodeProcess, pause } from './harness.ts';
 import { HttpConnection } from './http-client.ts';
 import { carillon } from './node.ts';
 import { allProcesses, anonymousBytes, treeCpuMs } from './processes.ts';
+import type { Progress } from './progress.ts';
 import { EVERY_SECOND_JOB, MISSED_LABEL, measureScheduleDelay } from './search.ts';
 
 const BENCHMARK = 'export';
@@ -35,21 +36,20 @@ interface Sample extends Record<(typeof SIDES)[number], number> {
   lines: number;
 }
 
-export async function exportRuns(context: BenchContext): Promise<Figure[]> {
+export async function exportRuns({ scale, progress, startNode }: BenchContext): Promise<Figure[]> {
+  if (startNode === null) return [];
   const directory = await mkdtemp(join(tmpdir(), 'carillon-export-'));
   try {
     // A restart follows, because the export could otherwise reuse the memory that the fill has left behind.
-    const node = await context.startNode({ directory });
-    await fill(node.urls[0] ?? '', context.scale.searchedRuns, context.progress, TENANTS).finally(() => node.close());
-    return await measureExports(context, directory);
+    const node = await startNode({ directory });
+    await fill(node.urls[0] ?? '', scale.searchedRuns, progress, TENANTS).finally(() => node.close());
+    return await measureExports(await startNode({ directory }), scale.searchedRuns, progress);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
 }
 
-async function measureExports({ scale, progress, startNode }: BenchContext, directory: string): Promise<Figure[]> {
-  const runs = scale.searchedRuns;
-  const node = await startNode({ directory });
+async function measureExports(node: NodeProcess, runs: number, progress: Progress): Promise<Figure[]> {
   const [url = ''] = node.urls;
   try {
     await connected(url, (connection) => putJob(connection, noopJob(EVERY_SECOND_JOB, '* * * * * *')));
