@@ -9,6 +9,7 @@ import type { State } from '../core/state.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { EndedRun } from '../model/run-row.ts';
 import { dayFromStored, pageOf, type StoredDay } from '../model/statistics-rows.ts';
+import type { StatusRow } from '../model/status-row.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, lastOfTarget } from './large-run.ts';
 import { closeDays } from './statistics-pages.ts';
 
@@ -22,9 +23,9 @@ export function beginStatistics(state: State): void {
     state.setMeta('statistics', { sinceMs: state.meta.loggedMs });
 }
 
-export function countRunEnd(applying: ApplyContext, uid: string, run: EndedRun): void {
+export function countRunEnd(applying: ApplyContext, uid: string, status: StatusRow, run: EndedRun): void {
   if (!hasFeature(applying.state, 'job-statistics')) return;
-  const today = editToday(applying, uid);
+  const today = editToday(applying, uid, status);
   today[COUNT[run.phase]] += 1;
   const durationMs = run.phase === 'succeeded' ? durationOf(applying.state, run) : undefined;
   if (durationMs === undefined) return;
@@ -40,12 +41,12 @@ export function countTimes(
   { outcome, count }: { readonly outcome: FireOutcome; readonly count: number },
 ): void {
   if ((outcome === 'skipped' || outcome === 'missed') && hasFeature(applying.state, 'job-statistics'))
-    editToday(applying, uid)[COUNT[outcome]] += count;
+    editToday(applying, uid, statusRow(applying.state, uid))[COUNT[outcome]] += count;
 }
 
 /** Returns a new copy of today's figures, which the status row already refers to. */
-function editToday({ state, loggedMs }: ApplyContext, uid: string): [...StoredDay] {
-  const status = state.editStatus(uid, statusRow(state, uid));
+function editToday({ state, loggedMs }: ApplyContext, uid: string, current: StatusRow): [...StoredDay] {
+  const status = state.editStatus(uid, current);
   const [open, day] = [status.openDay, dayOf(loggedMs)];
   const isOngoing = open !== null && open[0] >= day;
   if (open !== null && !isOngoing) closeDays(state, uid, pageOf(open[0]), [dayFromStored(open)]);

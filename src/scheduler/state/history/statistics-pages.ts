@@ -62,13 +62,15 @@ export function putDays(state: State, uid: string, days: readonly DayStatistics[
 
 /** Sorts days and adds up equal ones. Days after `today` come from a wrong clock, and are added to it. */
 export function mergeDays(days: readonly DayStatistics[], today: number): DayStatistics[] {
-  const merged = new Map<number, DayStatistics>();
+  const merged: DayStatistics[] = [];
   for (const one of days) {
     const day = Math.min(one.day, today);
-    const known = merged.get(day);
-    merged.set(day, { ...(known === undefined ? one : sumStatistics([known, one])), day });
+    const at = merged.findLastIndex((known) => known.day <= day);
+    const known = merged[at];
+    if (known?.day === day) merged[at] = { ...sumStatistics([known, one]), day };
+    else merged.splice(at + 1, 0, { ...one, day });
   }
-  return [...merged.values()].sort((left, right) => left.day - right.day);
+  return merged;
 }
 
 export function deletePages(state: State, uid: string, pages: readonly number[] | null): void {

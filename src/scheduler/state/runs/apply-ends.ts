@@ -116,7 +116,7 @@ export function endRun(
     reason,
     number,
   });
-  countRunEnd(applying, uid, ended);
+  countRunEnd(applying, uid, status, ended);
   const acknowledgedError = acknowledgedRunError(state, status);
   const run = settleUnit(applying, ended);
   if (run.request !== undefined) releaseResponse(applying, run.request);
