@@ -84,6 +84,12 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
     find: 'status.waitingRuns + status.backoffRuns',
     replace: 'state.meta.waits',
   },
+  {
+    name: 'a failed run counts as cancelled in the statistics',
+    file: 'scheduler/state/history/count-statistics.js',
+    find: 'failed: 5,',
+    replace: 'failed: 8,',
+  },
 ];
 
 export const QUEUE_BUGS: readonly PlantedBug[] = BUG_PATCHES.map((bug) => ({

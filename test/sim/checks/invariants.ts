@@ -27,6 +27,7 @@ import type { SimNode } from '../runtime/sim-node.ts';
 import type { World } from '../runtime/world.ts';
 import { AfterChecks } from './after-checks.ts';
 import { checkAuditRecord } from './audit-checks.ts';
+import { CheckpointChecks } from './checkpoint-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
 import { EnqueueOptionChecks } from './enqueue-option-checks.ts';
@@ -37,12 +38,13 @@ import { KeyOrderChecks } from './key-order-checks.ts';
 import { Ledger } from './ledger.ts';
 import type { LostCluster } from './lost-cluster.ts';
 import { OrderChecks } from './order-checks.ts';
-import { CheckpointChecks } from './checkpoint-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
 import { takeWrites } from './row-writes.ts';
 import { RunChecks } from './run-checks.ts';
 import { ScheduleChecks } from './schedule-checks.ts';
+import { hashOfState } from './state-hash.ts';
+import { StatisticsChecks } from './statistics-checks.ts';
 import { check } from './violation.ts';
 import { Voters } from './voters.ts';
 import { WorkflowChecks } from './workflow-checks.ts';
@@ -100,9 +102,12 @@ export class Invariants {
   readonly workflows = new WorkflowChecks();
   /** Null unless this cluster was restored. */
   lost: LostCluster | null = null;
+  /** Set until the first entry after a clock reset, which has no `restored` event. */
+  hasKeptRuns = false;
   /** The delayed runs that `run now` has moved to an earlier time. */
   readonly promotedRuns = new Set<string>();
   readonly #counters = new CounterChecks();
+  readonly #statistics = new StatisticsChecks();
   readonly #policies: PolicyChecks;
   readonly #delays = new DelayChecks();
   readonly followUps = new FollowUpChecks();
@@ -119,8 +124,6 @@ export class Invariants {
   readonly #refusedCalls = new Map<string, number>();
   /** The highest stored index of each server. */
   readonly #storedIndexes = new Map<string, number>();
-  /** Caches the JSON of objects nested in meta rows. */
-  readonly #jsonCache = new WeakMap<object, string>();
   readonly #nameOf: (id: string) => string;
   #events = 0;
   /** The highest index used for IDs and fences. */
@@ -173,7 +176,7 @@ export class Invariants {
   applied(node: SimNode, state: State, entry: Entry, events: readonly StateEvent[], nowMs: number): string {
     const { index, term } = entry;
     const { meta } = state;
-    const hash = index % HASH_EVERY === 0 ? this.#hashOf(state) : '';
+    const hash = index % HASH_EVERY === 0 ? hashOfState(state) : '';
     const crc = crc32Of(entry.data);
     const writes = takeWrites(state);
     check(
@@ -208,7 +211,11 @@ export class Invariants {
     const command = entry.kind === 'command' ? decodeCommand(entry.data) : undefined;
     const commands = command === undefined ? [] : commandsOf(command, events);
     for (const [subcommand, commandEvents] of commands) this.#updateCounters(state, subcommand, commandEvents);
+    if (this.hasKeptRuns) this.#record(state, { type: 'restored' });
+    this.hasKeptRuns = false;
+    this.#statistics.applied(state, events);
     for (const event of events) this.#record(state, event);
+    for (const [subcommand] of commands) this.#noteRestoredStatistics(state, subcommand);
     this.#schedules.applied(writes, events, meta.loggedMs);
     this.workflows.applied(state, writes, events);
     for (const [subcommand, commandEvents] of commands) this.#checkRequestedRuns(state, subcommand, commandEvents);
@@ -223,28 +230,6 @@ export class Invariants {
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones') for (const { closing } of command.jobs) this.ledger.replan(state, closing.uid);
     return hash;
-  }
-
-  #hashOf(state: State): string {
-    return `${state.rowHash().toString(16)}-${crc32Of(this.#textOf(state.meta)).toString(16)}`;
-  }
-
-  /** A cheaper equivalent of JSON, since most entries leave the nested objects unchanged. */
-  #textOf(meta: State['meta']): string {
-    let text = '';
-    for (const value of Object.values(meta)) {
-      if (typeof value !== 'object' || value === null) {
-        text += `${value} `;
-        continue;
-      }
-      let nested = this.#jsonCache.get(value);
-      if (nested === undefined) {
-        nested = JSON.stringify(value);
-        this.#jsonCache.set(value, nested);
-      }
-      text += `${nested} `;
-    }
-    return text;
   }
 
   started(
@@ -300,6 +285,7 @@ export class Invariants {
         continue;
       this.ledger.compare(state);
       this.#counters.compare(state);
+      if (state.meta.restoring === undefined) this.#statistics.compare(state, this.ledger.uids);
       for (const uid of this.ledger.uids) this.ledger.recount(uid);
       for (const [name, { uid, index }] of this.names) {
         const found = state.get(keys.name(name))?.uid ?? null;
@@ -335,6 +321,17 @@ export class Invariants {
     const isNew = isDone && this.#retainedEffect(state, response.scope) === undefined;
     this.#counters.applied(state, command, events, isNew);
     if (isNew && command.type === 'mark-step') this.#after.recordMark(command, state);
+  }
+
+  /** A job that may have received the statistics of a deleted one has no events for them. */
+  #noteRestoredStatistics(state: State, command: Command): void {
+    const name =
+      command.type === 'restore-runs'
+        ? command.name
+        : command.type === 'put-job' && command.remains && command.job.name;
+    const uid = name ? state.get(keys.name(name))?.uid : undefined;
+    if (uid !== undefined && state.get(keys.status(uid))?.restoredStatistics)
+      this.#statistics.copyFromState(state, uid);
   }
 
   #checkRequestedRuns(state: State, command: Command, events: readonly StateEvent[]): void {
@@ -378,6 +375,7 @@ export class Invariants {
     const { appliedIndex: index } = state.meta;
     if (event.type === 'restored') {
       this.followUps.restored();
+      for (const uid of this.lost?.uids ?? []) this.#statistics.copyFromState(state, uid);
       this.ledger.restored(state, this.lost?.uids ?? []);
       this.#after.restored(state, this.lost?.uids ?? []);
       return this.#counters.restored(state, this.lost?.uids ?? []);

@@ -52,6 +52,8 @@ export function successorOf(
   const world = new World({
     ...options,
     seed: lostWorld.seed + SEED_OFFSET,
+    // Skipped time must not cost events.
+    startMs: lostWorld.clock.now() - Math.floor(lostWorld.clock.monotonic()),
     sink: (line) => lostWorld.trace.append(line),
   });
   world.clock.advance(lostWorld.clock.now() - world.clock.now() + outageMs);

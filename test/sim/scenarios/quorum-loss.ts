@@ -10,6 +10,7 @@ import { silentLog } from '../../../src/base/telemetry.ts';
 import { successorUuid } from '../../../src/cluster/discovery/announcement.ts';
 import type { Identity } from '../../../src/cluster/identity.ts';
 import { recoverServer } from '../../../src/node/recover-server.ts';
+import { idIndex } from '../../../src/scheduler/state/cluster/id-index.ts';
 import { State } from '../../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
@@ -74,12 +75,24 @@ export async function testQuorumLoss(lostWorld: World, random: Random): Promise<
   await addServers(await loseAndRecoverAgain(third, thirdSource, random));
 }
 
+/** Stops an idle cluster whose clocks have been set back, and forms its successor with `cluster recover --reset-clock`. */
+export async function resetClockOf(lostWorld: World, random: Random, onCreated: (world: World) => void): Promise<void> {
+  const { meta } = stateOf(lostWorld.steadyLeader);
+  for (const node of lostWorld.nodes) node.crash(random, 'any-subset');
+  // The scheduled times of the false future run again.
+  const started = { runs: new Set<string>(), index: idIndex(meta) };
+  const [survivor] = lostWorld.servers as readonly [SimNode];
+  const source = { survivor, featureLevel: meta.featureLevel, started, disk: RECOVERED_DISK, resetsClock: true };
+  await addServers(await recoverAfter(lostWorld, source, random, onCreated));
+}
+
 interface RecoverySource {
   /** Its disk stays as it was when the cluster was lost. */
   readonly survivor: SimNode;
   readonly featureLevel: number;
   readonly started: Pick<LostCluster, 'runs' | 'index'>;
   readonly disk: number;
+  readonly resetsClock?: boolean;
 }
 
 /** A cluster whose recovered server leads alone. */
@@ -91,8 +104,13 @@ function nextRecoverySource(source: RecoverySource, lost: World): RecoverySource
   return { ...source, started: mergeLost({ ...source.started, uids: [] }, lost), disk: source.disk + 1 };
 }
 
-async function recoverAfter(lostWorld: World, source: RecoverySource, random: Random): Promise<RecoveredCluster> {
-  const { survivor, featureLevel, started, disk } = source;
+async function recoverAfter(
+  lostWorld: World,
+  source: RecoverySource,
+  random: Random,
+  onCreated?: (world: World) => void,
+): Promise<RecoveredCluster> {
+  const { survivor, featureLevel, started, disk, resetsClock = false } = source;
   const { voters, spares } = lostWorld.plan;
   const plan = {
     ...withoutFaults(lostWorld.plan),
@@ -102,8 +120,10 @@ async function recoverAfter(lostWorld: World, source: RecoverySource, random: Ra
   };
   const id = idWithDisk(survivor.id, disk);
   const cluster = successorUuid(CLUSTER_UUID, id);
-  const world = successorOf(lostWorld, { plan, cluster, outageMs: between(random, 1_000, 600_000) });
-  await recoverDisk(world, moveDisk(survivor, world, id), id, random);
+  const world = successorOf(lostWorld, { plan, cluster, outageMs: resetsClock ? 0 : between(random, 1_000, 600_000) });
+  await recoverDisk(world, moveDisk(survivor, world, id), id, random, resetsClock);
+  world.invariants.hasKeptRuns = resetsClock;
+  onCreated?.(world);
   return startAsSoleVoter(world, started);
 }
 
@@ -180,14 +200,20 @@ function startOthers({ world, nodes }: RecoveredCluster): void {
 }
 
 /** Runs the recovery command, repeating it after crashes. Returns the identity that it reports. */
-async function recoverDisk(world: World, server: SimNode, id: string, random: Random): Promise<Identity> {
+async function recoverDisk(
+  world: World,
+  server: SimNode,
+  id: string,
+  random: Random,
+  resetsClock = false,
+): Promise<Identity> {
   for (;;) {
     const steps = chance(random, CRASH_SHARE) ? Math.floor(between(random, 0, CRASH_STEPS_MAX)) : STEPS_MAX;
     const disk = server.drive.open();
     const options = { disk, zones: schedules.zones, log: silentLog, version: '0.0.0', knownLevel: server.knownLevel };
     let reported: Identity | undefined;
     const recover = (): Promise<void> =>
-      recoverServer({ ...options, nowMs: world.clock.now(), mint: () => id }).then(({ identity }) => {
+      recoverServer({ ...options, resetsClock, nowMs: world.clock.now(), mint: () => id }).then(({ identity }) => {
         reported = identity;
         return disk.close();
       });

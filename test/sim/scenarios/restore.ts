@@ -76,7 +76,7 @@ interface Backup {
   readonly keepsWaiting?: true;
 }
 
-async function restoreAfter(
+export async function restoreAfter(
   lostWorld: World,
   { rows, lost, ...options }: Backup,
   random: Random,
@@ -134,7 +134,7 @@ async function submitRestoreStep(world: World, workload: Workload, intent: Inten
 }
 
 /** The leader's rows, in backup format. */
-async function copyRows(world: World): Promise<readonly RestoredRow[]> {
+export async function copyRows(world: World): Promise<readonly RestoredRow[]> {
   const rows = await rowsOnDisk(world);
   return rows.flatMap(({ key, value }): RestoredRow[] =>
     key === HASH_KEY ? [] : [[key, JSON.parse(Buffer.from(value).toString('utf8'))]],
