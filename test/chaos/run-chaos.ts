@@ -3,6 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { levelOf } from '../../src/base/features.ts';
 import { History, writeHistory } from '../linearizability/history.ts';
 import { streamFor } from '../sim/draw.ts';
 import { LANGUAGES } from './applications/application.ts';
@@ -189,6 +190,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       schedules,
       disturbances: disturbances.records,
       wasClockAhead: plan.some(({ kind }) => kind === 'clock-ahead'),
+      hasStatistics: level >= levelOf('job-statistics'),
       operations,
       log,
     });

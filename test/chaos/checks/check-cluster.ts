@@ -17,6 +17,7 @@ import type { RegisterLoad } from '../workload/register-load.ts';
 import { BURST_JOBS, MANUAL_JOB, type ScheduledJob, type Schedules, type Start } from '../workload/schedules.ts';
 import { checkEarlyStarts, checkFires, checkStarts, isOnTime } from './check-fires.ts';
 import { countUndisturbed, type Disturbance, type ScheduleHistory } from './check-misses.ts';
+import { checkStatistics, type StatisticsOfJob } from './check-statistics.ts';
 import { mustBeLinearizable } from './guarantees.ts';
 
 export interface CheckResults {
@@ -35,6 +36,7 @@ export interface CheckOptions {
   readonly schedules: Schedules;
   readonly disturbances: readonly Disturbance[];
   readonly wasClockAhead: boolean;
+  readonly hasStatistics: boolean;
   readonly operations: () => readonly Operation[];
   readonly log: (description: string) => void;
 }
@@ -93,6 +95,10 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
       const untilMs = (endedAtMs.get(job.name) ?? 0) - EDIT_MARGIN_MS - job.everyMs;
       const jobStarts = starts.filter((start) => start.job === job.name);
       violations.push(...checkFires({ job, fires, starts: jobStarts, untilMs }));
+      if (options.hasStatistics) {
+        const statistics = (await read(server, `/v1/jobs/${job.name}/stats`)).json as StatisticsOfJob['statistics'];
+        violations.push(...checkStatistics({ job, statistics, fires, starts: jobStarts }));
+      }
       histories.push({ ...job, fires, started: new Set(jobStarts.map(({ scheduledAtMs }) => scheduledAtMs)) });
     }
     states = await checkManualRuns(server, manualRuns, starts, violations);

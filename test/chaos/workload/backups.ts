@@ -35,6 +35,7 @@ export interface Backup {
 /** Longer than the intervals at which a server looks for work. */
 const RESTORE_STALL_MS = 2_500;
 const RESTORE_WITHIN_MS = 15 * 60_000;
+const DAILY_READS: ReadonlySet<string> = new Set(['stats', 'job-stats', 'job-ranking']);
 
 /** Call this while nothing changes, and all servers have applied the whole log. */
 export async function takeIdleBackup(world: World): Promise<Backup> {
@@ -45,10 +46,10 @@ export async function takeIdleBackup(world: World): Promise<Backup> {
   const reads = await Promise.all(distinct.map(({ name }) => jobReads(admin, name)));
   // Only the run list exceeds one page, so it alone is also read with a job filter.
   const own = reads.flat().filter(({ operation, path }) => operation === 'run-find' || !path.includes('&job='));
-  // `stats` counts back from today, which may end before the restore.
+  // Statistics count back from today, which may end before the restore.
   const isDayEnding = new Date(Date.now() + RESTORE_WITHIN_MS).getUTCDate() !== new Date().getUTCDate();
   const readings = await readAll(admin, [...generalReads(), ...own]);
-  const view = readings.filter(({ operation }) => !(isDayEnding && operation === 'stats'));
+  const view = readings.filter(({ operation }) => !(isDayEnding && DAILY_READS.has(operation)));
   for (const { operation, status } of readings) if (status === 200) coverage.add('reads', operation);
   return { ...(await takeBackup(world, 'backup-of-idle-cluster')), view };
 }
