@@ -21,13 +21,16 @@ export function StatisticsCard({ job }: { readonly job: string }): ReactNode {
   const { since } = usePeriod();
   const { data, error } = useApi<JobStatistics>(`/v1/jobs/${encodeSegment(job)}/stats${query({ since })}`);
   const statistics = data?.body;
+  // A refetch clears the error, which would move the page after each run while the cluster has no statistics.
+  const [lastError, setLastError] = useState(error);
+  if (error !== lastError && (error !== null || statistics !== undefined)) setLastError(error);
   return (
     <section className="card statistics">
       <div className="row reach periods">
         <h2>Duration and outcomes by day</h2>
         <PeriodChoice />
       </div>
-      <StatisticsError error={error} />
+      <StatisticsError error={lastError} />
       {statistics !== undefined && (
         <>
           <p className="soft">
