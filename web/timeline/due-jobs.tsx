@@ -1,8 +1,8 @@
 /** The jobs that are due in a window, the rarest first, each with its times on a shared axis. */
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { describeSkipped, NOT_SHOWN } from '../../src/api/upcoming/not-shown.ts';
 import type { Upcoming } from '../../src/api/upcoming/schemas.ts';
+import { describeSkipped, NOT_SHOWN } from '../../src/jobs/schedule/not-shown.ts';
 import { encodeSegment } from '../api/client.ts';
 import { count } from '../format/text.ts';
 import { duration, formatTime } from '../format/time.ts';

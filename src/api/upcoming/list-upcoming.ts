@@ -4,6 +4,7 @@ import { pause } from '../../base/system-clock.ts';
 import { pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
 import type { FireSource } from '../../jobs/schedule/catch-up.ts';
 import { previousInstant } from '../../jobs/schedule/next.ts';
+import { NOT_SHOWN_REASONS, type NotShownReason } from '../../jobs/schedule/not-shown.ts';
 import type { ScheduledJob } from '../../jobs/schedule/schedule-settings.ts';
 import { dayOf, sumStatistics } from '../../jobs/statistics.ts';
 import { delayMs } from '../../scheduler/leader/planning/chain.ts';
@@ -15,7 +16,6 @@ import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, type JobScope } from '../state/job-filters.ts';
 import { type Page, selectPage } from '../state/page.ts';
 import { type DueTimes, dueTimes } from './due-times.ts';
-import { NOT_SHOWN_REASONS, type NotShownReason } from './not-shown.ts';
 import type { Upcoming } from './schemas.ts';
 
 export interface UpcomingFilter extends JobScope {

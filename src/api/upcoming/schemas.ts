@@ -1,6 +1,6 @@
 /** The JSON schema of the list of upcoming jobs. */
 import { integer, listOf, mapOf, object, optional, text, time, type ValueOf, word } from '../../base/json/shape.ts';
-import { NOT_SHOWN_REASONS } from './not-shown.ts';
+import { NOT_SHOWN_REASONS } from '../../jobs/schedule/not-shown.ts';
 
 const TIMES = {
   count: integer('the number of scheduled times that will run'),

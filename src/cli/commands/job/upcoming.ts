@@ -1,8 +1,8 @@
 /** `carillon job upcoming` lists the jobs that are due in a window. */
 import { type Command, Option } from 'commander';
-import { describeSkipped, NOT_SHOWN } from '../../../api/upcoming/not-shown.ts';
 import type { Upcoming } from '../../../api/upcoming/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { describeSkipped, NOT_SHOWN } from '../../../jobs/schedule/not-shown.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, formatTime, requireUnit, table } from '../common/output.ts';
 import {
