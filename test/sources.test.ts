@@ -48,20 +48,21 @@ test('a file imports only from its own folder and from the layers below', () => 
   assert.deepEqual(violations, []);
 });
 
-test('no two subfolders import each other', () => {
-  const edges = new Set<string>();
+test('the imports between subfolders form no cycle', () => {
+  const imports = new Map<string, Set<string>>();
   for (const { path, text } of SOURCES) {
     const folder = posix.dirname(path);
     for (const target of importsOf(text)) {
       const other = posix.dirname(posix.normalize(posix.join(folder, target)));
       if (target.startsWith('.') && isSubfolder(folder) && isSubfolder(other) && folder !== other)
-        edges.add(`${folder} ${other}`);
+        imports.set(folder, (imports.get(folder) ?? new Set<string>()).add(other));
     }
   }
-  const mutualImports = [...edges].filter((edge) => edges.has(edge.split(' ').reverse().join(' ')));
 
-  assert.ok(edges.size > 0);
-  assert.deepEqual(mutualImports, []);
+  const cycles = [...imports.keys()].flatMap((folder) => shortestCycle(imports, folder)?.join(' → ') ?? []);
+
+  assert.ok(imports.size > 0);
+  assert.deepEqual(cycles, []);
 });
 
 test('the web UI imports code only from src/base and src/jobs, and otherwise only types', () => {
@@ -205,6 +206,18 @@ function folderOf(path: string): string {
 
 function isSubfolder(folder: string): boolean {
   return folder.split('/').length > 2;
+}
+
+/** Searches breadth first: iterating over a map also visits the entries that are added meanwhile. */
+function shortestCycle(imports: ReadonlyMap<string, ReadonlySet<string>>, start: string): string[] | undefined {
+  const paths = new Map([[start, [start]]]);
+  for (const [folder, path] of paths) {
+    for (const next of imports.get(folder) ?? []) {
+      if (next === start) return [...path, start];
+      if (!paths.has(next)) paths.set(next, [...path, next]);
+    }
+  }
+  return undefined;
 }
 
 function layerOf(folder: string): number {

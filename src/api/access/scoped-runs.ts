@@ -1,7 +1,8 @@
 /** Restricts runs, attempts, run selectors and backfills to a token's scope. */
-import { deletedJobAt } from '../audit/list-audit.ts';
+
 import type { Backend } from '../backend.ts';
 import type { JobScopeFields } from '../state/job-filters.ts';
+import { deletedJobAt } from '../state/job-versions.ts';
 import type { ScopeGuard } from './scope-guard.ts';
 
 export function scopedRuns({ unscoped, own, job, requireOwner, scopedRead }: ScopeGuard): Backend['runs'] {

@@ -1,6 +1,9 @@
 /** Restricts workflow runs to a token's scope. Jobs of several teams can depend on one another. */
-import type { StepsWanted, WorkflowReads } from '../workflows/reads.ts';
+import type { Backend } from '../backend.ts';
 import type { ScopeGuard } from './scope-guard.ts';
+
+type WorkflowReads = Backend['workflows'];
+type StepsWanted = Parameters<WorkflowReads['get']>[1];
 
 export function scopedWorkflows({ unscoped, own, job, refuse }: ScopeGuard): WorkflowReads {
   const { fits } = own;

@@ -24,8 +24,9 @@ import {
   wallClockIn,
   withWarnings,
 } from '../request.ts';
+import type { VersionView } from '../state/job-versions.ts';
 import { lostStream, remainsOf, remainsWarnings } from './job-remains.ts';
-import type { AuditView, VersionView } from './list-audit.ts';
+import type { AuditView } from './list-audit.ts';
 
 export const AUDIT_HANDLERS = {
   audit: listAudit,

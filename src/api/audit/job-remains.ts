@@ -6,7 +6,7 @@ import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { JobRemains } from '../../scheduler/state/model/audit-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { type ApiContext, clusterNow } from '../request.ts';
-import type { VersionView } from './list-audit.ts';
+import type { VersionView } from '../state/job-versions.ts';
 
 interface VersionRestore {
   /** Newest first. */

@@ -2,20 +2,13 @@
 import { pause } from '../../base/system-clock.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { parseUid } from '../../jobs/ids.ts';
-import { fullJob, type Job } from '../../jobs/job.ts';
-import { lastChangeOf } from '../../scheduler/state/audit/audit.ts';
-import {
-  AUDIT_LISTS,
-  type AuditList,
-  type AuditRow,
-  type ChangeStamp,
-  type DeletionStamp,
-} from '../../scheduler/state/model/audit-rows.ts';
+import { AUDIT_LISTS, type AuditList, type AuditRow } from '../../scheduler/state/model/audit-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
-import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
+import type { JobScope } from '../state/job-filters.ts';
+import { readVersions, type VersionView } from '../state/job-versions.ts';
 
 /** For each list, the exclusive upper bound of the row numbers still to read. */
 export type AuditCursor = Readonly<Record<AuditList, number>>;
@@ -174,34 +167,4 @@ function viewOf(
   const position = versions.findIndex(({ index }) => index === row.index);
   const [after, before] = position < 0 ? [] : versions.slice(position, position + 2);
   return after === undefined || before === undefined ? view : { ...view, versions: [before, after] };
-}
-
-/** `index` is the log index that created the version, which clients use as its number. */
-export interface VersionView extends ChangeStamp {
-  readonly job: Job;
-  readonly isCurrent: boolean;
-  /** Set if this version ended with the job's deletion. */
-  readonly deleted?: DeletionStamp;
-}
-
-/** The current and retained versions of an existing or recently deleted job, newest first. */
-export function readVersions(reader: Pick<DiskReader, 'get'>, name: string): readonly VersionView[] {
-  const uid = reader.get(keys.name(name))?.uid;
-  const row = uid === undefined ? undefined : reader.get(keys.job(uid));
-  const current = row === undefined ? [] : [{ ...lastChangeOf(row), job: row.job, isCurrent: true }];
-  const { first, next } = reader.get(keys.versions(name)) ?? { first: 0, next: 0 };
-  const earlier = Array.from({ length: next - first }, (_, place) => next - 1 - place).flatMap((number) => {
-    const version = reader.get(keys.version(name, number));
-    if (version === undefined) return [];
-    const { type: _type, job, ...made } = version;
-    return [{ ...made, job: fullJob(job), isCurrent: false }];
-  });
-  return [...current, ...earlier];
-}
-
-/** A deleted job as it was at `atMs`, whoever has used its name since. Once that version is pruned, only the name remains. */
-export function deletedJobAt(name: string, versions: readonly VersionView[], atMs: number): JobScopeFields {
-  const version = versions.find((one) => !one.isCurrent && one.atMs <= atMs);
-  const existed = version !== undefined && atMs <= (version.deleted?.atMs ?? atMs);
-  return existed ? version.job : { name, metadata: null, tags: null };
 }

@@ -1,7 +1,8 @@
 /** Reads the audit log and job versions. */
 
+import { readVersions } from '../state/job-versions.ts';
 import type { StoredState } from '../state/stored-state.ts';
-import { type AuditFilter, listAudit, readVersions } from './list-audit.ts';
+import { type AuditFilter, listAudit } from './list-audit.ts';
 import { type DeletedFilter, listDeleted } from './list-deleted.ts';
 
 export function auditReads({ reader, indexed }: StoredState) {

@@ -1,8 +1,9 @@
 /** The audit log and job versions, through the API and from the rows. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AuditFilter, deletedJobAt, listAudit, readVersions } from '../../../src/api/audit/list-audit.ts';
+import { type AuditFilter, listAudit } from '../../../src/api/audit/list-audit.ts';
 import { jobChanges, writeDocument } from '../../../src/api/jobs/job-diff.ts';
+import { deletedJobAt, readVersions } from '../../../src/api/state/job-versions.ts';
 import { writeInstant } from '../../../src/jobs/schedule/time/instant.ts';
 import { Machine, MINUTE_MS, makeJob, NOON_MS } from '../../scheduler/machine.ts';
 import { at, setup } from '../http-transport.ts';

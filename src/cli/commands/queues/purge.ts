@@ -1,18 +1,12 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Purge } from '../../../api/queues/purge-definitions.ts';
-import { definedFields } from '../../../base/defined-fields.ts';
-import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
-import { pluralize } from '../../../base/text/pluralize.ts';
-import { retrying } from '../../../client/retry.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import { bulkAction, DRY_RUN } from '../common/bulk-action.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
+import { awaitPurge, purgeText, startPurge } from '../common/purge.ts';
 import { answerOf, type ClientFlags, type Session, sessionAction } from '../common/session.ts';
-import { printProgress } from '../common/terminal.ts';
-import type { Ask } from '../common/typed-calls.ts';
 import { undoPurgeCommand } from '../common/undo-purge.ts';
 
 interface PurgeFlags extends ClientFlags {
@@ -22,8 +16,6 @@ interface PurgeFlags extends ClientFlags {
   readonly yes?: boolean;
   readonly wait: boolean;
 }
-
-const POLL_MS = 500;
 
 export function addPurge(queue: Command): void {
   const purge = queue
@@ -72,40 +64,4 @@ export async function noteUndo({ ask, isJson, note, where }: Session, purge: Pur
   note(
     `to undo ${purge.deletes_payloads ? 'this' : 'it later'}: carillon restore ${shellQuote(archive)} --job ${shellQuote(purge.name)} --as-of ${asOf}${where}`,
   );
-}
-
-export async function startPurge(
-  { ask }: Session,
-  name: string,
-  only: PurgedKind | null,
-  deletesPayloads = false,
-): Promise<Purge> {
-  const query = { ...(only !== null && { only }), ...(deletesPayloads && { delete_payloads: 'true' }) };
-  return answerOf(await ask({ operation: 'queue-purge', name, query }));
-}
-
-/** Waits through failovers, and shows the progress on a terminal. */
-export async function awaitPurge(session: Session, started: Purge): Promise<Purge> {
-  const { name } = started;
-  const ask: Ask = retrying(session.ask, session.retryPolicy);
-  const showsProgress = !started.done && !session.isJson && process.stderr.isTTY === true;
-  let last = started;
-  try {
-    while (!last.done) {
-      if (showsProgress) printProgress(`${last.runs - last.remaining} of ${last.runs} runs cancelled`);
-      await delay(POLL_MS);
-      last = answerOf(await ask({ operation: 'queue-purge-get', name, query: { consistent: 'true' } }));
-    }
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error;
-    // The job has been deleted, and its runs with it.
-    if (error.code !== 'not-found') throw new CodedError(error.code, `${error.message}\nthe purge continues`);
-  } finally {
-    if (showsProgress) printProgress('');
-  }
-  return { ...started, ...definedFields({ finished_at: last.finished_at }), remaining: 0, done: true };
-}
-
-export function purgeText({ name, runs, done }: Purge): string {
-  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}\n`;
 }

@@ -6,11 +6,11 @@ import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, selectsRuns } from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
 import { everyItem, fetchPages } from '../common/pages.ts';
+import { awaitPurge, purgeText, startPurge } from '../common/purge.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import { hasFilterBeyond, noteNoMatch, type Query, selectorQuery } from '../common/selector-flags.ts';
 import { answerOf, type ClientFlags, forEachItem, type Session, sessionAction } from '../common/session.ts';
 import type { Reply } from '../common/typed-calls.ts';
-import { awaitPurge, purgeText, startPurge } from '../queues/purge.ts';
 import { STOP_WAIT } from './wait.ts';
 
 const STOPS_MAX = 1_000;
