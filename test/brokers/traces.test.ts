@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { traceFixture } from '../api/telemetry/trace-fixture.ts';
 import { until } from '../helpers/dev-node.ts';
+import { traceFixture } from '../monitoring/telemetry/trace-fixture.ts';
 import { type OtelCollector, startOtelCollector } from './otel-collector.ts';
 
 let collector: OtelCollector;

@@ -52,7 +52,7 @@ export const BUGS: readonly Bug[] = [
   {
     name: 'jetstream-ack-before-commit',
     test: {
-      file: 'api/streams/stream-feed',
+      file: 'streams/stream-feed',
       title: 'the payload of a large stream message that cannot start its run yet',
     },
     changes: [
@@ -134,7 +134,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: 'stream-read-during-restore',
-    test: { file: 'api/streams/restoring-streams', title: 'no stream is read until a restore has ended' },
+    test: { file: 'streams/restoring-streams', title: 'no stream is read until a restore has ended' },
     changes: [{ file: 'streams/nats-streams.js', from: 'isRestoring = index < 0', to: 'isRestoring = false' }],
   },
 ];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StreamConfig } from '@nats-io/jetstream';
-import { isFilteredMirror } from '../../../src/streams/nats-features.ts';
+import { isFilteredMirror } from '../../src/streams/nats-features.ts';
 
 test('a mirror is filtered unless it copies all subjects', () => {
   for (const [mirror, isFiltered] of [

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { nextPullSize } from '../../../src/streams/nats-consumer.ts';
-import { StreamFeed } from '../../../src/streams/stream-feed.ts';
-import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import { test } from '../../helpers/slow.ts';
-import { HeldAttempts } from '../held-attempts.ts';
-import { noise } from '../webhook-job.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { nextPullSize } from '../../src/streams/nats-consumer.ts';
+import { StreamFeed } from '../../src/streams/stream-feed.ts';
+import { HeldAttempts } from '../api/held-attempts.ts';
+import { noise } from '../api/webhook-job.ts';
+import { test } from '../helpers/slow.ts';
 
 for (const [expectation, waitMs] of [
   ['is uploaded only once', 20_000],

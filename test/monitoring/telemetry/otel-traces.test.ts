@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Span } from '../../../src/monitoring/telemetry/run-spans.ts';
 import { executionIdOf, traceparentOf } from '../../../src/jobs/ids.ts';
 import { HttpStatusError, type PostRequest } from '../../../src/messages/system-webhook.ts';
+import type { Span } from '../../../src/monitoring/telemetry/run-spans.ts';
 import { NOON_MS, SECOND_MS } from '../../scheduler/machine.ts';
 import { traceFixture } from './trace-fixture.ts';
 

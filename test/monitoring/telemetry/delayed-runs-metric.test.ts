@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServerBackend } from '../../../src/api/server-backend.ts';
-import { refreshDelayedRuns } from '../../../src/monitoring/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
-import { at } from '../http-transport.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { refreshDelayedRuns } from '../../../src/monitoring/telemetry/queue-metrics.ts';
+import { at } from '../../api/http-transport.ts';
+import { VirtualCluster } from '../../api/virtual-cluster.ts';
 
 test('carillon_delayed_runs counts runs, and not the timers that cancelled runs leave for keys and batches', async () => {
   const cluster = new VirtualCluster(1);

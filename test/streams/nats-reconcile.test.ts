@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openConsumer } from '../../../src/streams/nats-reconcile.ts';
-import { levelOf } from '../../../src/base/features.ts';
-import { fullJob } from '../../../src/jobs/job.ts';
-import type { StreamProgress } from '../../../src/jobs/runs/stream-ledger.ts';
+import { levelOf } from '../../src/base/features.ts';
+import { fullJob } from '../../src/jobs/job.ts';
+import type { StreamProgress } from '../../src/jobs/runs/stream-ledger.ts';
+import { openConsumer } from '../../src/streams/nats-reconcile.ts';
 
 /** Returns the ranges of a job that was backed up after message 3. Message N was stored at second N. */
 async function rangesAfterRestore(last: number, startsAtMs: number | null = null): Promise<readonly string[]> {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ConsumerHistory } from '../../../src/streams/consumer-history.ts';
-import { readStream } from '../../../src/streams/nats-consumer.ts';
-import { TTL_MS_MIN } from '../../../src/streams/nats-gaps.ts';
-import { StreamReader } from '../../../src/streams/nats-reader.ts';
-import { levelOf } from '../../../src/base/features.ts';
-import { fullJob } from '../../../src/jobs/job.ts';
+import { levelOf } from '../../src/base/features.ts';
+import { fullJob } from '../../src/jobs/job.ts';
+import { ConsumerHistory } from '../../src/streams/consumer-history.ts';
+import { readStream } from '../../src/streams/nats-consumer.ts';
+import { TTL_MS_MIN } from '../../src/streams/nats-gaps.ts';
+import { StreamReader } from '../../src/streams/nats-reader.ts';
 
 /** Reads an empty stream of `orders.>`, and returns the reader's calls. After each pull, it stalls for the next time. */
 async function callsOf(t: TestContext, natsSubjects: string[], stallsMs: number[]): Promise<string[]> {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { QuorumWatch } from '../../../src/monitoring/problems/quorum-watch.ts';
-import { ROUND_MS, startWatches } from '../../../src/monitoring/problems/start-watches.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import type { Rule } from '../../../src/messages/routing.ts';
+import { QuorumWatch } from '../../../src/monitoring/problems/quorum-watch.ts';
+import { ROUND_MS, startWatches } from '../../../src/monitoring/problems/start-watches.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 
 class World {

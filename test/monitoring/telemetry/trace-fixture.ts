@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { sendTraces } from '../../../src/monitoring/telemetry/otel-traces.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
 import type { AskPost, PostRequest } from '../../../src/messages/system-webhook.ts';
+import { sendTraces } from '../../../src/monitoring/telemetry/otel-traces.ts';
+import { diskOf } from '../../api/machine-disk.ts';
 import { Machine, SECOND_MS } from '../../scheduler/machine.ts';
-import { diskOf } from '../machine-disk.ts';
 
 const FAKE_ENDPOINT = 'http://collector.example:4318';
 

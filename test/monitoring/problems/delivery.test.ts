@@ -7,10 +7,10 @@ import type { Notifier } from '../../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../../src/messages/notifier-actor.ts';
 import { clusterNotification } from '../../../src/messages/render.ts';
 import { readRules } from '../../../src/messages/rules-file.ts';
+import { VirtualCluster } from '../../api/virtual-cluster.ts';
 import { test } from '../../helpers/slow.ts';
 import { startWebReceiver } from '../../helpers/web-receiver.ts';
 import { createSender } from '../../messages/create-sender.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
 
 const on = CLUSTER_EVENT_NAMES;
 const problem = { id: 'p1', kind: 'server-down', subject: 's2', text: 's2 is unreachable', sinceMs: 0 } as const;

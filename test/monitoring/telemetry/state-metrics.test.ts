@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StateMetrics } from '../../../src/monitoring/telemetry/state-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { StateMetrics } from '../../../src/monitoring/telemetry/state-metrics.ts';
+import { diskOf } from '../../api/machine-disk.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';
-import { diskOf } from '../machine-disk.ts';
 
 /** Two nodes, and three jobs: one failed, one succeeded, one never ran. */
 function setup() {

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CurrentProblems } from '../../../src/api/problems/current-problems.ts';
+import { problemKey } from '../../../src/messages/cluster-events.ts';
+import { ReceiverOutcomes } from '../../../src/messages/receiver-outcomes.ts';
 import type { BriefReport, WatchedFacts } from '../../../src/monitoring/problems/find-problems.ts';
 import { ProblemWatch } from '../../../src/monitoring/problems/problem-watch.ts';
 import { ROUND_MS } from '../../../src/monitoring/problems/start-watches.ts';
-import { problemKey } from '../../../src/messages/cluster-events.ts';
-import { ReceiverOutcomes } from '../../../src/messages/receiver-outcomes.ts';
 import { EPISODES_MAX, episodesOf } from '../../../src/scheduler/state/notifications/cluster-problems.ts';
 import { Machine, NOON_MS } from '../../scheduler/machine.ts';
 

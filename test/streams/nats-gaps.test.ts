@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type GapEvidence, recordGap } from '../../../src/streams/nats-gaps.ts';
+import { type GapEvidence, recordGap } from '../../src/streams/nats-gaps.ts';
 
 test('without a filter, a gap in the middle of a stream is a loss unless it may be older than the job', () => {
   const config = { subjects: ['orders.>'], retention: 'limits' };

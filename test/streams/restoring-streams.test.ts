@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobStreams } from '../../../src/streams/nats-streams.ts';
-import { submit } from '../../../src/api/submit.ts';
-import type { RestoreStep } from '../../../src/scheduler/state/model/meta-fields.ts';
-import { WorkerCluster } from '../../node/workers/worker-cluster.ts';
-import { Machine } from '../../scheduler/machine.ts';
-import { BEGIN, backup, rowsOf } from '../../scheduler/state/cluster/restore-steps.ts';
+import { submit } from '../../src/api/submit.ts';
+import type { RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
+import { JobStreams } from '../../src/streams/nats-streams.ts';
+import { WorkerCluster } from '../node/workers/worker-cluster.ts';
+import { Machine } from '../scheduler/machine.ts';
+import { BEGIN, backup, rowsOf } from '../scheduler/state/cluster/restore-steps.ts';
 
 test('no stream is read until a restore has ended', async (t) => {
   const machine = new Machine();

@@ -6,12 +6,12 @@ import { warningsOf } from '../../../src/api/health-checks.ts';
 import { QueueReader } from '../../../src/api/queues/list-queues.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
-import { refreshQueueMetrics } from '../../../src/monitoring/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
+import { refreshQueueMetrics } from '../../../src/monitoring/telemetry/queue-metrics.ts';
 import { patchStatus } from '../../../src/scheduler/state/core/apply-context.ts';
+import { storageOf } from '../../api/machine-disk.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';
-import { storageOf } from '../machine-disk.ts';
 
 /** Queues `idle` and `mail`, a manual job `plain` and a scheduled job `cron`. No node takes their runs. */
 function setup() {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { problemsOf } from '../../../src/api/problems/rule.ts';
-import { StreamFeed } from '../../../src/streams/stream-feed.ts';
-import { addRange, changeFilter, pass, visibleRanges } from '../../../src/jobs/runs/stream-ledger.ts';
-import { contains, RANGE_ATTENTION_MS, RANGES_MAX } from '../../../src/jobs/runs/stream-ranges.ts';
-import { FalseFuture } from '../../../src/scheduler/rewind/false-future.ts';
-import { newProgress } from '../../helpers/stream-progress.ts';
-import { HeldAttempts } from '../held-attempts.ts';
+import { problemsOf } from '../../src/api/problems/rule.ts';
+import { addRange, changeFilter, pass, visibleRanges } from '../../src/jobs/runs/stream-ledger.ts';
+import { contains, RANGE_ATTENTION_MS, RANGES_MAX } from '../../src/jobs/runs/stream-ranges.ts';
+import { FalseFuture } from '../../src/scheduler/rewind/false-future.ts';
+import { StreamFeed } from '../../src/streams/stream-feed.ts';
+import { HeldAttempts } from '../api/held-attempts.ts';
+import { newProgress } from '../helpers/stream-progress.ts';
 
 const LOST = pass(newProgress(), { sequence: 9, storedMs: 1 }, { reason: 'unknown', state: 'open', recordedMs: 1 });
 
