@@ -7,6 +7,7 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
+import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import {
   type Acknowledgements,
   acknowledgementOf,
@@ -26,7 +27,7 @@ import { selectPage } from '../state/page.ts';
 import { describeProblem } from './describe.ts';
 import { blockingAgentOf, type Fleet, neededAgents, readFleet } from './lost-agents.ts';
 import type { AttentionFilter, AttentionReads, DescribedProblem } from './reads.ts';
-import { problemsOf, type Symptoms } from './rule.ts';
+import { type Problem, problemsOf, type Symptoms } from './rule.ts';
 import { byUrgency, countJobs, foldSteps, type JobProblem } from './select.ts';
 import { SharedCauses } from './shared-causes.ts';
 import { readSymptoms } from './symptoms.ts';
@@ -135,8 +136,11 @@ export class AttentionReader implements AttentionReads {
     const [nowMs, clusterMs, { pauses }] = [clock.now(), clusterNow(this.#options), reader];
     const problems: JobProblem[] = [];
     const meta = reader.get(keys.meta);
-    // Acknowledgements write the kind to the log, and older servers do not know `paused-backlog`.
-    const reportsPauses = meta !== undefined && hasFeature({ meta }, 'stoppage-kinds');
+    // Acknowledgements and notifications write the kind to the log, so every server must know it.
+    const isKnown = ({ kind }: Problem): boolean => {
+      const { feature } = JOB_PROBLEM_KINDS[kind];
+      return feature === undefined || (meta !== undefined && hasFeature({ meta }, feature));
+    };
     let fleet: Fleet | undefined;
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
@@ -146,12 +150,12 @@ export class AttentionReader implements AttentionReads {
         nowMs,
         isDisabled: job.disabled,
         isPaused: ownPauses.some((one) => !hasPauseEnded(one, clusterMs)),
-        openPauseMs: reportsPauses ? ownPauses.find(({ untilMs }) => untilMs === null)?.sinceMs : undefined,
+        openPauseMs: ownPauses.find(({ untilMs }) => untilMs === null)?.sinceMs,
         blocker: (run) => backend.runs.blocker(run),
         withoutWorker: (types) => typesWithoutWorker(types, job.name, backend.cluster.facts(0).nodes ?? []),
         growth: (spanMs) => growth(job.uid, spanMs),
       });
-      for (const problem of found) {
+      for (const problem of found.filter(isKnown)) {
         // Only an acknowledged job costs another read.
         const taken =
           (examined.taken ?? examined.takenProblems) === null

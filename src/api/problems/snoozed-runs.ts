@@ -2,8 +2,6 @@
 import { SNOOZED } from '../../jobs/execution.ts';
 import { parseExecutionId } from '../../jobs/ids.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
@@ -21,8 +19,7 @@ export function snoozedRuns(reader: DiskReader, uid: string, status: StatusRow):
   const [oldest] = [SECTION.started, SECTION.running]
     .flatMap((section) => firstSnoozing(reader, uid, section, successMs) ?? [])
     .sort((left, right) => left.createdMs - right.createdMs);
-  const meta = oldest && reader.get(keys.meta);
-  if (oldest === undefined || meta === undefined || !hasFeature({ meta }, 'stoppage-kinds')) return undefined;
+  if (oldest === undefined) return undefined;
   return {
     count: status.openRuns + status.behindRuns,
     sinceMs: Math.max(successMs, firstAssignedMs(reader, oldest) ?? oldest.createdMs),

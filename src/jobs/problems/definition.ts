@@ -14,7 +14,7 @@ export interface ProblemDefinition {
   readonly section: Section;
   /** The hold time: how long the problem must last before it is sent. A restart can cause some problems for a moment. */
   readonly afterMs: number;
-  /** Required before the kind is written to the log, because older servers do not know it. */
+  /** Without this feature the kind is not reported: it is written to the log, and older servers do not know it. */
   readonly feature?: Feature;
   /** The hand-written rule in `deploy/alerts.yml` that covers the kind. Otherwise, `npm run reference` generates a rule. */
   readonly alert?: string;
