@@ -144,6 +144,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'backup-problems',
   'cluster-problems',
   'deletion-gaps',
+  'error-lines',
   'event-headers',
   'exception-groups',
   'expired-retries',

@@ -129,7 +129,7 @@ export function writeException(attempt?: { readonly state: string; readonly outp
   exception?: string;
 } {
   const message =
-    attempt?.state === 'failed' ? exceptionMessage(stripVTControlCharacters(attempt.outputTail)) : undefined;
+    attempt?.state === 'failed' ? exceptionMessage(stripVTControlCharacters(attempt.outputTail), true) : undefined;
   return message === undefined ? {} : { exception: lastLine(message) };
 }
 

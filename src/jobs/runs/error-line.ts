@@ -1,10 +1,10 @@
 /** Finds the line of a failed attempt's output that describes the error. Error groups store it: changes need a feature level. */
 import { exceptionMessage } from './exception-message.ts';
+import { ERROR_WORDS, explainingLine, isSummary } from './explaining-line.ts';
 import { readLogRecord } from './log-record.ts';
 
 /** Lines at the end of the output that are searched for an error message, which a stack trace may follow. */
 const LINES_MAX = 30;
-const ERROR_WORDS = /error|exception|fatal|fail|panic|denied|refused|cannot|timed? ?out/i;
 const STACK_FRAME = /^(?:at |File "|from )/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: removes terminal colours
 const COLOURS = /\x1b\[[0-9;]*m/g;
@@ -26,6 +26,12 @@ const MAKE_NOISE =
 /** make echoes commands, whose options such as `--fail` and `-Werror` report no error. */
 const OPTIONS = /(?<!\S)(?:-\S+|pipefail)/g;
 
+interface Reading {
+  /** The first line, if it has probably lost its start. */
+  readonly cutLine: string | undefined;
+  readonly skipsSummaries: boolean;
+}
+
 export function plainErrorLine(output: string, readsTraces: boolean): string {
   const message = readsTraces ? exceptionMessage(output.replace(COLOURS, '')) : undefined;
   if (message !== undefined) return message;
@@ -34,15 +40,16 @@ export function plainErrorLine(output: string, readsTraces: boolean): string {
 }
 
 /** Like `plainErrorLine`, but it also understands JSON, logfmt and the output of make. */
-export function structuredErrorLine(tail: string): string {
+export function structuredErrorLine(tail: string, skipsSummaries: boolean): string {
   const output = tail.replace(COLOURS, '').replace(INDENTED_JSON, (json) => json.replace(/\r?\n\s*/g, ' '));
   const lines = output.split(/[\r\n]+/);
   const cutLine = new TextEncoder().encode(tail).length < CUT_BYTES ? undefined : lines[0]?.trim();
-  return makeError(lines, cutLine) ?? loggedError(output, cutLine, (line) => ERROR_WORDS.test(line));
+  const reading = { cutLine, skipsSummaries };
+  return makeError(lines, reading) ?? loggedError(output, reading, (line) => ERROR_WORDS.test(line));
 }
 
 /** The innermost target that failed, with the error of its recipe. */
-function makeError(lines: readonly string[], cutLine: string | undefined): string | undefined {
+function makeError(lines: readonly string[], reading: Reading): string | undefined {
   const end = lines.findLastIndex((line) => MAKE_FAILURE.test(line) || MAKE_STOP.test(line)) + 1;
   const hasErrorWords = (line: string): boolean => ERROR_WORDS.test(line.replace(OPTIONS, ''));
   const isOutput = (line: string): boolean => !MAKE_NOISE.test(line);
@@ -54,15 +61,32 @@ function makeError(lines: readonly string[], cutLine: string | undefined): strin
   if (stop !== undefined) return `make: ${stop.replace(/['`]/g, '')}`;
   const [, target, status = ''] =
     MAKE_FAILURE.exec(lines.slice(start).find((line) => MAKE_FAILURE.test(line)) ?? '') ?? [];
-  const error = loggedError(lines.slice(0, start).filter(isOutput).join('\n'), cutLine, hasErrorWords);
+  const error = loggedError(lines.slice(0, start).filter(isOutput).join('\n'), reading, hasErrorWords);
   return `make ${target} (${status.replace(/^Error/, 'exit code')})${error && `: ${error}`}`;
 }
 
-function loggedError(output: string, cutLine: string | undefined, hasErrorWords: (line: string) => boolean): string {
-  const message = exceptionMessage(output);
+function loggedError(output: string, reading: Reading, hasErrorWords: (line: string) => boolean): string {
+  const message = exceptionMessage(output, reading.skipsSummaries);
   if (message !== undefined) return readLogRecord(message)?.text || message;
+  const lines = lastLines(output);
+  const error = lastError(lines, reading.cutLine, hasErrorWords);
+  const at = lines.lastIndexOf(error);
+  // The text of a log record is not among the lines, and needs no correction.
+  if (!reading.skipsSummaries || at === -1) return error;
+  const thrown = isSummary(error) ? exceptionMessage(output.slice(0, output.lastIndexOf(error)), true) : undefined;
+  const isCandidate = (line: string): boolean => line !== reading.cutLine && readLogRecord(line)?.isError !== false;
+  const candidates = lines.map((line) => (line === error || isCandidate(line) ? line : ''));
+  const line = thrown ?? explainingLine(candidates, at);
+  return line === error ? error : readLogRecord(line)?.text || line;
+}
+
+function lastError(
+  lines: readonly string[],
+  cutLine: string | undefined,
+  hasErrorWords: (line: string) => boolean,
+): string {
   let [farewell, doubtful, last] = ['', '', ''];
-  for (const line of lastLines(output).toReversed()) {
+  for (const line of lines.toReversed()) {
     const record = readLogRecord(line, line === cutLine);
     const text = record?.text || (line === cutLine && JSON_END.test(line) ? 'truncated log record' : line);
     if (record !== undefined && FAREWELL.test(text)) farewell ||= text;

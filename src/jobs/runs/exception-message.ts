@@ -1,9 +1,13 @@
 /** Finds the message of the exception with which an output ends. Error groups store it: changes need a feature level. */
+import { isConsequence } from './explaining-line.ts';
 
 /** What Node and `go run` print after a stack trace. */
 const TRAILER = /^(?:Node\.js v\d|exit status \d+$)/;
 const FRAME = /^\s+at \S/;
 const HEADING = /^(?:Caused by: |Exception in thread |(?:Uncaught )?[\w.$]*(?:Error|Exception)\b)/;
+/** Node prints this between the frames of an error and those of the emitter that had no listener for it. */
+const EMITTER = /^Emitted 'error' event .*at:$/;
+const NODE_CAUSE = /^\s+\[cause\]: (?=\w*(?:Error|Exception)\b)/;
 const GO_FRAME = /^\s+\S.*\.(?:go|s):\d+/;
 const GO_HEADING = /^(?:panic|fatal error): /;
 const PYTHON_FRAME = /^\s+File ".*", line \d+/;
@@ -11,10 +15,22 @@ const PYTHON_FRAME = /^\s+File ".*", line \d+/;
 const LEADING_LINES_MAX = 20;
 const TRAILING_LINES_MAX = 4;
 
-/** `output` must have no colour codes. Undefined if it does not end with a stack trace of Node, Java, Go or Python. */
-export function exceptionMessage(output: string): string | undefined {
+/**
+ * `output` must have no colour codes. Undefined if it does not end with a stack trace of Node, Java, Go or Python.
+ * `skipsSummaries` applies from level 17.
+ */
+export function exceptionMessage(output: string, skipsSummaries = false): string | undefined {
   const lines = output.split(/[\r\n]+/).filter((line) => line.trim() !== '' && !TRAILER.test(line));
-  return (beforeFrames(lines) ?? goPanic(lines) ?? afterFrames(lines))?.trim();
+  const thrown = skipsSummaries ? innermostError(lines.filter((line) => !EMITTER.test(line))) : beforeFrames(lines);
+  return (thrown ?? goPanic(lines) ?? afterFrames(lines))?.trim();
+}
+
+/** Like `beforeFrames`, but a message without a reason, such as `fetch failed`, gives way to its cause. */
+function innermostError(lines: readonly string[]): string | undefined {
+  const message = beforeFrames(lines);
+  if (message === undefined || !isConsequence(message)) return message;
+  const cause = lines.slice(lines.lastIndexOf(message)).findLast((line) => NODE_CAUSE.test(line));
+  return cause?.replace(NODE_CAUSE, '') ?? message;
 }
 
 /** Node and Java. Node may append the error's properties in braces. */

@@ -23,7 +23,7 @@ export interface FailureCause {
   readonly ending: string;
   /** The ending, followed by a line of output if the ending is only an exit status. */
   readonly error: string;
-  /** What was read from JSON, logfmt or make's output, at full length. */
+  /** The error at full length, if it was read from JSON, logfmt or make's output, or replaces a summary. */
   readonly message?: string;
 }
 
@@ -32,8 +32,8 @@ interface OutputReaders {
   readonly readsTraces?: boolean;
   /** False below level 15. */
   readonly readsLogs?: boolean;
-  /** False below level 17. */
-  readonly skipsWarnings?: boolean;
+  /** False below level 17. Also skips the node's own warnings. */
+  readonly skipsSummaries?: boolean;
 }
 
 const WARNING_LINES = new RegExp(`^${WARNING_PREFIX}.*`, 'gm');
@@ -46,7 +46,7 @@ const MESSAGE_LENGTH_MAX = 600;
 export function failureCause(
   run: { readonly state: string; readonly reason: string },
   attempt: FailedAttempt | undefined,
-  { readsTraces = true, readsLogs = true, skipsWarnings = true }: OutputReaders = {},
+  { readsTraces = true, readsLogs = true, skipsSummaries = true }: OutputReaders = {},
 ): FailureCause {
   if (run.state === 'missed' || attempt === undefined) {
     const ending = run.reason === '' ? run.state : `${run.state}: ${run.reason}`;
@@ -61,9 +61,9 @@ export function failureCause(
     const message = readsLogs && readLogRecord(first.slice(0, RECORD_LENGTH_MAX))?.text;
     return { ending, error: ending, ...(message && { message }) };
   }
-  const outputTail = skipsWarnings ? attempt.outputTail.replace(WARNING_LINES, '') : attempt.outputTail;
+  const outputTail = skipsSummaries ? attempt.outputTail.replace(WARNING_LINES, '') : attempt.outputTail;
   const plain = plainErrorLine(outputTail, readsTraces);
-  const line = readsLogs ? (notFoundLine(attempt) ?? structuredErrorLine(outputTail)) : plain;
+  const line = readsLogs ? (notFoundLine(attempt) ?? structuredErrorLine(outputTail, skipsSummaries)) : plain;
   const message = line === '' ? ending : `${ending}: ${line}`;
   return { ending, error: message.slice(0, LENGTH_MAX), ...(line !== plain && { message }) };
 }

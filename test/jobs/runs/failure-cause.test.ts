@@ -58,5 +58,5 @@ test("a warning from the node does not take the place of the job's last line, fr
   const attempt = { state: 'failed', reason: 'exit status 3', exitCode: 3, signal: null, outputTail };
 
   assert.equal(failureCause(FAILED, attempt).error, 'exit code 3: db down');
-  assert.match(failureCause(FAILED, attempt, { skipsWarnings: false }).error, /is shortened/);
+  assert.match(failureCause(FAILED, attempt, { skipsSummaries: false }).error, /is shortened/);
 });

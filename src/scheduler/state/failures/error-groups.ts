@@ -24,8 +24,8 @@ type Source = Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>;
 
 export function causeOfFailure(source: Source, run: RunRow, readsTraces = true): FailureCause {
   const isEnabled = featuresOf(source);
-  const [readsLogs, skipsWarnings] = [isEnabled('structured-errors'), isEnabled('run-policies')];
-  return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs, skipsWarnings });
+  const [readsLogs, skipsSummaries] = [isEnabled('structured-errors'), isEnabled('error-lines')];
+  return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs, skipsSummaries });
 }
 
 export interface GroupedError {
@@ -53,7 +53,7 @@ export function groupIdOf(pattern: string, type?: string): string {
 export function groupOfAttempt(state: State, run: RunRow, attempt: ExecutionRow): string {
   const readers = {
     readsLogs: hasFeature(state, 'structured-errors'),
-    skipsWarnings: hasFeature(state, 'run-policies'),
+    skipsSummaries: hasFeature(state, 'error-lines'),
   };
   const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt), readers);
   return groupIdOf(causePattern(cause, true));

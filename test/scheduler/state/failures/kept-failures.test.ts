@@ -312,6 +312,24 @@ test('failures are counted by error, in a bounded number of groups', () => {
   advance(0);
 });
 
+test("a program's summary decides the error group only below feature level 17", () => {
+  const groups = [16, 17].map((featureLevel) => {
+    const { machine, node, uid, enqueue } = setup();
+    machine.state.meta = { ...machine.state.meta, featureLevel };
+    const run = enqueue('a');
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
+
+    machine.finish(`${run}-0-1`, 'failed', {
+      reason: '',
+      exitCode: 2,
+      outputTail: 'Cannot write\nExiting with failure',
+    });
+    return groupsOf(machine.state, uid).map(({ error }) => error);
+  });
+
+  assert.deepEqual(groups, [['exit code 2: Exiting with failure'], ['exit code 2: Cannot write']]);
+});
+
 test("clearing a job's history removes its kept failures, even while an earlier purge is in progress", {
   slow: true,
 }, () => {

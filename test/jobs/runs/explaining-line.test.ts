@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { writeException } from '../../../src/api/runs/output-text.ts';
+import { type FailureCause, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
+import { projectRoot } from '../../helpers/project-root.ts';
+
+/** The real output of a program on Debian 12, with shortened paths. */
+interface Recording {
+  readonly program: string;
+  readonly command: string;
+  readonly exitCode: number;
+  readonly output: string;
+  /** Part of the line that explains the failure; model-labelled. */
+  readonly cause: string;
+  /** Absent if level 16 already showed the cause. */
+  readonly errorAtLevel16?: string;
+}
+
+const RECORDINGS: readonly Recording[] = JSON.parse(
+  readFileSync(join(projectRoot(), 'test/jobs/runs/recorded-failures.json'), 'utf8'),
+);
+
+function causeOf(outputTail: string, skipsSummaries = true, exitCode = 1): FailureCause {
+  const attempt = { state: 'failed', reason: '', exitCode, signal: null, outputTail };
+  return failureCause(attempt, attempt, { skipsSummaries });
+}
+
+for (const { program, command, exitCode, output, cause, errorAtLevel16 } of RECORDINGS)
+  test(`the error shows the cause of a failure of ${program}: ${command}`, () => {
+    const [before, after] = [causeOf(output, false, exitCode), causeOf(output, true, exitCode)];
+
+    assert.ok(after.error.includes(cause), after.error);
+    if (errorAtLevel16 === undefined) assert.deepEqual(after, before);
+    else assert.equal(before.error, errorAtLevel16);
+  });
+
+/** What precedes the explaining line, that line, and what follows it. */
+const OUTPUTS = {
+  'a count of errors': ['', 'error: customer 7 is blocked', '\nbilled 40 customers\nFinished with 1 error'],
+  'a count before the cause': ['0 errors\n', 'out.csv: No space left on device', ''],
+  'a summary after a stack trace': [
+    "  throw new Error('not found');\n  ^\n\n",
+    'Error: not found',
+    '\n    at a.js:1:1\n\nNode.js v22.1.0\nerror Command failed with exit code 1.',
+  ],
+  'an excerpt of the source': ['', 'ERROR: division by zero', '\nLINE 1: select 1/0 from failures\n     ^'],
+  'a warning before a summary': ['', 'error: blocked', '\nwarning: cache not found\nBUILD FAILED in 3s'],
+  'a summary without an explanation': ['billed 40 customers\n', 'Error: job failed', ''],
+  'a specific error after another': ['error: cache not found\n', 'error: customer 7 is blocked', ''],
+  'a specific error with last words': ['error: cache not found\n', 'error: customer 7 is blocked, exiting', ''],
+  'an HTTP status': ['error: cache not found\n', 'Error: 503', ''],
+  'a failed action with a reason': ['error: cache not found\n', 'could not bill: error in the tax rate', ''],
+  'a failed action long after an error': ['error: cache not found\nbilling\n', 'error: could not bill Ann', ''],
+  'a failed action after a warning': ['warning: cache not found\n', 'error: could not bill Ann', ''],
+  'plain last words': ['settings not found, using defaults\n', 'customer 7 is blocked', ''],
+  'a specific exception with a cause': [
+    '',
+    'Error: customer 7 is blocked',
+    '\n    at a.js:1:1 {\n  [cause]: Error: status 403\n      at a.js:2:1\n}',
+  ],
+};
+
+for (const [name, parts] of Object.entries(OUTPUTS))
+  test(`the explaining line is found in output with ${name}`, () =>
+    assert.equal(causeOf(parts.join('')).error, `exit code 1: ${parts[1]}`));
+
+test('a summary gives way to the message of an error record, but not to other records', () => {
+  const output = '{"level":"error","msg":"blocked","id":"a"}\n{"level":"info","msg":"cache not found"}\nJob failed';
+
+  assert.equal(causeOf(output).error, 'exit code 1: blocked');
+});
+
+test("a run's `exception` is the error of an unhandled event", () => {
+  const outputTail = RECORDINGS.find(({ output }) => output.includes("Emitted 'error'"))?.output ?? '';
+
+  assert.match(writeException({ state: 'failed', outputTail }).exception ?? '', /^Error: connect ECONNREFUSED/);
+});
