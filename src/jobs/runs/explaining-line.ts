@@ -15,16 +15,21 @@ const WARNING = /\b(?:warn|warning|notice|info|debug)\b/i;
 const LABEL = /^(?:[\w./-]+: |(?:[\w-]+ )?\[?error\b\]?:? ?)/i;
 /** A line that has only these words and numbers says that something failed, but not what or why. */
 const GENERIC_WORDS = new Set(
-  `a abort aborted aborting after an and backup build code command completed due during encountered error errors
-  execution exit exited exiting failed failure failures fatal finished found halted has in is job non not now occurred
+  `a abort aborted aborting after an and backup build code command completed due during encountered error
+  execution exit exited exiting fail failed failure fatal finished found halted has in is job non not now occurred
   one passed process recoverable returned run script some status stopped task terminated the there to total warning
   warnings was were with zero`.split(/\s+/),
 );
 const ADVICE =
-  /^(?:hint:|usage:|for (?:more|further) |to see |see |try |re-?run |run (?:with |['"`])|a complete log )/i;
+  /^(?:\[help |hint:|usage:|for (?:more|further) |to see |see |try |re-?run |run (?:with |['"`])|a complete log )/i;
+/** A line that counts errors, or speaks of them in the plural without listing them, reports none itself. */
+const TALLY =
+  /(?<!\S)(?:errors|failures)(?:[ ,!]|\.?$|[:=] ?\d)|\bfailed=\d|[,:;] +\d+ (?:failed|failure|error)(?:[,;]|\.?$)/i;
+const COUNTER = /\b\w+=\d+/g;
 const BACK_REFERENCE = /\b(?:previous|earlier|above) error|\b(?:see|errors?) above\b/i;
 /** Marks a position in the excerpt of source code on the line before it. */
 const POINTER = /^[\s|~]*\^/;
+const PATH = /(?<!\S)[^\s/]*\/\S*/g;
 /** An action that failed, without a reason after it, or an exit status. */
 const CONSEQUENCE =
   /\b(?:failed to|unable to|could not) [^:]{0,200}$|\b(?:failed|aborted(?: at [^:]{0,200})?)[.!]?$|(?:exit (?:code|status):?|exited with(?: code| status)?|\(code) \d/i;
@@ -45,15 +50,16 @@ export function explainingLine(lines: readonly string[], at: number): string {
 }
 
 export function isConsequence(line: string): boolean {
-  return CONSEQUENCE.test(line) && !hasReason(line);
+  const isErrorInPath = ERROR_WORDS.test(line) && !ERROR_WORDS.test(line.replace(PATH, ''));
+  return (CONSEQUENCE.test(line) || isErrorInPath) && !hasReason(line);
 }
 
 export function isSummary(line: string): boolean {
   if (POINTER.test(line) || BACK_REFERENCE.test(line)) return true;
-  if (hasReason(line)) return false;
+  if (hasReason(line.replace(COUNTER, ''))) return false;
   const text = line.replace(LABEL, '');
   const words = text.toLowerCase().match(/(?<![\p{L}\d])\p{L}+/gu) ?? [];
-  return ADVICE.test(line) || ADVICE.test(text) || words.every((word) => GENERIC_WORDS.has(word));
+  return TALLY.test(line) || ADVICE.test(line) || ADVICE.test(text) || words.every((word) => GENERIC_WORDS.has(word));
 }
 
 function hasReason(line: string): boolean {
