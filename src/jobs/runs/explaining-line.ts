@@ -15,7 +15,7 @@ const WARNING = /\b(?:warn|warning|notice|info|debug)\b/i;
 const LABEL = /^(?:[\w./-]+: |(?:[\w-]+ )?\[?error\b\]?:? ?)/i;
 /** A line that has only these words and numbers says that something failed, but not what or why. */
 const GENERIC_WORDS = new Set(
-  `a abort aborted aborting after an and backup build code command completed due during encountered error
+  `a abort aborted aborting after an and backup build code command completed due during encountered error errors
   execution exit exited exiting fail failed failure fatal finished found halted has in is job non not now occurred
   one passed process recoverable returned run script some status stopped task terminated the there to total warning
   warnings was were with zero`.split(/\s+/),

@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { causePattern, type FailureCause, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 import { fc } from '../../helpers/seed.ts';
 
-function causeOf(output: string, readsLogs = true, reason = ''): FailureCause {
+function causeOf(output: string, readsLogs = true, reason = '', skipsSummaries = true): FailureCause {
   const attempt = {
     state: 'failed',
     reason,
@@ -12,7 +12,7 @@ function causeOf(output: string, readsLogs = true, reason = ''): FailureCause {
     signal: null,
     outputTail: output.slice(-4_096),
   };
-  return failureCause({ state: 'failed', reason: '' }, attempt, { readsLogs });
+  return failureCause({ state: 'failed', reason: '' }, attempt, { readsLogs, skipsSummaries });
 }
 
 const patternOf = (...args: Parameters<typeof causeOf>): string => causePattern(causeOf(...args), true);
@@ -116,7 +116,7 @@ test("JSON in a handler's error decides the group, and the error stays as it was
   );
 });
 
-test('plain output keeps the group that it had at level 14', () => {
+test('at level 15, plain output keeps the group that it had at level 14', () => {
   const words = fc.constantFrom(
     'error',
     ' ',
@@ -128,7 +128,8 @@ test('plain output keeps the group that it had at level 14', () => {
     'exiting',
     'word '.repeat(30),
   );
-  fc.assert(fc.property(fc.array(words), (parts) => patternOf(parts.join('')) === patternOf(parts.join(''), false)));
+  const pattern = (parts: string[], readsLogs: boolean): string => patternOf(parts.join(''), readsLogs, '', false);
+  fc.assert(fc.property(fc.array(words), (parts) => pattern(parts, true) === pattern(parts, false)));
 });
 
 test('any mixture of fragments gives a bounded error', () => {
