@@ -5,7 +5,7 @@
 
 export const ERROR_WORDS = /error|exception|fatal|fail|panic|denied|refused|cannot|timed? ?out/i;
 
-/** The usual words for the reason of a failure. A line that has them is never replaced. */
+/** The usual words for the reason of a failure. */
 const REASON =
   /\bno (?:such|space|route)\b|\bnot (?:found|permitted|allowed|supported|an?)\b|\b(?:does|is) ?n[o']t (?!recoverable)|n[o']t (?:find|locate|resolve|connect)\b|denied|refused|rejected|timed? ?out|unreachable|reset by peer|broken pipe|read-only|out of memory|too many|exceeded|expired|missing|invalid|unknown|undefined|unexpected|unrecogni[sz]ed|unauthori[sz]ed|forbidden|already|syntax error|(?:verification|authentication) failed|(?:error|status|HTTP):? [45]\d\d\b/i;
 const SYSTEM_ERROR = /\bE(?:CONN[A-Z]+|NO[A-Z]{3,}|ACCES|PERM|PIPE|AI_AGAIN|[A-Z]+UNREACH)\b/;
