@@ -293,15 +293,14 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       if (zoneWarning !== undefined) nodeLog.warn(`default zone of the cluster: ${zoneWarning}`);
       backend.readAhead();
       const watched = { ...context, backend, reader: rows.reader };
-      const incidents = new IncidentReporter({
+      const endIncidents = new IncidentReporter({
         ...watched,
         async rules() {
           await context.messages.load(backend.tokens.recordsIndex());
           return sender.post;
         },
-      });
-      const attention = new AttentionWatch({ ...watched, incidents });
-      attention.start();
+      }).start();
+      const endAttention = new AttentionWatch(watched).start();
       const endOutlook = outlook.watch();
       const endLogWatch = watchLog(directory, node.system.clock, (error) => onStopProcess(error, 'disk'));
       const endFacts = keepFactsFresh(backend, onStopProcess);
@@ -326,7 +325,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const endBackups = backups?.start(problems);
       archiver?.start();
       return async () => {
-        attention.stop();
+        endIncidents();
+        endAttention();
         problems.stop();
         endOutlook();
         endBackups?.();

@@ -41,7 +41,7 @@ export class Scene {
   readonly #sender = createSender({}).sender;
   readonly #settings = this.#sender.post;
   readonly #stored = new Map<string, StoredReceiver>();
-  #watched: { readonly backend: ServerBackend; readonly watch: AttentionWatch } | undefined;
+  #watched: { readonly backend: ServerBackend; readonly services: readonly { round(): Promise<void> }[] } | undefined;
   #headers: Record<string, string> = {};
   #serial = 0;
   #hasRefused = false;
@@ -158,8 +158,12 @@ export class Scene {
   }
 
   async #round() {
-    const { backend, watch } = this.#leader();
-    await this.cluster.settled(backend.refreshFacts().then(() => watch.round()));
+    const { backend, services } = this.#leader();
+    const round = async () => {
+      await backend.refreshFacts();
+      for (const service of services) await service.round();
+    };
+    await this.cluster.settled(round());
     // Each delivery needs a turn of the event loop, which `runFor` gives only at its end.
     while (this.cluster.state.meta.messages?.due && !this.#hasRefused) await this.cluster.runFor(10);
   }
@@ -254,7 +258,7 @@ export class Scene {
       const reader = new DiskReader(server.running?.consensus?.reader ?? assert.fail('the server is down'));
       backend.readAhead();
       const incidents = new IncidentReporter({ ...context, backend, reader, rules: async () => this.#sender.post });
-      this.#watched = { backend, watch: new AttentionWatch({ ...context, backend, reader, incidents }) };
+      this.#watched = { backend, services: [incidents, new AttentionWatch({ ...context, backend, reader })] };
     }
     return this.#watched;
   }

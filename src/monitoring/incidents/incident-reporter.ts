@@ -19,6 +19,7 @@ import { idleReasonOf } from '../problems/incident-notes.ts';
 import { type ApiContext, clusterNow } from '../../api/request.ts';
 import type { DiskReader } from '../../api/state/disk-reader.ts';
 import type { JobEntry } from '../../api/state/job-entry.ts';
+import { startRounds, surveyIntervalMs } from '../rounds.ts';
 import { AlertRouter } from './alert-router.ts';
 import { type QueuedReport, reportIntents } from './report-intents.ts';
 
@@ -34,29 +35,43 @@ export interface ReporterOptions extends Pick<ApiContext, 'clock' | 'makeRequest
 /** Job names by incident key. */
 type Members = ReadonlyMap<string, Set<string>>;
 
+/** While there are subscribers. */
+const INTERVAL_MS_MAX = 10_000;
+
 export class IncidentReporter {
   readonly #options: ReporterOptions;
   #router = new AlertRouter();
   /** By recipient. */
   #members = new Map<string, Members>();
+  #intervalMs = surveyIntervalMs(0);
 
   constructor(options: ReporterOptions) {
     this.#options = options;
   }
 
-  /** Returns whether there are any subscribers. */
-  async round(survey: Survey): Promise<boolean> {
+  /** Returns a function that stops the rounds. */
+  start(): () => void {
+    return startRounds({ clock: this.#options.clock, round: () => this.round(), intervalMs: () => this.#intervalMs });
+  }
+
+  async round(): Promise<void> {
     const { backend, reader } = this.#options;
-    const meta = reader.get(keys.meta);
-    if (meta === undefined || !hasFeature({ meta }, 'incident-reports')) return false;
-    const rules = await this.#options.rules();
+    const meta = backend.isLeading() ? reader.get(keys.meta) : undefined;
+    if (meta === undefined || !hasFeature({ meta }, 'incident-reports') || isRestoring({ meta })) {
+      this.#router = new AlertRouter();
+      this.#members = new Map();
+      this.#intervalMs = surveyIntervalMs(0);
+      return;
+    }
+    const [survey, rules] = [await backend.attention.survey(), await this.#options.rules()];
     const isWanted =
       storedSubscriptions(rules).some(({ happenings }) => happenings.includes('incident')) ||
       survey.jobs.some(({ wantsIncidents }) => wantsIncidents);
-    if (backend.isLeading() && !isRestoring({ meta }))
-      await this.#report(isWanted ? survey : { ...survey, problems: [] }, rules, meta);
-    else this.#router = new AlertRouter();
-    return isWanted;
+    this.#intervalMs = Math.min(
+      surveyIntervalMs(survey.jobs.length),
+      isWanted ? INTERVAL_MS_MAX : Number.POSITIVE_INFINITY,
+    );
+    await this.#report(isWanted ? survey : { ...survey, problems: [] }, rules, meta);
   }
 
   async #report(survey: Survey, rules: Rules, meta: MetaRow): Promise<void> {

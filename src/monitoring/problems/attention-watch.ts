@@ -3,7 +3,7 @@
  * and acknowledgements.
  */
 
-import type { Timer } from '../../base/clock.ts';
+import { startRounds, surveyIntervalMs } from '../rounds.ts';
 import { pause } from '../../base/system-clock.ts';
 import { ATTENTION_KINDS } from '../../jobs/attention.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
@@ -24,12 +24,8 @@ import { foldSteps, type JobProblem } from '../../api/problems/select.ts';
 interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
   readonly backend: Pick<ApiContext['backend'], 'isLeading' | 'submit'> & { readonly attention: AttentionReader };
   readonly reader: DiskReader;
-  /** Reports to the subscribers of `incident`, and returns whether there are any. */
-  readonly incidents?: { round(survey: Survey): Promise<boolean> };
 }
 
-/** A round refreshes the job index, so the interval grows with the number of jobs. */
-const INTERVAL_MS = { min: 5_000, perJob: 5, max: 60_000, maxWithIncidents: 10_000 };
 /** Per log entry. */
 export const NOTES_MAX = 100;
 /** Further notes wait for the next round. */
@@ -43,43 +39,22 @@ export class AttentionWatch {
   /** When each problem without an incident was first found. */
   #foundMs = new Map<string, number>();
   readonly #newReceivers = new NewReceivers();
-  #intervalMs = INTERVAL_MS.min;
-  #timer: Timer | undefined;
-  #isStopped = false;
+  #jobs = 0;
 
   constructor(options: WatchOptions) {
     this.#options = options;
   }
 
-  start(): void {
-    if (this.#isStopped) return;
-    // The next round repeats whatever has failed.
-    const next = (): void => this.start();
-    this.#timer = this.#options.clock.after(
-      this.#intervalMs,
-      () => void this.round().then(next, next),
-      INTERVAL_MS.min / 10,
-    );
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+  /** Returns a function that stops the watch. */
+  start(): () => void {
+    const { clock } = this.#options;
+    return startRounds({ clock, round: () => this.round(), intervalMs: () => surveyIntervalMs(this.#jobs) });
   }
 
   async round(): Promise<void> {
-    const { backend, incidents } = this.#options;
-    const survey = await backend.attention.survey();
-    try {
-      const maxMs = (await incidents?.round(survey)) ? INTERVAL_MS.maxWithIncidents : INTERVAL_MS.max;
-      this.#intervalMs = Math.min(maxMs, Math.max(INTERVAL_MS.min, survey.jobs.length * INTERVAL_MS.perJob));
-    } finally {
-      await this.#submitNotes(survey);
-    }
-  }
-
-  async #submitNotes(survey: Survey): Promise<void> {
     const { backend, reader, makeRequestId } = this.#options;
+    const survey = await backend.attention.survey();
+    this.#jobs = survey.jobs.length;
     const meta = reader.get(keys.meta);
     if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications')) {
       if (meta !== undefined) this.#newReceivers.update(meta.wishes ?? [], []);

@@ -1,9 +1,10 @@
 /** Runs the watches for the cluster's own problems. They notify only while a rule asks for them. */
-import type { Clock, Timer } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
 import { clusterRecipients, type Rules } from '../../messages/routing.ts';
+import { startRounds } from '../rounds.ts';
 
 interface WatchesOptions {
   readonly watches: readonly { round(): Promise<void>; roundWithoutSubscriber(): Promise<void> }[];
@@ -20,7 +21,6 @@ export const ROUND_MS = 10_000;
 
 /** Returns a function that stops them. */
 export function startWatches({ watches, rules, loadReceivers, levelIssues, clock, log }: WatchesOptions): () => void {
-  let isStopped = false;
   let warned = '';
   const isWanted = (): boolean =>
     [...CLUSTER_EVENT_NAMES, 'incident' as const].some((event) => clusterRecipients(rules(), event).length > 0);
@@ -39,15 +39,6 @@ export function startWatches({ watches, rules, loadReceivers, levelIssues, clock
       log.warn(`a rule asks for cluster problems, but only a lost quorum is reported while ${issues}`);
     warned = issues;
   };
-  const next = async (): Promise<void> => {
-    // The next round repeats whatever has failed.
-    await round().catch((error: unknown) => log.debug('the cluster could not be checked', { error: messageOf(error) }));
-    if (!isStopped) timer = later();
-  };
-  const later = (): Timer => clock.after(ROUND_MS, () => void next(), ROUND_MS / 20);
-  let timer = later();
-  return () => {
-    isStopped = true;
-    timer.cancel();
-  };
+  const logged = (error: unknown): void => log.debug('the cluster could not be checked', { error: messageOf(error) });
+  return startRounds({ clock, round: () => round().catch(logged), intervalMs: () => ROUND_MS });
 }
