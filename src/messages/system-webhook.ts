@@ -15,8 +15,8 @@ export interface PostRequest {
   readonly body: string | Uint8Array;
 }
 
-/** Resolves if the receiver accepts the request, and rejects with its error otherwise. */
-export type SendPost = (post: PostRequest, signal: AbortSignal) => Promise<void>;
+/** Resolves with the status if the receiver accepts the request, and rejects with its error otherwise. */
+export type SendPost = (post: PostRequest, signal: AbortSignal) => Promise<number>;
 
 /** Like `SendPost`, but resolves with the start of the response body. */
 export type AskPost = (post: PostRequest, signal: AbortSignal) => Promise<string>;
@@ -34,6 +34,24 @@ export class HttpStatusError extends Error {
   }
 }
 
+export const RATE_LIMITED = 'OK (rate limited)';
+
+/** The bodies with which the hosted Healthchecks ignores a ping, and what they mean. Any kind of receiver can ping it. */
+const IGNORED_PINGS: ReadonlyMap<string, string> = new Map([
+  ['OK (not found)', 'Healthchecks has no such check; correct the URL'],
+  [RATE_LIMITED, 'Healthchecks records only five pings a minute for each check'],
+]);
+
+/** The receiver responded with status 200, but did not record the request. */
+export class IgnoredPingError extends Error {
+  readonly body: string;
+
+  constructor(body: string) {
+    super(`the response was "${body}": ${IGNORED_PINGS.get(body)}`);
+    this.body = body;
+  }
+}
+
 /** How much of an error response is read. */
 const REASON_BYTES = 300;
 /** How much of a successful response `askPost` reads. */
@@ -41,10 +59,30 @@ const RESPONSE_BYTES = 4_000;
 /** How long an unneeded response body is drained. It may never end. */
 const DRAIN_MS = 2_000;
 
-export async function sendPost(post: PostRequest, signal: AbortSignal): Promise<void> {
+export async function sendPost(post: PostRequest, signal: AbortSignal): Promise<number> {
   const response = await exchange(post, signal);
   // Drain the response for a while: some servers abort their work when the client disconnects.
   addAbortSignal(AbortSignal.timeout(DRAIN_MS), response.resume());
+  const body = await readIgnoredPing(response);
+  if (body !== undefined) throw new IgnoredPingError(body);
+  return response.statusCode ?? 0;
+}
+
+/** Resolves with the body if it is one of `IGNORED_PINGS`. Does not wait for the end of any other body. */
+function readIgnoredPing(response: IncomingMessage): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    let text = '';
+    const finish = (): void => {
+      response.off('data', read);
+      resolve(IGNORED_PINGS.has(text.trim()) ? text.trim() : undefined);
+    };
+    const read = (bytes: Buffer): void => {
+      text += String(bytes);
+      const mayMatch = [...IGNORED_PINGS.keys()].some((body) => `${body}\r\n`.startsWith(text));
+      if (!mayMatch) finish();
+    };
+    response.on('data', read).once('close', finish);
+  });
 }
 
 export async function askPost(post: PostRequest, signal: AbortSignal): Promise<string> {

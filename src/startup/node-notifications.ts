@@ -53,7 +53,7 @@ export function startMessenger({
     publicUrl: post.publicUrl || linkUrl || `${scheme}://${address}`,
   });
   const common = { nodeName, zones, clock: new SystemClock({ unref: true }) };
-  const tools = { post: sendPost, publish: events.publish, cluster };
+  const tools = { post: sendPost, publish: events.publish, cluster, log };
   const sender = new NotificationSender(linked(renewal.post), { ...common, tools, sendMail });
   renewal.onPost((post) => sender.renew(linked(post)));
   const receivers = new ReceiverCache(secretKey?.box, (loaded) => {

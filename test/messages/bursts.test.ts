@@ -14,7 +14,7 @@ test('a notification for 1,000 addresses is fully delivered over at most 4 conne
       nodeName: 's1',
       zones: createIntlZones(),
       clock: new SystemClock({ unref: true }),
-      tools: { post: async () => {}, publish: async () => {}, cluster: 'main' },
+      tools: { post: async () => 200, publish: async () => {}, log: { warn: () => {} }, cluster: 'main' },
       async sendMail() {
         inFlight += 1;
         peak = Math.max(peak, inFlight);

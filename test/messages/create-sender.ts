@@ -27,7 +27,9 @@ export function createSender(
   assert.deepEqual(errors, []);
   const published: (readonly [string, string])[] = [];
   const publish = async (subject: string, payload: string) => void published.push([subject, payload]);
-  const tools = { post: sendPost, publish, cluster: 'main' };
+  const warnings: string[] = [];
+  const warn = (text: string, fields?: object) => void warnings.push(`${text} ${JSON.stringify(fields)}`);
+  const tools = { post: sendPost, publish, log: { warn }, cluster: 'main' };
   const sender = new NotificationSender(config, { nodeName: 's1', zones: createIntlZones(), clock, tools, sendMail });
-  return { sender, published };
+  return { sender, published, warnings };
 }

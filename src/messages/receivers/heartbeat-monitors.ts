@@ -1,9 +1,15 @@
 /** Heartbeat monitors (dead man's switches), which alert on a missing ping even if the whole cluster is down. */
+
+import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
+import { MINUTE_MS } from '../../base/time-units.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { urlTemplate } from '../../jobs/options/templates.ts';
+import { PermanentFailure } from '../delivery-attempt.ts';
 import type { JobNotification } from '../notification.ts';
 import { renderPlainText, TEST_EVENT } from '../render.ts';
+import { IgnoredPingError, RATE_LIMITED } from '../system-webhook.ts';
+import { checkUrl } from './healthchecks-url.ts';
 import { receiverKind, type Tools } from './receiver.ts';
 
 const PING_EVENTS: readonly Happening[] = ['started', 'succeeded', 'failed', 'missed'];
@@ -35,6 +41,11 @@ function isLateStart({ happening, atMs, run }: JobNotification, { now }: Pick<To
   return happening === 'started' && (run?.state !== 'running' || now() - atMs > LATE_MS);
 }
 
+const CREATED = 201;
+/** A ping cannot set the period. */
+const DEFAULT_PERIOD_WARNING =
+  'Healthchecks has created a check that expects a ping every day: set its period or schedule in Healthchecks';
+
 export const HEALTHCHECKS = receiverKind({
   does: 'pings Healthchecks, or a compatible service, when a run starts, succeeds or fails',
   readers: 'programs',
@@ -42,17 +53,31 @@ export const HEALTHCHECKS = receiverKind({
   options: { url: urlTemplate({ meaning: 'the URL to ping, such as `https://hc-ping.com/KEY/{{.JobName}}`' }) },
   async send({ url }, rendered, tools, signal) {
     if (rendered.message.isOutdated || isLateStart(rendered.message, tools)) return;
-    const address = url(rendered.variables);
+    const address = checkUrl(url, rendered.variables);
     // A check that all incidents share stays down until the last one has ended.
-    const isShared = url({ ...rendered.variables, JobName: '', IncidentKey: '' }).href === address.href;
+    const isShared = url({ ...rendered.variables, JobName: '', IncidentKey: '' }).href === url(rendered.variables).href;
     const state = isShared && rendered.message.report?.open ? 'fail' : stateOf(rendered.message);
     address.pathname += state === undefined ? '/log' : PATHS[state];
     const { run } = rendered.message;
     // Without a run ID, one run's end could be attributed to a concurrent run that hangs.
     if (run !== null) address.searchParams.set('rid', uuidOf(`${tools.cluster} ${run.id}`));
-    await tools.post({ method: 'POST', url: address, headers: [], body: renderPlainText(rendered) }, signal);
+    const ping = { method: 'POST', url: address, headers: [], body: renderPlainText(rendered) };
+    const status = await tools.post(ping, signal).catch((error: unknown) => {
+      throw isExcess(rendered.message, error, tools) ? new PermanentFailure(messageOf(error)) : error;
+    });
+    if (status === CREATED && address.searchParams.get('create') === '1')
+      tools.log.warn(DEFAULT_PERIOD_WARNING, { check: rendered.variables.JobName });
   },
 });
+
+/**
+ * The rate limit is per minute. A success that is still limited after that belongs to a job that keeps exceeding it:
+ * retries would pile up, delay the job's failures, and keep its check up after it has stopped.
+ */
+function isExcess({ happening, atMs }: JobNotification, error: unknown, { now }: Pick<Tools, 'now'>): boolean {
+  const isLimited = error instanceof IgnoredPingError && error.body === RATE_LIMITED;
+  return isLimited && happening === 'succeeded' && now() - atMs > MINUTE_MS;
+}
 
 /** Derives a stable UUID from the text. */
 function uuidOf(text: string): string {

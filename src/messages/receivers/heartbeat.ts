@@ -7,6 +7,7 @@ export const HEARTBEAT = receiverKind({
   readers: 'programs',
   happenings: [],
   options: { url: REQUEST_OPTIONS.url, headers: REQUEST_OPTIONS.headers },
-  send: ({ url, headers }, { variables }, { post }, signal) =>
-    post({ method: 'GET', url: url(variables), headers, body: '' }, signal),
+  async send({ url, headers }, { variables }, { post }, signal) {
+    await post({ method: 'GET', url: url(variables), headers, body: '' }, signal);
+  },
 });

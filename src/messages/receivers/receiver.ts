@@ -1,6 +1,7 @@
 /** The interface of a receiver (a notification channel). `receivers.ts` lists all receiver types. */
 
 import type { ValidationError } from '../../base/errors.ts';
+import type { Log } from '../../base/telemetry.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { type OptionTable, type OptionValues, readTable } from '../../jobs/options/option.ts';
@@ -23,6 +24,7 @@ export interface Tools {
   /** The signing key for receivers without their own; '' for none. */
   readonly secret: string;
   readonly cluster: string;
+  readonly log: Pick<Log, 'warn'>;
 }
 
 export interface ReceiverKind {
