@@ -1,13 +1,13 @@
 /** Parsers for single query values. Each has an `allowed` text that describes valid values in error messages. */
 
 import type { Schema } from '../base/json/shape.ts';
-import { isRunType, RUN_TYPE_SYNTAX } from '../jobs/runs/run-type.ts';
 import { DAY_MS, HOUR_MS } from '../base/time-units.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
 import { parseRunId } from '../jobs/ids.ts';
 import { parseRate, RATE_SYNTAX, type Rate } from '../jobs/placement/rate-limit.ts';
 import type { RunState } from '../jobs/run.ts';
 import { ENQUEUE_DELAY_MS_MAX, RUN_KEY_BYTES_MAX } from '../jobs/runs/enqueue-options.ts';
+import { isRunType, RUN_TYPE_SYNTAX } from '../jobs/runs/run-type.ts';
 import { previousInstant } from '../jobs/schedule/next.ts';
 import { parseSchedule } from '../jobs/schedule/schedule.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
@@ -25,6 +25,8 @@ export interface QueryParser<Value> {
   readonly schema?: Schema;
   /** The value can be or contain a duration, so `3M` causes a warning. */
   readonly hasDuration?: true;
+  /** A list is refused. Otherwise its first item is read, as released fields have always done. */
+  readonly refusesLists?: true;
 }
 
 export const plain: QueryParser<string> = { allowed: 'text', read: (text) => text };
@@ -204,6 +206,7 @@ export const runKey: QueryParser<string> = {
 
 export const runType: QueryParser<string> = {
   allowed: RUN_TYPE_SYNTAX,
+  refusesLists: true,
   read: (text) => (isRunType(text) ? text : undefined),
 };
 

@@ -145,8 +145,8 @@ export function readFields<Kinds extends Readonly<Record<string, QueryParser<unk
   const faults: ValidationError[] = [];
   for (const [field, kind] of Object.entries(kinds)) {
     if ('isMap' in kind) continue;
-    const { allowed, read } = kind;
-    const given = asText(query[field]);
+    const { allowed, read, refusesLists } = kind;
+    const given = refusesLists && Array.isArray(query[field]) ? query[field] : asText(query[field]);
     // An empty value counts as absent, like an empty form field.
     if (given === undefined || given === null || given === '') continue;
     const value = typeof given === 'string' ? read(given) : undefined;

@@ -171,3 +171,20 @@ test('with more types than groups, the others share one group, and are still sel
   assert.deepEqual([groups.length, other?.count, other?.type], [GROUPS_MAX + 1, 20, undefined]);
   assert.deepEqual([at(reply.json, 'discarded'), (await failuresOf(queue, `?type=${type}`)).count], [1, 0]);
 });
+
+test('a list of types is refused, instead of being read as its first item', SLOW, async () => {
+  const queue = await setup();
+  const type = ['a', 'b'];
+
+  const replies = [
+    await queue.post(RUN_URL, { type }),
+    await queue.post('/v1/jobs/mail/runs', { runs: [{ type }] }),
+    await queue.call('PUT', SCHEDULES_URL, { schedules: [{ key: 'digest', schedule: '@every 8s', type }] }),
+  ];
+
+  for (const { text } of replies) assert.match(text, /type.*is a list/);
+  assert.deepEqual(await typesOfRuns(queue), []);
+  // Released fields keep reading the first item.
+  const id = at((await queue.post(RUN_URL, { key: ['first', 'second'] })).json, 'run.id');
+  assert.equal(await queue.get(`/v1/runs/${id}`, 'key'), 'first');
+});
