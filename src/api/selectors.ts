@@ -39,6 +39,10 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'runs-now': RUNS,
   'runs-discard': RUNS,
   run: ['missing'],
+  // A run's type selects the workers that may take it.
+  'carillon job run': ['--type'],
+  'carillon queue enqueue': ['--type'],
+  'carillon queue schedule': ['--type'],
   pause: ['hold'],
   take: ['kind', 'maintenance'],
   'carillon job acknowledge': ['--until'],

@@ -80,7 +80,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   'queue create': '--limit --label --su',
   'job run': '--node',
   'run wait': '--batch',
-  'queue schedule': '--concurrency-key --header --type',
+  'queue schedule': '--concurrency-key --header',
   'notification add': '--header',
   exec: '--node',
   'job pause': '--until',
@@ -103,7 +103,7 @@ test('every command that writes refuses an empty selector before it sends a requ
     // Together with `--delay`, these flags describe a new run.
     const others = [
       ...(OTHERS[path]?.split(' ') ?? []),
-      ...(flags.includes('--delay') ? ['--key', '--concurrency-key', '--header', '--type'] : []),
+      ...(flags.includes('--delay') ? ['--key', '--concurrency-key', '--header'] : []),
     ];
     for (const name of [...optional, ...flags].filter((one) => names.has(one) && !others.includes(one))) {
       const { code, error } = await cli([...lineOf(path, command), ...(name.startsWith('--') ? [name] : []), '']);
