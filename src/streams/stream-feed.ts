@@ -5,6 +5,12 @@
 
 import { isUtf8 } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
+import type { ApiContext } from '../api/request.ts';
+import { messageOverrides } from '../api/runs/event-overrides.ts';
+import { changeField } from '../api/runs/prepare-run.ts';
+import { BATCH_BYTES_MAX } from '../api/runs/start-by-event.ts';
+import { discardUpload, isUploadLost } from '../api/runs/unused-uploads.ts';
+import { expectResult, submit } from '../api/submit.ts';
 import { pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { levelOf } from '../base/features.ts';
@@ -25,16 +31,9 @@ import {
   type StreamProgress,
 } from '../jobs/runs/stream-ledger.ts';
 import { contains } from '../jobs/runs/stream-ranges.ts';
-import { isNoRoom } from '../scheduler/state/events/stored-payloads.ts';
 import { COMMAND_ITEMS_MAX } from '../scheduler/state/model/command.ts';
 import type { StreamRun } from '../scheduler/state/model/intent.ts';
 import type { JobView } from '../scheduler/state/model/views.ts';
-import type { ApiContext } from '../api/request.ts';
-import { messageOverrides } from '../api/runs/event-overrides.ts';
-import { changeField } from '../api/runs/prepare-run.ts';
-import { BATCH_BYTES_MAX } from '../api/runs/start-by-event.ts';
-import { discardUpload } from '../api/runs/unused-uploads.ts';
-import { expectResult, submit } from '../api/submit.ts';
 
 export interface StreamMessage extends StreamPosition {
   readonly subject: string;
@@ -165,7 +164,10 @@ export class StreamFeed {
       countMax = Math.min(COMMAND_ITEMS_MAX, 4 * accepted + 1);
       const isLarge = (waiting[0]?.body.byteLength ?? 0) > RUN_OVERRIDES_BYTES_MAX;
       waitMs = accepted > 0 ? WAIT_MS_MIN : Math.min(isLarge ? LARGE_WAIT_MS_MAX : WAIT_MS_MAX, 2 * waitMs);
-      if (accepted < runs.length) await pauseOn(this.#context.clock, waitMs);
+      if (accepted === runs.length) continue;
+      if (await isUploadLost(this.#context, this.#view.job.name, runs[accepted]?.change))
+        this.#overrides.delete(waiting[0] as StreamMessage);
+      await pauseOn(this.#context.clock, waitMs);
     }
   }
 
@@ -231,7 +233,6 @@ export class StreamFeed {
     const intent = { type: 'run-jobs', name: job.name, runs: [], isLast: true, checkedIndex, events } as const;
     const result = await submit(this.#context, { by: { door: 'nats' } }, { ...intent, afterCursor: this.#cursor });
     const { runs } = expectResult(result, 'runs');
-    if (runs.some((run) => run.type === 'refused' && isNoRoom(run.message))) this.#overrides = new WeakMap();
     return runs.filter((run) => run.type === 'run' || run.removedRun !== undefined).length;
   }
 }

@@ -277,6 +277,7 @@ export class FakeBackend implements Backend {
       this.runFilter = filter;
       return this.listed && { ...this.listed, index: this.index };
     },
+    payloadParts: async () => undefined,
     mayHaveDropped: async () => false,
     jobOfExpired: async () => undefined,
     ofJob: async (job) =>
@@ -320,12 +321,8 @@ export class FakeBackend implements Backend {
     },
     missed: async (job, range) => {
       this.missedRange = range;
-      const noMissedTimes = {
-        stretches: [],
-        times: [],
-        others: { paused: 0, restored: 0, skipped: 0 },
-        lackingParents: [],
-      };
+      const others = { paused: 0, restored: 0, skipped: 0 };
+      const noMissedTimes = { stretches: [], times: [], others, lackingParents: [] };
       return this.stored.has(job) ? { ...(this.missedTimes.get(job) ?? noMissedTimes), index: this.index } : undefined;
     },
     starts: async ({ steps }) => ({ counts: Array.from({ length: steps }, (_, step) => step), index: this.index }),

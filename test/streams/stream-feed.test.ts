@@ -3,6 +3,7 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { nextPullSize } from '../../src/streams/nats-consumer.ts';
 import { StreamFeed } from '../../src/streams/stream-feed.ts';
 import { HeldAttempts } from '../api/held-attempts.ts';
+import { rewordRefusals } from '../api/reworded-refusals.ts';
 import { noise } from '../api/webhook-job.ts';
 import { test } from '../helpers/slow.ts';
 
@@ -19,6 +20,7 @@ for (const [expectation, waitMs] of [
     await cluster.start();
     const job = { name: 'mail', command: 'cat', targets: 1, nats_stream: 'MAIL', concurrency: 'forbid' };
     await fixture.call('POST', '/v1/jobs', job);
+    rewordRefusals(cluster.context.backend);
     const view = (await cluster.settled(cluster.context.backend.jobs.get('mail')))?.job ?? assert.fail();
     const payloads = ['first', noise(300_000)];
     const acknowledged: number[] = [];

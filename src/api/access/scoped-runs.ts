@@ -17,6 +17,7 @@ export function scopedRuns({ unscoped, own, job, requireOwner, scopedRead }: Sco
       return unscoped.runs.list({ ...filter, ...own });
     },
     ofJob: scopedRead(unscoped.runs.ofJob),
+    payloadParts: scopedRead(unscoped.runs.payloadParts),
     async jobOfExpired(run) {
       const name = await unscoped.runs.jobOfExpired(run);
       return name !== undefined && own.fits(await jobAt(unscoped, name)) ? name : undefined;

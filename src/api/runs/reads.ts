@@ -8,6 +8,7 @@ import { parseRunId } from '../../jobs/ids.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
+import { entryOf } from '../../scheduler/state/events/payload-store.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -99,6 +100,9 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     },
     /** For a run that was not found: the name of its job, if retention has probably removed the run. */
     jobOfExpired: async (run: string) => jobOfExpiredRun(reader, run),
+    /** How many parts of a payload or an upload the job has. Undefined if the job does not exist. */
+    payloadParts: (job: string, id: string) =>
+      ofJob(job, ({ uid }) => ({ count: entryOf(reader, uid, id)?.parts ?? 0 })),
     mayHaveDropped: async (uid: string, sinceMs: number | null) => mayHaveDroppedRuns(reader, uid, sinceMs),
   };
 }

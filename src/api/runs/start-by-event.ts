@@ -1,14 +1,12 @@
 /** Starts runs from webhooks and NATS messages. Each event starts one run, with its body as the payload. */
 
 import { definedFields } from '../../base/defined-fields.ts';
-import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
 import { removedRunOf } from '../../jobs/runs/removed-run.ts';
-import { isNoRoom } from '../../scheduler/state/events/stored-payloads.ts';
 import type { EventHeaders, EventRun, Intent, ListedOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
 import { RefusalError } from '../problem.ts';
@@ -18,7 +16,7 @@ import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
 import { changeField } from './prepare-run.ts';
 import { storeOneInOrder } from './store-payload.ts';
-import { discardUpload } from './unused-uploads.ts';
+import { discardUpload, isUploadLost } from './unused-uploads.ts';
 
 type Started =
   | Extract<ListedOutcome, { readonly type: 'run' }>
@@ -135,7 +133,11 @@ export async function startByEvents(
       if (outcome?.type === 'failed') throw outcome.error;
       return outcome as EventOutcome;
     } catch (error) {
-      if (isNoRoom(messageOf(error))) uploads.delete(event);
+      if (
+        error instanceof RefusalError &&
+        (await isUploadLost(context, job.name, uploads.get(event)?.overrides.change))
+      )
+        uploads.delete(event);
       return { type: 'failed', error };
     }
   };

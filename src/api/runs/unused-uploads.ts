@@ -25,6 +25,15 @@ export function discardUpload(context: ApiContext, name: string, change: RunOver
   if (stored?.upload !== undefined && stored.upload.staged > 0) void discard(context, name, stored.id);
 }
 
+/** Whether a refused run's payload must be uploaded again, because its upload has expired or found no room. */
+export async function isUploadLost({ backend }: ApiContext, name: string, change?: RunOverrides): Promise<boolean> {
+  const { id, upload } = change?.storedPayload ?? {};
+  if (id === undefined || upload === undefined || upload.staged === 0) return false;
+  // If the state cannot be read now, the next refusal leads here again.
+  const parts = await backend.runs.payloadParts(name, id).catch(() => undefined);
+  return parts !== undefined && parts.count < upload.staged;
+}
+
 /** No response waits for this. If it fails, the upload expires (`stored-payloads.ts`). */
 async function discard(context: ApiContext, name: string, id: string): Promise<void> {
   try {

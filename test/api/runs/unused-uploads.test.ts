@@ -6,6 +6,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 import { at } from '../http-transport.ts';
+import { rewordRefusals } from '../reworded-refusals.ts';
 import { noise, webhookFixture } from '../webhook-job.ts';
 
 const RUN_URL = '/v1/jobs/deploy/run';
@@ -134,4 +135,38 @@ test('the upload of a NATS message is freed when the message is dropped or is a 
 
   const { payloads, pinned } = cluster.state.get(keys.payloads(view.uid)) ?? assert.fail();
   assert.equal(payloads.length + (pinned?.count ?? 0), 1);
+});
+
+test('a buffered NATS message is uploaded again only if its upload is lost, however the refusal is worded', {
+  slow: true,
+}, async () => {
+  const { fixture } = new HeldAttempts();
+  const { cluster } = fixture;
+  await cluster.start();
+  await fixture.call('POST', '/v1/jobs', {
+    name: 'mail',
+    command: 'cat',
+    targets: 1,
+    nats_subjects: ['mail'],
+    max_backlog: 1,
+  });
+  await fixture.call('POST', '/v1/jobs/mail/run?wait=false', { delay: '1h' });
+  const { uid } = (await cluster.settled(cluster.context.backend.jobs.get('mail')))?.job ?? assert.fail();
+  const uploads = () => cluster.state.get(keys.payloads(uid))?.payloads.map(({ id }) => id) ?? [];
+  rewordRefusals(cluster.context.backend);
+  const fates: string[] = [];
+  const message = { body: Buffer.from(LARGE.payload), subject: 'mail', reply: '', by: { door: 'nats' } } as const;
+  const buffer = new MessageBuffer(cluster.context, () => {});
+  buffer.add('mail', { ...message, requestId: 'a', onSettled: (fate) => void fates.push(fate) });
+  await fixture.until(() => uploads().length === 1, 20_000);
+  const [id = ''] = uploads();
+
+  await fixture.runFor(5_000);
+  assert.deepEqual([uploads(), fates], [[id], []]);
+  const intent = { type: 'discard-upload', name: 'mail', id } as const;
+  await cluster.settled(cluster.context.backend.submit({ requestId: 'discard', bodyHash: '', intent }));
+  await fixture.call('POST', '/v1/queues/mail/purge');
+
+  await fixture.until(() => fates.length === 1, 20_000);
+  assert.deepEqual(fates, ['accepted']);
 });

@@ -193,8 +193,3 @@ function noRoomMessage(state: State, { uid, job: { name } }: JobRow): string {
   const hint = hasInterrupted ? ', or retry or discard the runs that a restore has interrupted' : '';
   return `the active runs of job '${name}' use all its room for large payloads (${QUOTA_TEXT}): try again when some have ended${hint}`;
 }
-
-/** After this refusal, the payload must be uploaded again. */
-export function isNoRoom(message: string): boolean {
-  return message.includes(' room for large payloads');
-}
