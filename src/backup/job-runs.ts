@@ -101,7 +101,8 @@ function lostRun(
   const isUncertain = fate !== undefined || isUpdated || mayBeRepaired || mayRetryRestored;
   // The backup has the checkpoint from before any later edit.
   const isResumed = latest.checkpoints && run.targets <= 1 && hasSameInput(run.change, latest.change);
-  const saved = definedFields({ checkpoint: isResumed ? checkpointOf(state, run, 0) : undefined });
+  const checkpoint = isResumed ? checkpointOf(state, run, 0) : undefined;
+  const saved = definedFields({ checkpoint: checkpoint?.data, checkpointMayHaveSecret: checkpoint?.mayHaveSecret });
   return { ...found, ...saved, ...(isUncertain && INTERRUPTED), ...(canSkip && !isRollback && { original: run.id }) };
 }
 

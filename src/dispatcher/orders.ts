@@ -103,7 +103,7 @@ function workerContext(state: State, job: Job, { run, row: { tries } }: Executio
 }
 
 function checkpointFor(state: State, run: RunRow, execution: string): string | undefined {
-  return run.checkpoints ? checkpointOf(state, run, parseExecutionId(execution)?.ordinal ?? 0) : undefined;
+  return run.checkpoints ? checkpointOf(state, run, parseExecutionId(execution)?.ordinal ?? 0)?.data : undefined;
 }
 
 /** Returns the run's payload if no input or secret has to be put into it. */

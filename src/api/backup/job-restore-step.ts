@@ -144,6 +144,7 @@ const RUN = shapeOf<RestoredRun>({
   afterBatch: optional(BATCH),
   reason: optional(word(['', ...MISS_REASONS, ...SKIP_REASONS])),
   checkpoint: optional(TEXT),
+  checkpointMayHaveSecret: optional(bool()),
   attempt: optional(ATTEMPT),
 });
 

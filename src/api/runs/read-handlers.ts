@@ -5,10 +5,9 @@ import { MASK } from '../../base/text/mask-sign.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
-import { mentionsSecrets } from '../../jobs/secrets/mentions.ts';
-import { overridesMentionSecrets } from '../../jobs/secrets/payload-references.ts';
+import type { Checkpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
+import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import { maySeeSecrets } from '../access/redact.ts';
 import { type JsonOut, RawJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
@@ -56,10 +55,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = decisiveAttempt(found.executions, ({ state }) => state);
   const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
-  const job =
-    (found.run.change ?? stored?.checkpoint) === undefined
-      ? undefined
-      : (await backend.jobs.toRun(found.run.job, false))?.job;
+  const job = found.run.change === undefined ? undefined : (await backend.jobs.toRun(found.run.job, false))?.job;
   return {
     status: 200,
     headers: indexHeader(found.index),
@@ -68,8 +64,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
       ...writeRunOptions(found.run),
       ...explanation,
       ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
-      checkpoint:
-        stored?.checkpoint === undefined ? undefined : shownCheckpoint(request, stored.checkpoint, job, found.run),
+      checkpoint: stored?.checkpoint && shownCheckpoint(request, stored.checkpoint),
       next_try_at,
       executions,
     },
@@ -77,9 +72,8 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
 }
 
 /** A handler that receives a secret may have put it into its checkpoint, which is stored as it was saved. */
-function shownCheckpoint({ rights }: ApiRequest, json: string, job: object | undefined, { change }: RunView): JsonOut {
-  const mayHaveSecret = mentionsSecrets(job) || (change !== undefined && overridesMentionSecrets(change));
-  return mayHaveSecret && !maySeeSecrets(rights) ? MASK : new RawJson(json);
+function shownCheckpoint({ rights }: ApiRequest, { data, mayHaveSecret }: Checkpoint): JsonOut {
+  return mayHaveSecret && !maySeeSecrets(rights) ? MASK : new RawJson(data);
 }
 
 async function listRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -9,6 +9,7 @@ import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { entryOf } from '../../scheduler/state/events/payload-store.ts';
+import type { Checkpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -28,8 +29,8 @@ import type { WaitingRuns } from './waiting-runs.ts';
 export interface FoundRun extends FinishedRun, Indexed {
   /** Between attempts, the earliest time of the retry. */
   readonly nextTryMs?: number | null;
-  /** JSON text. Absent for a run on several nodes, which may have one for each. */
-  readonly checkpoint?: string | undefined;
+  /** Absent for a run on several nodes, which may have one for each. */
+  readonly checkpoint?: Checkpoint | undefined;
 }
 
 interface RunSources {

@@ -105,14 +105,24 @@ test('the run shows its checkpoint, masked for viewers, and secret references in
   assert.equal((await take()).checkpoint, json);
 });
 
-test('a viewer does not see the checkpoint of a run whose input refers to a secret', SLOW, async () => {
-  const { saved, ok, call } = await checkpointFixture(LONG_BACKOFF);
-  const { run } = await saved('{"next":"https://example.org/bot-hunter2/2"}');
-  await ok('PUT', '/v1/queues/imports', { executor_config: { input: '"$' + '{secret:db}"' } });
+test('a viewer does not see a checkpoint that may hold a secret, after an edit or in a retry', SLOW, async () => {
+  const { enqueue, take, save, end, ok, call } = await checkpointFixture();
   const viewer = { authorization: `Bearer ${at(await ok('POST', '/v1/tokens/viewer', { role: 'viewer' }), 'token')}` };
+  const shown = async (run: unknown) =>
+    at((await call('GET', `/v1/runs/${run}`, undefined, viewer)).json, 'checkpoint');
+  const run = await enqueue();
+  const task = await take();
+  await ok('PUT', '/v1/queues/imports', { executor_config: { input: '"$' + '{secret:db}"' } });
+  await save(task, 1, '{"next":"https://example.org/bot-hunter2/2"}');
+  await end(task, { error: 'down' });
+  const before = await shown(run);
 
-  assert.equal(at((await call('GET', `/v1/runs/${run}`, undefined, viewer)).json, 'checkpoint'), '***');
-  assert.match((await call('GET', `/v1/runs/${run}`)).text, /hunter2/);
+  await ok('PUT', '/v1/queues/imports', { executor_config: { input: '"public"' } });
+  const retry = at(await ok('POST', `/v1/runs/${run}/retry`), 'id');
+
+  assert.notEqual(retry, run);
+  assert.deepEqual([before, await shown(run), await shown(retry)], ['***', '***', '***']);
+  assert.match((await call('GET', `/v1/runs/${retry}`)).text, /hunter2/);
 });
 
 test('only a token that may work on the job can save, and no save enters the audit log', SLOW, async () => {

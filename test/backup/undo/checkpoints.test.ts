@@ -48,6 +48,25 @@ test('an undone deletion returns the checkpoints of failed, retrying and running
   assert.deepEqual(await resumeAll(cluster, workerOf(cluster, 'b'), 3), PHASES.map(checkpointOf));
 });
 
+test('an undone deletion remembers which checkpoints may hold a secret', SLOW, async (t) => {
+  const { cluster, worker } = await startWithRuns(t, ['retrying']);
+  await cluster.enqueue({ payload: 'second' });
+  const task = await worker.take();
+  await cluster.call('PUT', 'queues/mail', { executor_config: { input: '"secret:db"' } });
+  await worker.save(task, 1, '"hidden"');
+  await cluster.call('PUT', 'queues/mail', { executor_config: { input: '"public"' } });
+  const deleted = await cluster.cli('job delete mail --yes');
+  await cluster.archived.cluster.runFor(5_000);
+
+  await cluster.cli(printed(deleted, 'restore'));
+
+  const rows = [...cluster.archived.cluster.replica.rows().values()].filter((row) => row.type === 'checkpoint');
+  assert.deepEqual(Object.fromEntries(rows.map(({ data, mayHaveSecret }) => [data, mayHaveSecret])), {
+    [checkpointOf('retrying')]: undefined,
+    '"hidden"': true,
+  });
+});
+
 for (const way of ['restore', 'run retry'])
   test(`after a purge, ${way} returns a retrying run with its checkpoint`, SLOW, async (t) => {
     const { cluster, worker } = await startWithRuns(t, ['retrying']);

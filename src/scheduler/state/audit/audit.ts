@@ -130,7 +130,7 @@ function count(state: State, change: AuditCounts): void {
 //
 //   version/<name>/<n>   first ─── next ◄── the replaced definition        job/<uid>   the current version
 
-const VERSIONS_MAX = 50;
+export const VERSIONS_MAX = 50;
 
 /** Returns the last entry that changed the job, ignoring puts that changed nothing. */
 export function lastChangeOf({ made, modifiedIndex, openedMs, by }: JobRow): ChangeStamp {

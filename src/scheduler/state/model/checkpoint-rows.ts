@@ -8,7 +8,12 @@ export interface CheckpointRow {
   /** The attempt that saved it, or 0 if the run took it over from an earlier run. */
   readonly attempt: number;
   readonly seq: number;
+  /** A handler that wrote it may have received a secret, so only operators see it. */
+  readonly mayHaveSecret?: true;
 }
+
+/** What a retry or a restored run takes over. */
+export type Checkpoint = Pick<CheckpointRow, 'data' | 'mayHaveSecret'>;
 
 export interface SaveCheckpoint extends Pick<CheckpointRow, 'data' | 'seq'> {
   readonly type: 'save-checkpoint';

@@ -67,8 +67,9 @@ export interface RestoredRun
   /** The end of its key's reservation. */
   readonly reservedMs?: number;
   readonly reason?: FireReason;
-  /** JSON text. From feature level 17. */
+  /** JSON text. From feature level 17, as is the next field. */
   readonly checkpoint?: string;
+  readonly checkpointMayHaveSecret?: boolean;
   /** The attempt that has a failure's error. */
   readonly attempt?: Pick<
     ExecutionRow,

@@ -2,6 +2,7 @@
 
 import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
+import type { Checkpoint } from './checkpoint-rows.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow } from './rows.ts';
 import { isBackoff, isFannedOut, numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
@@ -49,9 +50,10 @@ export function findAttempt(
   return run && row && { run, row };
 }
 
-/** Returns a target's checkpoint as JSON text. Reads no row for a run that has saved nothing. */
-export function checkpointOf(source: RowLookup, run: Run, ordinal: number): string | undefined {
+/** Returns a target's checkpoint. Reads no row for a run that has saved nothing. */
+export function checkpointOf(source: RowLookup, run: Run, ordinal: number): Checkpoint | undefined {
   const row = run.checkpoints ? source.get(keys.checkpoint(...partsOfRun(run.id), ordinal)) : undefined;
   // An inherited checkpoint belongs to none of several targets.
-  return row === undefined || row.data === 'null' || (row.attempt === 0 && run.targets > 1) ? undefined : row.data;
+  if (row === undefined || row.data === 'null' || (row.attempt === 0 && run.targets > 1)) return undefined;
+  return { data: row.data, ...(row.mayHaveSecret && { mayHaveSecret: true }) };
 }

@@ -5,13 +5,17 @@
 
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { type ExecutionIdParts, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { fullJob } from '../../../jobs/job.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
-import { type Applied, type ApplyContext, jobRow, refused } from '../core/apply-context.ts';
+import { overridesMentionSecrets } from '../../../jobs/secrets/payload-references.ts';
+import { lastChangeOf } from '../audit/audit.ts';
+import { type Applied, type ApplyContext, jobRow, levelFlags, refused } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import type { CheckpointRow, SaveCheckpoint } from '../model/checkpoint-rows.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
+import type { JobRow } from '../model/rows.ts';
 import { checkpointOf, findAttempt, findRun } from '../model/run-lookup.ts';
 import type { Run, RunRow } from '../model/run-row.ts';
 import { isOnWorker } from './redelivery.ts';
@@ -25,12 +29,32 @@ export function saveCheckpoint({ state }: ApplyContext, { execution, fence, seq,
   const found = findAttempt(state, execution);
   const isHeld = found?.row.state === 'assigned' && found.row.fence === fence && isOnWorker(state, found.row);
   // A deleted job's runs are removed gradually, so they may outlive it.
-  if (!isHeld || jobRow(state, partsOfRun(found.run.id)[0]) === undefined)
-    return refused('not-found', 'the attempt no longer holds its run');
+  const job = found && jobRow(state, partsOfRun(found.run.id)[0]);
+  if (!isHeld || job === undefined) return refused('not-found', 'the attempt no longer holds its run');
   const { ordinal, attempt } = parseExecutionId(execution) as ExecutionIdParts;
   const stored = state.get(keys.checkpoint(...partsOfRun(found.run.id), ordinal));
-  if (stored?.attempt !== attempt || stored.seq < seq) store(state, found.run, ordinal, { data, attempt, seq });
+  if (stored?.attempt === attempt && stored.seq >= seq) return SAVED;
+  const { change } = found.run;
+  // A handler can carry a secret over from the previous checkpoint.
+  const mayHaveSecret =
+    stored?.mayHaveSecret === true ||
+    (change !== undefined && overridesMentionSecrets(change)) ||
+    hasReadSecretsSince(state, job, fence);
+  store(state, found.run, ordinal, { data, attempt, seq, ...(mayHaveSecret && { mayHaveSecret }) });
   return SAVED;
+}
+
+/** Whether any version of the job since the log index has referred to a secret. One that is no longer kept may have. */
+function hasReadSecretsSince(state: State, row: JobRow, index: number): boolean {
+  if (levelFlags(row.job).readsSecrets) return true;
+  if (lastChangeOf(row).index <= index) return false;
+  const { first, next } = state.get(keys.versions(row.job.name)) ?? { first: 0, next: 0 };
+  for (let number = next - 1; number >= first; number -= 1) {
+    const version = state.get(keys.version(row.job.name, number));
+    if (version === undefined || levelFlags(fullJob(version.job)).readsSecrets) return true;
+    if (version.index <= index) return false;
+  }
+  return true;
 }
 
 function store(state: State, run: Run, ordinal: number, saved: Omit<CheckpointRow, 'type'>): void {
@@ -41,17 +65,18 @@ function store(state: State, run: Run, ordinal: number, saved: Omit<CheckpointRo
 
 /** Copies a run's checkpoint to its retry. The targets of a run on several nodes are not those of its retry. */
 export function inheritCheckpoint({ state, work }: ApplyContext, from: Run, retry: string): void {
-  const data = from.targets > 1 ? undefined : checkpointOf(state, from, 0);
-  const run = data === undefined ? undefined : findRun(state, retry);
-  if (data === undefined || run === undefined) return;
+  const checkpoint = from.targets > 1 ? undefined : checkpointOf(state, from, 0);
+  const run = checkpoint && findRun(state, retry);
+  if (checkpoint === undefined || run === undefined) return;
   work.retentionRows = (work.retentionRows ?? 0) + ROWS_PER_CHECKPOINT;
-  store(state, run, 0, { data, attempt: 0, seq: 0 });
+  store(state, run, 0, { ...checkpoint, attempt: 0, seq: 0 });
 }
 
 /** For a run from a backup, which the caller must store as it is returned. */
-export function withCheckpoint(state: State, run: Run, data: string | undefined): Run {
+export function withCheckpoint(state: State, run: Run, data: string | undefined, mayHaveSecret = false): Run {
   if (data === undefined || !hasFeature(state, 'checkpoints')) return run;
-  state.put(keys.checkpoint(...partsOfRun(run.id), 0), { type: 'checkpoint', data, attempt: 0, seq: 0 });
+  const checkpoint = { data, ...(mayHaveSecret && { mayHaveSecret }) };
+  state.put(keys.checkpoint(...partsOfRun(run.id), 0), { type: 'checkpoint', ...checkpoint, attempt: 0, seq: 0 });
   return { ...run, checkpoints: 1 };
 }
 

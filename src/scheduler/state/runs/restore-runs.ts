@@ -133,7 +133,8 @@ function deletionTime({ state, loggedMs }: ApplyContext, { job }: JobRow, backup
 
 function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, reachesDeletion: boolean): RunRow {
   const { state, loggedMs } = applying;
-  const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, checkpoint, ...request } = given;
+  const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, ...rest } = given;
+  const { checkpoint, checkpointMayHaveSecret, ...request } = rest;
   const { cause, change, key } = request;
   const order = nextRunOrder(applying, row.uid);
   const requested: Run = {
@@ -143,7 +144,7 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
     ...request,
     ...(change && { change: completePayload(applying, row.uid, change) }),
   };
-  const run = withCheckpoint(state, requested, checkpoint);
+  const run = withCheckpoint(state, requested, checkpoint, checkpointMayHaveSecret);
   holdPayload(state, run);
   if (phase !== 'waiting' && phase !== 'delayed')
     return keepFailure(applying, row, withAttempt(run, attempt), phase, reason);

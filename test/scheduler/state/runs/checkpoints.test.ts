@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { executeItem } from '../../../../src/dispatcher/orders.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
+import { VERSIONS_MAX } from '../../../../src/scheduler/state/audit/audit.ts';
 import { intentRules } from '../../../../src/scheduler/state/core/writes.ts';
 import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
@@ -110,3 +111,38 @@ test('a save needs no free disk space, so that running work can finish', () => {
 
   assert.equal(intentRules(save).needsSpace(save, machine.state), false);
 });
+
+const WITH_SECRET = { executor: 'worker', executorConfig: { input: '"secret:db"' }, targets: 1, retries: 1 };
+const WITHOUT_SECRET = { ...WITH_SECRET, executorConfig: {} };
+
+function mayHaveSecret(machine: Machine): readonly boolean[] {
+  return [...machine.rows().values()].flatMap((row) => (row.type === 'checkpoint' ? row.mayHaveSecret === true : []));
+}
+
+for (const [history, first, edits, expected] of [
+  ['has a secret', WITH_SECRET, 0, true],
+  ['had a secret when the attempt started', WITH_SECRET, 2, true],
+  ['was edited, and never had a secret', WITHOUT_SECRET, 2, false],
+  ['has lost the version with which the attempt started', WITHOUT_SECRET, VERSIONS_MAX + 1, true],
+] as const)
+  test(`a checkpoint ${expected ? 'may have a' : 'has no'} secret if its job ${history}`, () => {
+    const { machine, run, save } = assignedRun(first);
+    for (let edit = 0; edit < edits; edit += 1) machine.put({ ...WITHOUT_SECRET, owner: `owner ${edit}` });
+
+    save(`${run}-0-1`, '1');
+
+    assert.deepEqual(mayHaveSecret(machine), [expected]);
+  });
+
+for (const hasResumed of [true, false])
+  test(`after a job has lost its secret, a later attempt ${hasResumed ? 'may copy it from a checkpoint' : 'without a checkpoint cannot save it'}`, () => {
+    const { machine, run, assign, save } = assignedRun(WITH_SECRET);
+    if (hasResumed) save(`${run}-0-1`, '1');
+    machine.finish(`${run}-0-1`, 'failed');
+    machine.put(WITHOUT_SECRET);
+    assign(run, 0);
+
+    assert.equal(save(`${run}-0-2`, '2'), 'noted');
+
+    assert.deepEqual(mayHaveSecret(machine), [hasResumed]);
+  });
