@@ -220,9 +220,9 @@ function reportHtml(report: ReportText): readonly string[] {
   const element = (tag: string, text: string): readonly string[] =>
     text === '' ? [] : [`<${tag}>${escaped(text)}</${tag}>`];
   return [
-    ...report.changes.flatMap(({ title, detail, description, command, link, change }) => [
+    ...report.changes.flatMap(({ title, detail, notes, description, command, link, change }) => [
       ...element('h1', title),
-      ...element('p', detail),
+      ...[detail, ...notes].flatMap((text) => element('p', text)),
       ...descriptionHtml(description),
       ...element('pre', command),
       ...linkHtml(link),

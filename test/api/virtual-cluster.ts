@@ -43,7 +43,7 @@ export interface ClusterOptions {
   readonly firstRequestId?: number;
   readonly notifier?: Notifier;
   /** Replaces the simulated `shell` executor of each node. */
-  readonly executors?: Required<Pick<NodeEnvironment, 'executor' | 'executorKinds'>>;
+  readonly executors?: Partial<Pick<NodeEnvironment, 'executor' | 'executorKinds'>>;
 }
 
 const SERVER_ID = '1'.padStart(32, '0');

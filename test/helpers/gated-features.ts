@@ -145,6 +145,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'cluster-problems',
   'deletion-gaps',
   'error-lines',
+  'error-tallies',
   'event-headers',
   'exception-groups',
   'expired-retries',

@@ -6,7 +6,6 @@ import { at } from '../api/http-transport.ts';
 import { MINUTE_MS, Scene } from './scene.ts';
 
 const start = () => Scene.start({ receivers: { team: { on: 'incident' } } });
-const changes = (scene: Scene) => scene.reports().flatMap((report) => report.changes);
 
 async function after(scene: Scene, minutes: number) {
   await scene.pass(0.2);
@@ -26,7 +25,7 @@ test('each request for an approval is reported', async () => {
     await after(scene, 10);
   }
 
-  assert.equal(changes(scene).filter(({ change }) => change === 'opened').length, 3);
+  assert.equal(scene.changes().filter(({ change }) => change === 'opened').length, 3);
 });
 
 test('a second outage is reported, although one job has kept the first one open', async () => {
@@ -41,7 +40,7 @@ test('a second outage is reported, although one job has kept the first one open'
   await scene.pass(0.5);
 
   assert.deepEqual(
-    changes(scene).map(({ jobs }) => jobs),
+    scene.changes().map(({ jobs }) => jobs),
     [4, 1, 3],
   );
 });
@@ -55,7 +54,7 @@ test('a large incident has not recovered if a job beyond its first 50 names was 
   await scene.ok('POST /v1/jobs/job-50/disable');
   await after(scene, 6);
 
-  assert.equal(changes(scene).at(-1)?.caveat, 'some of the jobs are disabled');
+  assert.equal(scene.changes().at(-1)?.caveat, 'some of the jobs are disabled');
 });
 
 test('an acknowledgement silences stray failures, although runs succeed in between', async () => {
@@ -82,7 +81,7 @@ test('an infrequent job whose errors all differ does not open an incident with e
     await after(scene, 20);
   }
 
-  assert.equal(changes(scene).filter(({ change }) => change === 'opened').length, 2);
+  assert.equal(scene.changes().filter(({ change }) => change === 'opened').length, 2);
 });
 
 test('a lost agent does not explain the errors after its return', async () => {
@@ -120,7 +119,7 @@ test('a job that is deleted and created again has not recovered', async () => {
   await scene.job();
   await after(scene, 6);
 
-  assert.equal(changes(scene).at(-1)?.caveat, 'the job is still without a successful run');
+  assert.equal(scene.changes().at(-1)?.caveat, 'the job is still without a successful run');
 });
 
 test('a second try that fails with another error is reported', async () => {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { failureAlerts } from '../../src/monitoring/incidents/failure-alerts.ts';
+import { FrequentErrors } from '../../src/monitoring/incidents/frequent-errors.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { DAY_MS, MINUTE_MS } from '../../src/base/time-units.ts';
-import { planReports } from '../../src/messages/incidents/plan-reports.ts';
-import type { TrackedIncident } from '../../src/messages/incidents/track-incident.ts';
+import { type Plan, planReports } from '../../src/messages/incidents/plan-reports.ts';
 import { streakAfterFailure, streakAfterSuccess } from '../../src/scheduler/state/notifications/failure-streak.ts';
 import type { FailureStreak } from '../../src/scheduler/state/model/incident-rows.ts';
 import { pick, SEED } from '../helpers/seed.ts';
@@ -19,6 +19,8 @@ const STRAY: ErrorOf = (random) => chance(random, 0.01) && pick(random, ERRORS);
 
 const NOISES: readonly (readonly [title: string, intervalMs: number, errorOf: ErrorOf])[] = [
   ["1 % of a busy queue's runs fail with varied errors", 1_000, STRAY],
+  ["2 % of a very busy queue's runs fail with one error", 50, (random) => chance(random, 0.02) && 'timeout'],
+  ['15 % of the runs fail with one error', 1_000, (random) => chance(random, 0.15) && 'timeout'],
   ["1 % of a minutely job's runs fail with varied errors", MINUTE_MS, STRAY],
   ['every other run fails', MINUTE_MS, (_random, run) => run % 2 === 0 && 'flap'],
   ['half of the runs fail at random', MINUTE_MS, (random) => chance(random, 0.5) && 'flap'],
@@ -37,7 +39,8 @@ for (const [title, intervalMs, errorOf] of NOISES)
 
 function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf) {
   const messages: string[][] = [[], []];
-  let known = new Map<string, { tracked: TrackedIncident }>();
+  let plan: Pick<Plan, 'tracked' | 'members'> = { tracked: new Map(), members: new Map() };
+  const errors = new FrequentErrors();
   let streak: FailureStreak | undefined;
   for (let [nowMs, ended, inRow] = [0, 0, 0]; nowMs < 2 * DAY_MS; nowMs += ROUND_MS) {
     for (; ended * intervalMs <= nowMs; ended += 1) {
@@ -49,24 +52,36 @@ function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf)
             group: error,
             run: '',
             atMs: ended * intervalMs,
-            ended,
+            ended: ended + 1,
             inRow,
             isSilenced: false,
+            hasTallies: true,
           })
         : streak && streakAfterSuccess(streak);
     }
     if (streak === undefined) continue;
-    const facts = { nowMs, streak, isUnresolved: inRow > 0, isAcknowledged: false, isQueue: intervalMs < MINUTE_MS };
+    const frequent = errors.find(streak.tallies ?? [], ended, nowMs);
+    const facts = {
+      nowMs,
+      streak,
+      frequent,
+      isUnresolved: inRow > 0,
+      isAcknowledged: false,
+      isQueue: intervalMs < MINUTE_MS,
+    };
     const alerts = failureAlerts({ ...facts, nextMs: null, lostNode: undefined, workflow: undefined }).map((alert) => ({
       ...alert,
       key: alert.key ?? 'own',
       job: 'work',
       zone: 'UTC',
     }));
-    const plan = planReports({ nowMs, readers: 'people', alerts, known, caveatOf: () => undefined });
-    known = new Map([...plan.tracked].map(([key, tracked]) => [key, { tracked }]));
-    for (const { change, told } of plan.due) known.set(change.key, { tracked: told });
-    const text = plan.due.map(({ change }) => `${change.change} ${change.key}`).join(', ');
+    const { reports, ...next } = planReports({
+      ...{ nowMs, alerts, known: plan.tracked, members: plan.members, queued: [], readers: 'people' },
+      ...{ isVisible: () => true, isInMaintenance: () => false },
+      ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }) },
+    });
+    plan = next;
+    const text = reports.flatMap(({ changes }) => changes.map(({ change, key }) => `${change} ${key}`)).join(', ');
     if (text !== '') messages[Math.floor(nowMs / DAY_MS)]?.push(`${new Date(nowMs).toISOString()} ${text}`);
   }
   return messages;

@@ -106,14 +106,19 @@ test("a receiver's labels apply before grouping and counting", async () => {
   assert.equal(scene.open('shop')[0]?.count, 1);
 });
 
-test('a failure that is over before the next round is reported once', async () => {
-  const scene = await start();
+test('a failure that is over before the next round is told once, and still opens a page', async () => {
+  const scene = await start({ receivers: { ...TEAM, pager: { type: 'webhook', on: 'incident' } } });
 
   await failingJobs(scene, ['work'], 'no database');
   await scene.runWith(undefined);
   await scene.pass(12);
 
-  assert.deepEqual(told(scene), ['opened work', 'resolved work']);
+  assert.deepEqual([told(scene), told(scene, 'pager')], [['resolved work'], ['opened work', 'resolved work']]);
+  for (const receiver of ['team', 'pager'])
+    assert.match(
+      scene.texts(receiver)[0] ?? '',
+      /^work failed at 12:00 UTC, and has succeeded since: .*no database.*run show/s,
+    );
 });
 
 test('the times missed in an outage of the cluster are one incident, although the jobs catch up at once', async () => {
@@ -125,7 +130,8 @@ test('the times missed in an outage of the cluster are one incident, although th
   await scene.cluster.start();
   await scene.pass(7);
 
-  assert.deepEqual(told(scene), ['opened a,b', 'resolved a,b']);
+  assert.deepEqual(told(scene), ['resolved a,b']);
+  assert.match(scene.texts().join(), /^2 jobs had a problem at .*no leader.*backfill/s);
 });
 
 test('a new receiver is told what is already open', async () => {

@@ -19,6 +19,8 @@ import { createSender } from '../messages/create-sender.ts';
 
 export const MINUTE_MS = 60_000;
 export const FOREVER_MS = 1_000 * MINUTE_MS;
+export const TEAM_AND_PAGER = { team: { on: 'incident' }, pager: { type: 'webhook', on: 'incident' } };
+export const WITH_HTTP = { executors: { executorKinds: ['shell', 'http'] } };
 export const BOTH_RECEIVERS = { ops: {}, team: { on: 'incident' } };
 const STEP_MS = 5_000;
 
@@ -37,7 +39,7 @@ export class Scene {
   readonly unreachable = new Set<string>();
   /** Called every five seconds. */
   readonly activities = new Set<() => Promise<unknown>>();
-  readonly sent: { readonly to: string; readonly message: JobNotification }[] = [];
+  readonly sent: { readonly to: string; readonly message: JobNotification; readonly atMs: number }[] = [];
   readonly #sender = createSender({}).sender;
   readonly #settings = this.#sender.post;
   readonly #stored = new Map<string, StoredReceiver>();
@@ -69,7 +71,8 @@ export class Scene {
       onSubscriptions: (listener) => this.#sender.onSubscriptions(listener),
       send: async (message, only) => {
         const recipients = only ?? recipientsOf(this.#sender.post, message);
-        for (const to of recipients) if (!this.unreachable.has(to)) this.sent.push({ to, message });
+        for (const to of recipients)
+          if (!this.unreachable.has(to)) this.sent.push({ to, message, atMs: this.cluster.nowMs });
         this.#hasRefused ||= this.unreachable.size > 0;
         return recipients.filter((to) => this.unreachable.has(to)).map((receiver) => ({ receiver, error: 'is down' }));
       },
@@ -99,6 +102,11 @@ export class Scene {
 
   reports(receiver = 'team') {
     return this.sent.flatMap(({ to, message }) => (to === receiver && message.report) || []);
+  }
+
+  /** Every change that the receiver has got. */
+  changes(receiver = 'team') {
+    return this.reports(receiver).flatMap(({ changes }) => changes);
   }
 
   /** The receiver's messages as people read them. */
@@ -198,6 +206,12 @@ export class Scene {
     if (error !== undefined) this.errors.set(name, error);
     await this.ok(`POST /v1/jobs/${name}/run?wait=true`);
     this.errors.delete(name);
+  }
+
+  /** Creates the job, and lets it fail. */
+  async failingJob(name: string, error: string, fields: object = {}) {
+    await this.job(fields, name);
+    await this.runWith(error, name);
   }
 
   queue(fields: object = {}) {

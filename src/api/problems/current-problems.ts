@@ -3,7 +3,7 @@
  * in memory and attaches it to each survey, from which the other servers copy it.
  */
 import type { Clock } from '../../base/clock.ts';
-import { PROBLEM_KINDS, type ProblemName } from '../../messages/cluster-events.ts';
+import { PROBLEM_KINDS, type ProblemName, problemKey } from '../../messages/cluster-events.ts';
 
 export interface CurrentProblem extends ProblemName {
   readonly text: string;
@@ -19,6 +19,7 @@ export class CurrentProblems {
   readonly #clock: Clock;
   #problems: readonly CurrentProblem[] = [];
   #updatedMs = 0;
+  #ending: ReadonlySet<string> = new Set();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -26,6 +27,15 @@ export class CurrentProblems {
 
   list(): readonly CurrentProblem[] {
     return this.#clock.monotonic() - this.#updatedMs < VALID_MS ? this.#problems : [];
+  }
+
+  /** On the leader: whether a recorded problem was gone at the latest check. */
+  isEnding(problem: ProblemName): boolean {
+    return this.#ending.has(problemKey(problem));
+  }
+
+  setEnding(problems: readonly ProblemName[]): void {
+    this.#ending = new Set(problems.map(problemKey));
   }
 
   /** Ignores anything but a list, and the kinds that only a newer build knows. */

@@ -1,4 +1,5 @@
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
+import { variantKey } from '../../jobs/problems/variants.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { writeAcknowledgement } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
@@ -8,6 +9,7 @@ import { readFields, readMetadata } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, pageHeaders } from '../request.ts';
 import { ATTENTION_OPERATIONS } from './definitions.ts';
 import type { DescribedProblem, SharedCause } from './reads.ts';
+import { variantOfProblem } from './shared-causes.ts';
 
 export async function listAttention({ backend }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
   const { job, limit = 100 } = readFields(ATTENTION_OPERATIONS.attention.query, query);
@@ -29,6 +31,7 @@ export async function listAttention({ backend }: ApiContext, { query }: ApiReque
 function writeProblem(problem: DescribedProblem, causes: readonly SharedCause[]): JsonOut {
   const { kind, job, count, sinceMs, summary, cause, run = null, group, workflow, step, taken } = problem;
   const shared = taken === undefined ? sharedCauseOf(problem) : undefined;
+  const sharedKeys = shared === undefined ? [] : [shared, variantKey(shared, variantOfProblem(problem))];
   return {
     ...{ kind, job: job.name, displayname: job.displayName, zone: job.timing.zone },
     is_queue: job.queue?.isLasting === true,
@@ -37,7 +40,7 @@ function writeProblem(problem: DescribedProblem, causes: readonly SharedCause[])
     ...{ count, since: writeInstant(sinceMs), summary, cause, run, step },
     group: kind === 'failed-run' ? undefined : group,
     workflow: kind === 'failed-workflow' || kind === 'pending-approval' ? workflow : undefined,
-    shared_cause: causes.find(({ key }) => key === shared)?.key,
+    shared_cause: causes.find(({ key }) => sharedKeys.includes(key))?.key,
     taken: taken && writeAcknowledgement(taken),
   };
 }

@@ -1,7 +1,9 @@
 /** Groups the problems that one reader sees by their cause, including those beyond the page. */
 import type { Clock } from '../../base/clock.ts';
+import { groupBy } from '../../base/group-by.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { mayShareCause, sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
+import { areOneCause, isErrorKey, variantKey, variantOf } from '../../jobs/problems/variants.ts';
 import { NAMES_MAX } from '../../messages/incidents/report.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { DescribedProblem, SharedCause } from './reads.ts';
@@ -11,7 +13,13 @@ type Describe = (problems: readonly JobProblem[]) => Promise<readonly DescribedP
 
 interface KnownCause extends Pick<DescribedProblem, 'cause' | 'lostNode'> {
   readonly key: string | undefined;
+  readonly variant: string;
   readonly untilMs: number;
+}
+
+interface CausedProblem extends Pick<SharedCause, 'key' | 'kind' | 'cause' | 'sinceMs'> {
+  readonly variant: string;
+  readonly name: string;
 }
 
 const CAUSES_MAX = 50;
@@ -37,18 +45,18 @@ export class SharedCauses {
     this.#remember(page);
     for (let at = 0; at < open.length; at += BATCH)
       this.#remember(await this.#describe(open.slice(at, at + BATCH).filter((problem) => !this.#isKnown(problem))));
-    const groups = new Map<string, Pick<SharedCause, 'kind' | 'cause'> & { sinceMs: number; names: Set<string> }>();
-    for (const { job, kind, sinceMs } of open.sort(byUrgency)) {
-      const { key, cause = '' } = this.#known.get(job)?.[kind] ?? {};
-      if (key === undefined) continue;
-      const group = groups.get(key) ?? { kind, cause, sinceMs, names: new Set() };
-      group.sinceMs = Math.min(group.sinceMs, sinceMs);
-      group.names.add(job.name);
-      groups.set(key, group);
-    }
-    return [...groups]
-      .filter(([, { names }]) => names.size > 1)
-      .map(([key, { names, ...group }]) => ({ ...group, key, jobs: names.size, names: [...names].slice(0, NAMES_MAX) }))
+    const caused = open.sort(byUrgency).flatMap(({ job, kind, sinceMs }): readonly CausedProblem[] => {
+      const { key, cause = '', variant = '' } = this.#known.get(job)?.[kind] ?? {};
+      return key === undefined ? [] : [{ key, variant, kind, cause, sinceMs, name: job.name }];
+    });
+    return [...groupBy(caused, ({ key }) => key)]
+      .flatMap(([key, group]) => byVariant(key, group))
+      .flatMap(([key, group]): readonly SharedCause[] => {
+        const [first, names] = [group[0], [...new Set(group.map(({ name }) => name))]];
+        if (first === undefined || names.length < 2) return [];
+        const { kind, cause } = first;
+        return [{ key, kind, cause, sinceMs: startOf(group), jobs: names.length, names: names.slice(0, NAMES_MAX) }];
+      })
       .sort((left, right) => right.jobs - left.jobs)
       .slice(0, CAUSES_MAX);
   }
@@ -64,8 +72,24 @@ export class SharedCauses {
       const { job, kind, cause, lostNode } = problem;
       this.#known.set(job, {
         ...this.#known.get(job),
-        [kind]: { key: sharedCauseOf(problem), cause, lostNode, untilMs },
+        [kind]: { key: sharedCauseOf(problem), variant: variantOfProblem(problem), cause, lostNode, untilMs },
       });
     }
   }
+}
+
+export function variantOfProblem(problem: DescribedProblem): string {
+  return isErrorKey(sharedCauseOf(problem) ?? '') ? variantOf(problem.cause, problem.job.httpHost !== undefined) : '';
+}
+
+function byVariant(
+  key: string,
+  group: readonly CausedProblem[],
+): readonly (readonly [string, readonly CausedProblem[]])[] {
+  const variants = [...groupBy(group, ({ variant }) => variantKey(key, variant))];
+  return areOneCause(variants.map(([, problems]) => startOf(problems))) ? [[key, group]] : variants;
+}
+
+function startOf(problems: readonly CausedProblem[]): number {
+  return problems.reduce((ms, { sinceMs }) => Math.min(ms, sinceMs), Number.POSITIVE_INFINITY);
 }

@@ -34,7 +34,8 @@ export function sharedCauseOf({
   // Unrelated services return the same statuses.
   const group = id && job?.httpHost ? `${id} ${job.httpHost}` : id;
   if (lostNode !== undefined) return `agent-down ${lostNode}`;
-  if (OF_ERRORS.includes(kind))
-    return group === undefined || BARE_ERROR.test(cause) || redirectSuffix(cause) !== '' ? undefined : `error ${group}`;
-  return placement;
+  if (!OF_ERRORS.includes(kind)) return placement;
+  // A host that hangs is a shared cause too.
+  const isBare = (BARE_ERROR.test(cause) && !(job?.httpHost && cause === 'timed out')) || redirectSuffix(cause) !== '';
+  return group === undefined || isBare ? undefined : `error ${group}`;
 }

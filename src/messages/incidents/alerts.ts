@@ -1,4 +1,5 @@
 /** Groups the problems that one recipient may see by their cause. */
+import { groupBy } from '../../base/group-by.ts';
 import { type Incident, NAMES_MAX } from './report.ts';
 
 /** One problem of a job or of the cluster. */
@@ -14,6 +15,12 @@ export interface Alert extends Omit<Incident, 'jobs' | 'names'> {
   readonly state: 'active' | 'pending' | 'acknowledged' | 'stray' | 'past';
   /** For a past problem: when it last occurred. */
   readonly lastMs?: number;
+  /** For an error: the result of `variantOf`. */
+  readonly variant?: string;
+  /** The job keeps failing with this variant. */
+  readonly isSettled?: boolean;
+  /** The key under which 0.16 reported the problem, if that differs. */
+  readonly earlierKey?: string;
 }
 
 export const STRAY_FAILURES = 'stray-failures';
@@ -22,14 +29,14 @@ const SEVERAL_JOBS = 3;
 /** Keeps log entries small if names are long. */
 const NAME_CHARACTERS_MAX = 1_500;
 const TEXT_MAX = 600;
+const OTHER_CAUSES = { max: 4, characters: 240 };
+
+export function isReportable({ state }: Alert): boolean {
+  return state === 'active' || state === 'past';
+}
 
 export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, readonly Alert[]> {
-  const groups = new Map<string, Alert[]>();
-  for (const alert of withoutExplained(withSharedStrays(alerts))) {
-    const group = groups.get(alert.key);
-    if (group === undefined) groups.set(alert.key, [alert]);
-    else group.push(alert);
-  }
+  const groups = groupBy(withoutExplained(withSharedStrays(alerts)), ({ key }) => key);
   for (const [key, group] of groups) {
     // The acknowledgements of all its victims also cover the cluster's problem, such as a lost agent.
     const ofJobs = group.filter(({ job }) => job !== undefined);
@@ -38,12 +45,21 @@ export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, reado
   return groups;
 }
 
-/** The cluster's problem describes the incident, or else the oldest problem that goes on. Undefined without alerts. */
+/** The cluster's problem describes the incident, or else the oldest problem that continues. Undefined without alerts. */
 export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
   const rankOf = ({ job, state }: Alert): number => (job === undefined ? 0 : state === 'past' ? 2 : 1);
   const sorted = alerts.toSorted((left, right) => rankOf(left) - rankOf(right) || left.sinceMs - right.sinceMs);
   if (sorted[0] === undefined) return undefined;
-  const { job: _job, state: _state, lastMs: _lastMs, ...first } = sorted[0];
+  const {
+    job: _job,
+    state: _state,
+    lastMs: _lastMs,
+    variant: _variant,
+    isSettled: _isSettled,
+    earlierKey: _earlierKey,
+    host,
+    ...first
+  } = sorted[0];
   const names = new Set(sorted.flatMap(({ job }) => job ?? []));
   return {
     ...first,
@@ -53,9 +69,29 @@ export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
     jobs: names.size,
     names: firstNames(names),
     count: sorted.reduce((sum, { kind, count }) => sum + (kind === first.kind ? count : 0), 0),
+    ...(host !== undefined && sorted.every((alert) => alert.host === host) && { host }),
     ...(sorted.some(({ isUndercounted }) => isUndercounted) && { isUndercounted: true }),
     ...(sorted.some(({ isEscalated }) => isEscalated) && { isEscalated: true }),
   };
+}
+
+/** The newest errors that differ from the one that describes the incident, each with one of its jobs. */
+export function otherCausesOf(alerts: readonly Alert[], incident: Incident): readonly string[] {
+  const failures = alerts.filter(({ kind, variant }) => variant !== undefined || kind === STRAY_FAILURES);
+  const idOf = ({ variant, cause, host }: Alert): string => `${variant ?? cause} ${host}`;
+  const main = failures.find(({ cause, host }) => cause === incident.cause && host === incident.host);
+  const oldestFirst = failures.toSorted((left, right) => left.sinceMs - right.sinceMs);
+  const distinct = new Map(oldestFirst.map((alert) => [idOf(alert), alert]));
+  if (main !== undefined) distinct.delete(idOf(main));
+  return [...distinct.values()]
+    .slice(-OTHER_CAUSES.max)
+    .map((alert) => `${alert.job}: ${withHost(alert.cause, alert.host)}`.slice(0, OTHER_CAUSES.characters))
+    .reverse();
+}
+
+export function withHost(text: string, host: string | undefined): string {
+  if (host === undefined || text.includes(host)) return text;
+  return text === '' ? `calling ${host}` : `${text} (calling ${host})`;
 }
 
 export function firstNames(names: Iterable<string>): readonly string[] {

@@ -25,7 +25,7 @@ export function renderReport(message: JobNotification, report: IncidentReport, s
   const text = describeReport({ ...report, changes }, message.mayBeRepeated, sender);
   const [first] = text.changes;
   if (first === undefined) throw new Error('the incident report has no changes');
-  const { change, detail, command, link } = first;
+  const { change, detail, notes, command, link } = first;
   const others = text.changes.length - 1 + report.omitted.open + report.omitted.resolved;
   const title = `${first.title}${others === 0 ? '' : ` (and ${others} more)`}`;
   const job = {
@@ -40,7 +40,7 @@ export function renderReport(message: JobNotification, report: IncidentReport, s
     startedMs: change.sinceMs,
     finishedMs: change.change === 'resolved' ? (change.endedMs ?? report.atMs) : null,
     isSuccess: change.change === 'resolved',
-    output: [detail, command, namesLine(change, OUTPUT_NAMES_MAX)].filter(Boolean).join('\n'),
+    output: [detail, ...notes, command, namesLine(change, OUTPUT_NAMES_MAX)].filter(Boolean).join('\n'),
   };
   const variables = {
     ...variablesOf(source, sender),
@@ -66,6 +66,7 @@ export function incidentFields(report: ReportText, variables: Variables): object
   const first = report.changes[0];
   if (first === undefined) return {};
   const { change, kind, sinceMs, endedMs, summary, cause, jobs, names, count, advice, caveat, runType } = first.change;
+  const { host, isPast, otherCauses, recovered } = first.change;
   return {
     kind,
     incident: {
@@ -73,10 +74,14 @@ export function incidentFields(report: ReportText, variables: Variables): object
       since: writeInstant(sinceMs),
       ended_at: endedMs === undefined ? null : writeInstant(endedMs),
       ...{ summary, cause, jobs, names, count },
+      ...(host !== undefined && { host }),
+      ...(isPast && { is_past: true }),
+      ...(otherCauses && { other_causes: otherCauses }),
+      ...(recovered && { recovered: recovered.names }),
       ...(runType !== undefined && { run_type: runType }),
       command: first.command || null,
       advice: advice || null,
-      caveat: caveat ?? null,
+      caveat: (change === 'resolved' && caveat) || null,
     },
   };
 }

@@ -9,12 +9,22 @@ import { roundDuration } from '../../jobs/values/field-types.ts';
 import { explainMiss, remedyOfMiss } from '../missed-cause.ts';
 import { DUPLICATE_NOTE, oneLine, plainLines, truncate } from '../plain-text.ts';
 import { linkTo, type RenderContext } from '../template-variables.ts';
-import { DROPPED_FAILURES, type IncidentChange, type IncidentReport, NAMES_MAX, RESTORE } from './report.ts';
+import { withHost } from './alerts.ts';
+import {
+  DROPPED_FAILURES,
+  type Incident,
+  type IncidentChange,
+  type IncidentReport,
+  NAMES_MAX,
+  RESTORE,
+} from './report.ts';
 
 export interface ChangeText {
   readonly change: IncidentChange;
   readonly title: string;
   readonly detail: string;
+  /** Further lines: the jobs that have joined or recovered, and other errors. */
+  readonly notes: readonly string[];
   readonly link: string;
   /** Empty once the incident has ended. */
   readonly command: string;
@@ -31,47 +41,55 @@ export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
 const LINE_CHARACTERS_MAX = 400;
 const RESTORE_DETAIL =
   'Open incidents are reported again, unless they are acknowledged. Other incidents that opened after the restored state was saved get no further message: check their jobs, and close them yourself.';
-const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ' } as const;
+const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ', resolved: '' } as const;
 
 export function describeReport(report: IncidentReport, mayBeRepeated: boolean, sender: RenderContext): ReportText {
   const { atMs, omitted, open } = report;
   const line = (text: string): string => truncate(oneLine(text), LINE_CHARACTERS_MAX);
-  const changes = report.changes.map((change): ChangeText => {
+  const changes = report.changes.map((stored): ChangeText => {
+    const change = explained(stored);
     const since = formatSince(change, atMs, sender);
-    const link = linkOf(change, sender.publicUrl);
-    if (change.kind === RESTORE) {
-      const title = line(`Cluster ${sender.cluster} was restored at ${since}`);
-      return { change, link, title, detail: RESTORE_DETAIL, command: '', description: '' };
-    }
-    if (change.change === 'resolved') {
-      const detail = endDetail(change, since, atMs);
-      return {
-        change,
-        link,
-        detail,
-        title: line(endTitle(explained(change), sender.cluster)),
-        command: '',
-        description: '',
-      };
-    }
-    const title = line(`${PREFIXES[change.change]}${openTitle(explained(change), since, sender.cluster)}`);
+    const parts = { change: stored, link: linkOf(change, sender.publicUrl), notes: notesOf(change).map(line) };
+    const ended = { ...parts, command: '', description: '' };
+    if (change.kind === RESTORE)
+      return { ...ended, title: line(`Cluster ${sender.cluster} was restored at ${since}`), detail: RESTORE_DETAIL };
+    const isPast = change.isPast === true && change.jobs > 0;
+    if (change.change === 'resolved' && !isPast)
+      return { ...ended, title: line(endTitle(change, sender.cluster)), detail: endDetail(change, since, atMs) };
+    const title = isPast ? pastTitle(change, since) : openTitle(change, since, sender.cluster);
+    // The remedy of any other problem would be outdated.
+    const leavesWork = isFailing(change) || change.kind === 'missed' || change.kind === 'unretried-failures';
+    const prefixed = line(`${PREFIXES[change.change]}${title}`);
+    if (isPast && !leavesWork) return { ...ended, title: prefixed, detail: '' };
     const description = plainLines(change.description ?? '');
-    return { change, link, title, description, detail: line(detailOf(change)), command: commandOf(change) };
+    return { ...parts, title: prefixed, description, detail: line(detailOf(stored)), command: commandOf(change) };
   });
   return { changes, omitted, open, mayBeRepeated, cluster: oneLine(sender.cluster) };
 }
 
 export function plainReport(text: ReportText): string {
-  const paragraphs = text.changes.map(({ title, detail, description, link, command, change }) =>
-    [title, detail, description, link, command, namesLine(change)].filter(Boolean).join('\n'),
+  const paragraphs = text.changes.map(({ title, detail, notes, description, link, command, change }) =>
+    [title, detail, ...notes, description, link, command, namesLine(change)].filter(Boolean).join('\n'),
   );
   return `${[...paragraphs, footerOf(text)].join('\n\n')}\n`;
 }
 
 /** Empty for a single job, whose name is in the title. */
-export function namesLine({ jobs, names }: IncidentChange, namesMax: number = NAMES_MAX): string {
+export function namesLine(change: IncidentChange, namesMax: number = NAMES_MAX): string {
+  return change.jobs < 2 ? '' : listOf(change, namesMax);
+}
+
+function notesOf({ jobs, joined, recovered, otherCauses = [] }: IncidentChange): readonly string[] {
+  return [
+    ...(joined === undefined || jobs === 1 ? [] : [`New: ${listOf(joined, NAMES_MAX)}`]),
+    ...(recovered === undefined ? [] : [`Affected earlier, but no longer: ${listOf(recovered, NAMES_MAX)}`]),
+    ...otherCauses.map((cause) => `For example, ${cause}`),
+  ];
+}
+
+function listOf({ jobs, names }: Pick<Incident, 'jobs' | 'names'>, namesMax: number): string {
   const shown = names.slice(0, namesMax).map(oneLine);
-  if (jobs < 2 || shown.length === 0) return '';
+  if (shown.length === 0) return '';
   return `${shown.join(', ')}${jobs > shown.length ? `, … and ${formatCount(jobs - shown.length)} more` : ''}`;
 }
 
@@ -90,14 +108,14 @@ export function footerOf(text: ReportText, shown: number = text.changes.length):
     .join(' · ');
 }
 
-/** Stored causes group failures, so they have codes and omit the node. */
+/** Stored causes group failures, so they have codes, and omit the node and the host. */
 function explained(change: IncidentChange): IncidentChange {
-  const { key, kind, cause } = change;
+  const { key, kind, cause, host } = change;
   const node = /^agent-down (.+)/.exec(key)?.[1];
   if (node !== undefined && cause === 'its node died') return { ...change, cause: `its node ${node} died` };
   const words = cause.startsWith('missed: ') ? explainMiss(cause) : cause;
-  const lacksNode = node !== undefined && kind === 'unretried-failures';
-  return { ...change, cause: lacksNode ? `${describeLostAgent(node)}; ${words}` : words };
+  if (node === undefined) return { ...change, cause: withHost(words, host) };
+  return { ...change, cause: kind === 'unretried-failures' ? `${describeLostAgent(node)}; ${words}` : words };
 }
 
 function endDetail({ jobs, sinceMs, endedMs, leftovers }: IncidentChange, since: string, atMs: number): string {
@@ -128,6 +146,15 @@ function openTitle(change: IncidentChange, since: string, cluster: string): stri
   return `${subject} ${verb} since ${since}${change.cause === '' ? '' : `: ${change.cause}`}`;
 }
 
+function pastTitle(change: IncidentChange, since: string): string {
+  const { jobs, caveat, kind } = change;
+  if (!isFailing(change))
+    return `${jobsOf(change)} had a problem at ${since}${caveat === undefined ? '' : `, and ${caveat}`} (was: ${problemOf(change)})`;
+  const outcome = caveat ?? `${jobs === 1 ? 'has' : 'have'} succeeded since`;
+  const verb = kind === 'stray-failures' ? 'failed now and then from' : 'failed at';
+  return `${jobsOf(change)} ${verb} ${since}, and ${outcome}: ${problemOf(change)}`;
+}
+
 /** The caveat comes first, so that a truncated title cannot pass for a recovery. */
 function endTitle(change: IncidentChange, cluster: string): string {
   const { jobs, caveat, cause } = change;
@@ -146,13 +173,14 @@ function problemOf(change: IncidentChange): string {
 }
 
 function detailOf(change: IncidentChange): string {
-  const { kind, jobs, count, cause, advice, isEscalated, isUndercounted, runType } = change;
+  const { kind, jobs, count, cause, advice, isEscalated, isUndercounted, isPast, percent, runType } = change;
   if (kind === DROPPED_FAILURES)
     return `${formatCount(count)} dropped so far (${lifetimeOf(jobs)}). Dropped runs cannot be retried. ${advice}`;
   if (kind === 'unretried-failures' && cause.startsWith('missed: ')) return remedyOfMiss(cause);
   if (!isFailing(change)) return advice || definitionOf(kind).remedy;
   const type = runType === undefined ? '' : ` (${count > 1 ? 'such as ' : ''}type ${runType})`;
-  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${type}${isEscalated ? '; most runs now fail' : ''}`;
+  const share = percent === undefined ? '; most runs now fail' : `; ${percent}% of recent runs fail with this error`;
+  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${type}${isEscalated && !isPast ? share : ''}`;
 }
 
 function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange): string {
@@ -164,18 +192,22 @@ function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange):
   });
 }
 
-function linkOf({ jobs, names: [job], run = '', workflow, change }: IncidentChange, publicUrl: string): string {
+function linkOf({ jobs, names: [job], run = '', workflow, change, isPast }: IncidentChange, publicUrl: string): string {
   if (jobs !== 1 || job === undefined) return `${publicUrl}/ui`;
-  if (change === 'resolved') return linkTo(publicUrl, job, '');
+  if (change === 'resolved' && !isPast) return linkTo(publicUrl, job, '');
   return workflow === undefined
     ? linkTo(publicUrl, job, run)
     : `${publicUrl}/ui/workflows/${encodeURIComponent(workflow)}`;
 }
 
 /** Omits the date if it is that of the report. */
-function formatSince({ sinceMs, zone }: IncidentChange, atMs: number, { zones }: RenderContext): string {
+function formatSince(
+  { sinceMs, firstMs = sinceMs, zone }: IncidentChange,
+  atMs: number,
+  { zones }: RenderContext,
+): string {
   const table = zones.table(zone) ?? UTC;
-  const since = writeInstantIn(sinceMs, table);
+  const since = writeInstantIn(firstMs, table);
   const date = since.slice(0, 10);
   return `${writeInstantIn(atMs, table).startsWith(date) ? '' : `${date} `}${since.slice(11, 16)} ${table.zone}`;
 }

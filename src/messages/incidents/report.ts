@@ -37,8 +37,12 @@ export interface Incident {
   readonly runType?: string;
   /** The remedy of a cluster problem. */
   readonly advice?: string;
-  /** Jobs that failed only now and then now fail most of their runs. */
+  /** The host that all of its jobs call, if they are HTTP jobs. */
+  readonly host?: string;
+  /** Jobs that failed only now and then now fail most of their runs, or `percent` of them. */
   readonly isEscalated?: true;
+  /** The share of the first job's recent runs that failed with this error, if others succeeded. */
+  readonly percent?: number;
 }
 
 /** The failed runs of an ended incident's jobs. */
@@ -48,8 +52,19 @@ export interface Leftovers {
   readonly dropped: number;
 }
 
+/** While the incident is open, `jobs` and `names` are those that have the problem at the time of the report. */
 export interface IncidentChange extends Incident {
   readonly change: 'opened' | 'updated' | 'repeated' | 'resolved';
+  /** The problem of these jobs began and ended since the recipient's previous message. */
+  readonly isPast?: true;
+  /** When the problem of these jobs began, which may be later than the incident. */
+  readonly firstMs?: number;
+  /** Those of the jobs that have joined since the previous message. */
+  readonly joined?: Pick<Incident, 'jobs' | 'names'>;
+  /** Further jobs, which have joined and recovered since the previous message. */
+  readonly recovered?: Pick<Incident, 'jobs' | 'names'>;
+  /** Examples of the jobs' other errors. */
+  readonly otherCauses?: readonly string[];
   /** When it was first found to be gone. */
   readonly endedMs?: number;
   /** Why its end is no recovery, such as `the job is paused` or `2 of the jobs have another incident`. */

@@ -6,6 +6,7 @@ import { type ChangeText, footerOf, namesLine, type ReportText } from './report-
 /** After escaping. Together they leave room for the footer within Discord's 2,000 characters. */
 const CHARACTERS_MAX = { title: 600, detail: 400, link: 350, command: 250, footer: 300 };
 const DESCRIPTION_CHARACTERS_MAX = 600;
+const NOTE_CHARACTERS_MAX = 300;
 /** A message that has room for fewer names omits the descriptions. */
 const DESCRIBED_NAMES_MIN = 10;
 
@@ -40,6 +41,7 @@ function paragraph(text: ChangeText, namesMax: number): string {
   return [
     `*${escaped(text.title, CHARACTERS_MAX.title)}*`,
     parts.filter(Boolean).join(' · '),
+    ...(namesMax === 0 ? [] : text.notes.map((note) => escaped(note, NOTE_CHARACTERS_MAX))),
     namesMax < DESCRIBED_NAMES_MIN ? '' : slackDescription(text.description),
     escaped(namesLine(text.change, namesMax), Number.POSITIVE_INFINITY),
   ]

@@ -15,7 +15,7 @@ import type { DiskReader } from '../../api/state/disk-reader.ts';
 import type { JobEntry } from '../../api/state/job-entry.ts';
 import { JobAlerts, type Round } from './job-alerts.ts';
 
-interface RoutedJob {
+export interface RoutedJob {
   readonly rules: Rules;
   readonly status: StatusRow | undefined;
   readonly recipients: readonly string[];
@@ -30,7 +30,7 @@ export class AlertRouter {
   #jobs = new Map<string, JobAlerts>();
 
   async route(survey: Survey, rules: Rules, round: Round): Promise<ReadonlyMap<string, readonly Alert[]>> {
-    const byRecipient = new Map(clusterRecipients(rules, 'incident').map((to) => [to, clusterAlerts(round.reader)]));
+    const byRecipient = new Map(clusterRecipients(rules, 'incident').map((to) => [to, clusterAlerts(round)]));
     const jobs = new Map<string, JobAlerts>();
     let examined = 0;
     for (const [entry, problems] of troubledJobs(survey, round.nowMs)) {
@@ -67,7 +67,7 @@ function troubledJobs({ jobs, problems }: Survey, nowMs: number): ReadonlyMap<Jo
   return troubled;
 }
 
-function clusterAlerts(reader: DiskReader): Alert[] {
+function clusterAlerts({ reader, isEnding }: Round): Alert[] {
   return episodesOf(reader)
     .filter(({ endedMs }) => endedMs === null)
     .map(({ problem, advice = '' }) => ({
@@ -75,6 +75,6 @@ function clusterAlerts(reader: DiskReader): Alert[] {
       // A problem is recorded only once it has lasted for its hold time.
       sinceMs: problem.sinceMs - definitionOf(problem.kind).afterMs,
       ...{ cause: '', count: 0, zone: 'UTC' },
-      state: 'active',
+      state: isEnding(problem) ? 'pending' : 'active',
     }));
 }

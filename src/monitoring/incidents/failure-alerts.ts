@@ -3,10 +3,17 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { type Alert, STRAY_FAILURES } from '../../messages/incidents/alerts.ts';
-import { PERSISTENT, SELDOM_MS, straysOf, unlessOver } from '../../scheduler/state/notifications/failure-streak.ts';
+import {
+  PERSISTENT,
+  SELDOM_MS,
+  straysOf,
+  suggestsOutage,
+  unlessOver,
+} from '../../scheduler/state/notifications/failure-streak.ts';
 import type { FailureStreak, StrayFailures } from '../../scheduler/state/model/incident-rows.ts';
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import type { JobEntry } from '../../api/state/job-entry.ts';
+import type { FrequentError } from './frequent-errors.ts';
 
 /** Without a key, the cause is the job's own. */
 export type JobAlert = Omit<Alert, 'job' | 'zone' | 'key'> & { readonly key: string | undefined };
@@ -15,6 +22,7 @@ export interface FailureFacts {
   readonly nowMs: number;
   readonly job?: Pick<JobEntry, 'httpHost'>;
   readonly streak: FailureStreak;
+  readonly frequent: readonly FrequentError[];
   /** The latest run has failed, and has not been repaired or discarded. */
   readonly isUnresolved: boolean;
   readonly isAcknowledged: boolean;
@@ -27,6 +35,31 @@ export interface FailureFacts {
 }
 
 export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
+  const alerts = streakAlerts(facts);
+  const own = alerts.find(({ kind }) => kind === 'failed-run');
+  const { group } = facts.streak.cause ?? facts.streak.latest;
+  // While most runs fail, the streak describes its error better.
+  const isFailing = own?.state === 'active' || own?.state === 'acknowledged';
+  const frequent = facts.frequent.filter((error) => !isFailing || error.group !== group);
+  const isReplaced = frequent.some((error) => error.group === group);
+  return [
+    ...alerts.filter((alert) => alert !== own || !isReplaced),
+    ...frequent.map((error) => frequentAlert(error, facts)),
+  ];
+}
+
+function frequentAlert(error: FrequentError, { nowMs, job, streak, isAcknowledged }: FailureFacts): JobAlert {
+  const { error: cause, group: errorId, sinceMs, count, run, percent } = error;
+  const isSilenced = isAcknowledged || (error.isAcknowledged === true && nowMs < streak.acknowledgedUntilMs);
+  return {
+    key: sharedCauseOf({ kind: 'failed-run', cause, errorId, job }),
+    state: isSilenced ? 'acknowledged' : 'active',
+    ...{ kind: 'failed-run', sinceMs, count, cause, run, summary: `${pluralize(count, 'run')} failed` },
+    ...{ percent, isEscalated: true },
+  };
+}
+
+function streakAlerts(facts: FailureFacts): readonly JobAlert[] {
   const { nowMs, streak, isUnresolved, lostNode, workflow } = facts;
   const { sinceMs, lastMs, count, excess } = streak;
   const isStray = streak.gapMs !== null && !isPersistent(facts);
@@ -63,7 +96,7 @@ export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
 /** A failure is also persistent if no further run ends for a long time, or none is due. */
 function isPersistent({ streak, nowMs, isUnresolved, isQueue, nextMs }: FailureFacts): boolean {
   if (streak.isPersistent || !isUnresolved) return streak.isPersistent;
-  if (streak.excess >= PERSISTENT.excess) return nowMs - streak.sinceMs >= PERSISTENT.afterMs;
+  if (suggestsOutage(streak)) return nowMs - streak.sinceMs >= PERSISTENT.afterMs;
   return (nextMs ?? 0) - streak.lastMs >= SELDOM_MS || (!isQueue && nowMs - streak.lastMs >= SELDOM_MS);
 }
 

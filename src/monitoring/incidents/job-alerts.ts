@@ -7,11 +7,13 @@ import { placementCauseOf } from '../../jobs/problems/placement-cause.ts';
 import { remedyOfCause } from '../../jobs/problems/problems.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
+import type { ProblemName } from '../../messages/cluster-events.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
 import { isInMaintenance } from '../../scheduler/state/core/acknowledgements.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { SELDOM_MS } from '../../scheduler/state/notifications/failure-streak.ts';
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import { holdKeyOf, holdMsOf, isEarly } from '../problems/incident-notes.ts';
 import type { DescribedProblem } from '../../api/problems/reads.ts';
@@ -20,7 +22,10 @@ import type { JobProblem } from '../../api/problems/select.ts';
 import type { DiskReader } from '../../api/state/disk-reader.ts';
 import type { JobEntry } from '../../api/state/job-entry.ts';
 import { DropWatch } from './dropped-failures.ts';
+import { earlierKeyOf } from './earlier-keys.ts';
 import { failureAlerts, type JobAlert } from './failure-alerts.ts';
+import { type FrequentError, FrequentErrors } from './frequent-errors.ts';
+import { JobVariants } from './job-variants.ts';
 import { UncountedFailures } from './uncounted-failures.ts';
 
 export interface Round {
@@ -28,6 +33,10 @@ export interface Round {
   /** Cluster time. */
   readonly nowMs: number;
   readonly monotonicMs: number;
+  /** Incidents that 0.16 opened are still open. */
+  readonly hasEarlierIncidents: boolean;
+  /** Whether a recorded problem of the cluster is gone, although it has not stayed away for long enough to end. */
+  readonly isEnding: (problem: ProblemName) => boolean;
   readonly describe: (problem: JobProblem) => Promise<DescribedProblem | undefined>;
 }
 
@@ -60,6 +69,8 @@ export class JobAlerts {
   readonly #latest = new Map<Alert['kind'], Readonly<{ key: string; occurrence: unknown; seenMs: number }>>();
   readonly #drops = new DropWatch();
   readonly #uncounted = new UncountedFailures();
+  readonly #frequent = new FrequentErrors();
+  readonly #variants = new JobVariants();
 
   async find(job: TroubledJob, round: Round): Promise<readonly Alert[]> {
     const { entry, status, problems } = job;
@@ -67,19 +78,29 @@ export class JobAlerts {
     this.#foundMs = new Map(others.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? round.monotonicMs]));
     const isAcknowledged = problems.find(isOfFailures)?.taken !== undefined || isInMaintenance(status, round.nowMs);
     const drops = this.#drops.alerts(status, isAcknowledged, round.nowMs);
-    const found = [...failedRuns(job, round, this.#uncounted), ...drops, ...pastMisses(job, round)];
+    const frequent = this.#frequent.find(status.told?.streak?.tallies ?? [], status.finishedNext, round.nowMs);
+    const found = [...failedRuns(job, round, frequent, this.#uncounted), ...drops, ...pastMisses(job, round)];
     for (const problem of others) found.push(...(await this.#ofProblem(problem, round)));
     // The missed times of queue schedules stay listed for weeks, during which they must not hide other problems.
     const reported = found.filter(
       ({ kind, state }) => (state === 'active' || state === 'acknowledged') && (kind !== 'missed' || entry.isMissed),
     );
-    return found.map((alert) => ({
-      ...alert,
-      ...definedFields({ runType: alert.run && findRun(round.reader, alert.run)?.options?.type }),
-      cause: withRedirect(round.reader, alert.cause, alert.run),
-      ...{ job: entry.name, zone: entry.timing.zone, key: this.#keyOf(alert, entry, round) },
-      state: reported.some(({ kind }) => EXPLANATIONS[alert.kind]?.includes(kind)) ? 'pending' : alert.state,
-    }));
+    const alerts = found.map(
+      (alert): Alert => ({
+        ...alert,
+        ...definedFields({
+          host: entry.httpHost,
+          runType: alert.run && findRun(round.reader, alert.run)?.options?.type,
+        }),
+        cause: withRedirect(round.reader, alert.cause, alert.run),
+        ...{ job: entry.name, zone: entry.timing.zone, key: this.#keyOf(alert, entry, round) },
+        state: reported.some(({ kind }) => EXPLANATIONS[alert.kind]?.includes(kind)) ? 'pending' : alert.state,
+      }),
+    );
+    return this.#variants.mark(alerts, {
+      isDueSoon: isQueue(entry) || (entry.nextMs ?? Number.POSITIVE_INFINITY) - round.nowMs <= SELDOM_MS,
+      earlierKeyOf: (alert) => (round.hasEarlierIncidents ? earlierKeyOf(alert, entry, round.reader) : undefined),
+    });
   }
 
   async #ofProblem(problem: JobProblem, round: Round): Promise<readonly JobAlert[]> {
@@ -118,13 +139,14 @@ export class JobAlerts {
 
   /** A problem stays in its incident when it is over, and when the lost agent that caused it has returned. */
   #keyOf(
-    { key: shared, kind, sinceMs, state, run, workflow }: JobAlert,
+    { key: shared, kind, sinceMs, state, run, workflow, percent }: JobAlert,
     { name }: JobEntry,
     { monotonicMs }: Round,
   ): string {
     const latest = this.#latest.get(kind);
     const own = kind === 'pending-approval' ? `${kind} ${workflow}` : (SAME_INCIDENT[kind] ?? kind);
     const [key, occurrence] = [shared ?? `job ${name} ${own}`, kind === 'failed-run' ? run : sinceMs];
+    if (percent !== undefined) return key;
     if (state === 'past') return latest !== undefined && monotonicMs - latest.seenMs <= 2 * QUIET_MS ? latest.key : key;
     const kept = latest?.key.startsWith('agent-down ') && latest.occurrence === occurrence ? latest.key : key;
     if (state !== 'stray') this.#latest.set(kind, { key: kept, occurrence, seenMs: monotonicMs });
@@ -132,11 +154,20 @@ export class JobAlerts {
   }
 }
 
+function isQueue({ queue }: JobEntry): boolean {
+  return queue?.isDefined === true && !queue.isScheduled;
+}
+
 function isOfFailures({ kind }: JobProblem): boolean {
   return kind === 'failed-run' || kind === 'unretried-failures';
 }
 
-function failedRuns(job: TroubledJob, round: Round, uncounted: UncountedFailures): readonly JobAlert[] {
+function failedRuns(
+  job: TroubledJob,
+  round: Round,
+  frequent: readonly FrequentError[],
+  uncounted: UncountedFailures,
+): readonly JobAlert[] {
   const { entry, status, problems } = job;
   const { nowMs } = round;
   const problem = problems.find(isOfFailures);
@@ -145,15 +176,14 @@ function failedRuns(job: TroubledJob, round: Round, uncounted: UncountedFailures
   const isRecorded = streak !== undefined && streak.lastMs >= (status.lastFailure?.sinceMs ?? 0);
   const unrecorded = problem === undefined ? [] : unrecordedFailure(job, problem, isUnresolved && !isRecorded, round);
   if (streak === undefined) return unrecorded;
-  const isQueue = entry.queue?.isDefined === true && !entry.queue.isScheduled;
   const isPaused = entry.paused !== null && !hasPauseEnded(entry.paused, nowMs);
   return unrecorded.concat(
     failureAlerts({
-      ...{ nowMs, streak, job: entry, lostNode: problem?.lostNode, workflow: problem?.workflow },
+      ...{ nowMs, streak, frequent, job: entry, lostNode: problem?.lostNode, workflow: problem?.workflow },
       isUnresolved: isUnresolved && isRecorded,
       isAcknowledged: problem?.taken !== undefined || isInMaintenance(status, nowMs),
       nextMs: isPaused ? Number.POSITIVE_INFINITY : entry.nextMs,
-      isQueue,
+      isQueue: isQueue(entry),
     }).map((alert) => uncounted.mark(alert, entry.uid, status, round.reader)),
   );
 }

@@ -11,7 +11,7 @@ export class UncountedFailures {
   #checked: { readonly streakMs: number; readonly earlierMs: number | undefined } | undefined;
 
   mark(alert: JobAlert, uid: string, status: StatusRow, reader: DiskReader): JobAlert {
-    if (alert.kind !== 'failed-run') return alert;
+    if (alert.kind !== 'failed-run' || alert.percent !== undefined) return alert;
     if (this.#checked?.streakMs !== alert.sinceMs)
       this.#checked = { streakMs: alert.sinceMs, earlierMs: firstUncountedMs(alert, uid, status, reader) };
     const { earlierMs } = this.#checked;

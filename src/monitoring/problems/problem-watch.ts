@@ -76,7 +76,9 @@ export class ProblemWatch {
     const findings = findProblems(facts);
     const nowMs = clock.monotonic();
     const lasting: ProblemNote[] = [];
-    for (const { note, afterMs } of changesOf(findings, facts, episodesOf(reader))) {
+    const changes = [...changesOf(findings, facts, episodesOf(reader))];
+    current.setEnding(changes.map(({ note }) => note).filter(({ text }) => text === null));
+    for (const { note, afterMs } of changes) {
       const key = `${note.text === null} ${problemKey(note)}`;
       // Several servers report the same token.
       if (this.#foundMs.has(key)) continue;

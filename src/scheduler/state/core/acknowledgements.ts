@@ -85,7 +85,9 @@ export function acknowledgeJob(
 
 /** Streaks exist from feature level 16. */
 function coverStrays({ told }: StatusRow, acknowledgedUntilMs: number): Partial<StatusRow> {
-  return told?.streak === undefined ? {} : { told: { ...told, streak: { ...told.streak, acknowledgedUntilMs } } };
+  if (told?.streak === undefined) return {};
+  const tallies = told.streak.tallies?.map((tally) => ({ ...tally, isAcknowledged: true as const }));
+  return { told: { ...told, streak: { ...told.streak, acknowledgedUntilMs, ...(tallies && { tallies }) } } };
 }
 
 export function isInMaintenance({ taken }: Acknowledgements, nowMs: number): boolean {

@@ -61,6 +61,21 @@ export interface FailureStreak {
   readonly gapMs: number | null;
   /** The stray failures before this streak. */
   readonly strays: StrayFailures | null;
+  /** The error with which the previous streak ended. From level 17. */
+  readonly earlierGroup?: string;
+  /** Most recent first. They outlast the streak. From level 17. */
+  readonly tallies?: readonly ErrorTally[];
+}
+
+/** See `error-tallies.ts`. */
+export interface ErrorTally extends RunError {
+  readonly sinceMs: number;
+  readonly lastMs: number;
+  readonly count: number;
+  /** The number of the job's runs that had ended before `sinceMs`. */
+  readonly endedBefore: number;
+  /** The error was occurring when the job was last acknowledged. */
+  readonly isAcknowledged?: true;
 }
 
 export interface StrayFailures {

@@ -4,6 +4,7 @@
  */
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../base/time-units.ts';
 import type { FailureStreak, RunError, StrayFailures } from '../model/incident-rows.ts';
+import { talliesAfter } from './error-tallies.ts';
 
 export interface Failure extends RunError {
   readonly atMs: number;
@@ -12,6 +13,8 @@ export interface Failure extends RunError {
   /** Failures since the last success, including this one. */
   readonly inRow: number;
   readonly isSilenced: boolean;
+  /** From level 17. */
+  readonly hasTallies: boolean;
 }
 
 /** "Most runs fail": this many more failures than successes, for this long. */
@@ -27,18 +30,28 @@ const STRAY_ERRORS_MAX = 3;
 const STRAYS_LAST = { gaps: 100, minMs: MINUTE_MS, maxMs: DAY_MS - HOUR_MS };
 
 export function streakAfterFailure(before: FailureStreak | undefined, failure: Failure): FailureStreak {
-  const { atMs, ended, inRow, isSilenced, ...latest } = failure;
+  const { atMs, ended, inRow, isSilenced, hasTallies, ...latest } = failure;
   const isContinued = before !== undefined && before.excess > 0 && (inRow > 1 || atMs - before.lastMs < RECOVERED_MS);
   const streak = isContinued ? before : emptyStreak(before, failure);
   const excess = Math.min(EXCESS_MAX, Math.max(inRow, streak.excess + 1));
-  const hasLasted = excess >= PERSISTENT.excess && atMs - streak.sinceMs >= PERSISTENT.afterMs;
-  return {
+  const next = {
     ...streak,
     ...causeAfter(streak, latest, atMs),
     ...{ latest, ended, excess, isSilenced, lastMs: atMs },
     count: Math.max(inRow, streak.count + 1),
-    isPersistent: streak.isPersistent || hasLasted || excess === EXCESS_MAX,
+    ...(hasTallies && !isContinued && before !== undefined && { earlierGroup: before.latest.group }),
+    ...(hasTallies && { tallies: isSilenced ? [] : talliesAfter(before?.tallies ?? [], latest, atMs, ended) }),
   };
+  const hasLasted = suggestsOutage(next) && atMs - streak.sinceMs >= PERSISTENT.afterMs;
+  return { ...next, isPersistent: streak.isPersistent || hasLasted || excess === EXCESS_MAX };
+}
+
+/** Two failures in a row suffice if their error is known to differ from those of the job's stray failures. */
+export function suggestsOutage({ excess, sameInRow, latest, earlierGroup, strays }: FailureStreak): boolean {
+  const groups = strays?.errors.map(({ group }) => group) ?? [];
+  const isNew =
+    earlierGroup !== undefined && groups.length < STRAY_ERRORS_MAX && ![earlierGroup, ...groups].includes(latest.group);
+  return excess >= (isNew && sameInRow > 1 ? 2 : PERSISTENT.excess);
 }
 
 export function streakAfterSuccess(streak: FailureStreak): FailureStreak {
