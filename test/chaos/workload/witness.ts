@@ -24,8 +24,8 @@ interface Report extends Pick<Delivery, 'job' | 'run' | 'attempt' | 'fence'> {
 const RECEIVER_PATH = '/?receiver=';
 
 export class Witness {
-  /** The keys of the `receiverUrl`s that were requested. */
-  readonly notified = new Set<string>();
+  /** The bodies that were sent to each `receiverUrl`, by its key. */
+  readonly notified = new Map<string, string>();
   /** By tag. */
   readonly behaviours = new Map<string, Behaviour>();
   /** Replaced for each restored cluster. */
@@ -75,7 +75,8 @@ export class Witness {
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = Buffer.concat(await request.toArray()).toString();
     if (request.url?.startsWith(RECEIVER_PATH)) {
-      this.notified.add(request.url.slice(RECEIVER_PATH.length));
+      const key = request.url.slice(RECEIVER_PATH.length);
+      this.notified.set(key, `${this.notified.get(key) ?? ''}${body}\n`);
       return void response.end();
     }
     const isShell = request.url !== '/';
