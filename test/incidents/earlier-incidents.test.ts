@@ -43,10 +43,12 @@ test('jobs that 0.16 has grouped stay together, and a later variant is separate'
   for (let run = 0; run < 3; run += 1) await scene.runWith(refused('payroll'), 'payroll').then(() => scene.pass(2));
   await scene.failingJob('shop', refused('shop'), SUBSCRIBED);
   await scene.pass(1);
+  await scene.failingJob('report', refused('staging'), SUBSCRIBED);
+  await scene.pass(7);
 
   assert.deepEqual(
     scene.changes('ann@example.org').map(({ change, names }) => `${change} ${names}`),
-    ['opened shop'],
+    ['opened shop', 'updated report,staging,payroll'],
   );
 });
 

@@ -110,3 +110,19 @@ for (const [level, error, isReported] of [
 
     assert.equal(/work has been failing/.test(scene.texts().slice(earlier).join()), isReported, scene.transcript());
   });
+
+test('the errors of an outage are not called frequent after its repair', async () => {
+  const scene = await start();
+  await scene.queue({ command: 'true', retries: 0 });
+  scene.errors.set('work', 'no database');
+  scene.activities.add(() => scene.enqueue(3));
+  await scene.pass(2);
+
+  scene.errors.clear();
+  await scene.pass(6.2);
+
+  assert.deepEqual(
+    scene.changes().map(({ change }) => change),
+    ['opened', 'resolved'],
+  );
+});

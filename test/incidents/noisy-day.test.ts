@@ -20,7 +20,8 @@ const STRAY: ErrorOf = (random) => chance(random, 0.01) && pick(random, ERRORS);
 const NOISES: readonly (readonly [title: string, intervalMs: number, errorOf: ErrorOf])[] = [
   ["1 % of a busy queue's runs fail with varied errors", 1_000, STRAY],
   ["2 % of a very busy queue's runs fail with one error", 50, (random) => chance(random, 0.02) && 'timeout'],
-  ['15 % of the runs fail with one error', 1_000, (random) => chance(random, 0.15) && 'timeout'],
+  ['4 % of the runs fail with one error', 1_000, (random) => chance(random, 0.04) && 'timeout'],
+  ['a quarter of the runs fail with one error', 1_000, (random) => chance(random, 0.25) && 'timeout'],
   ["1 % of a minutely job's runs fail with varied errors", MINUTE_MS, STRAY],
   ['every other run fails', MINUTE_MS, (_random, run) => run % 2 === 0 && 'flap'],
   ['half of the runs fail at random', MINUTE_MS, (random) => chance(random, 0.5) && 'flap'],

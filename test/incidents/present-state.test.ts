@@ -134,3 +134,21 @@ for (const receiver of ['team', 'pager']) {
     assert.ok(atMs - message.atMs > 3 * MINUTE_MS);
   });
 }
+
+test('a page that a request without a response may have opened is closed, although its job is in maintenance', async () => {
+  const scene = await Scene.start({ receivers: TEAM_AND_PAGER });
+  scene.unreachable.add('pager');
+  await scene.failingJob('first', ERROR);
+  await scene.pass(0.5);
+
+  await scene.ok('POST /v1/jobs/first/take?maintenance=true&until=1h');
+  await scene.runWith(undefined, 'first');
+  await scene.pass(0.5);
+  scene.unreachable.clear();
+  await scene.pass(6);
+
+  assert.deepEqual(
+    scene.changes('pager').map(({ change }) => change),
+    ['resolved'],
+  );
+});

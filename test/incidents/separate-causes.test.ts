@@ -152,3 +152,20 @@ test('HTTP jobs that time out have one incident for each host, which names it', 
   assert.match(scene.texts().join(), /timed out \(calling shop\.test\)/);
   assert.match(scene.texts().join(), /timed out \(calling bank\.test:8443\)/);
 });
+
+test('many variants that are over before the message arrives are told once', async () => {
+  const scene = await start();
+  scene.unreachable.add('team');
+  for (const name of 'abcdefgh') await scene.failingJob(name, refused(`${name}-db`));
+  await scene.pass(0.5);
+  for (const name of 'abcdefgh') await scene.runWith(undefined, name);
+  await scene.pass(1);
+
+  scene.unreachable.clear();
+  await scene.pass(11);
+
+  assert.deepEqual(
+    scene.changes().map(({ change, jobs }) => `${change} ${jobs}`),
+    ['resolved 8'],
+  );
+});

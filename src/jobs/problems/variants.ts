@@ -20,15 +20,15 @@ const INCIDENTAL: readonly RegExp[] = [
   /\d{4}[-/]\d\d[-/]\d\d(?:[T _-]\d\d[:-]?\d\d(?:[:-]?\d\d(?:[.,]\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?/g,
   /(?<![\d.])\b(?:[A-Z]\d{4} )?\d\d:\d\d:\d\d(?:[.,]\d+)?\b|\d{8,}(?:[T_-]\d{4,6})?/g,
   // A random token, such as `cus_9s6XKzkNRiz8i3`.
-  /\b(?=\w*\d[a-zA-Z])(?=\w*[A-Z])(?=\w*[a-z])\w{12,}\b/g,
-  /(?:\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-])\w{6,}/g,
+  /\b(?=\w*[A-Z])(?=[a-z]{2,4}_[a-zA-Z]*\d|(?:[a-zA-Z_]*\d+[a-zA-Z]){3})\w{16,}\b/g,
+  /(?:(?:\/tmp\/)?\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-](?=\w*[A-Z\d]))\w{6,}/g,
   // The local end of a connection.
   /[\d.]+:\d+->/g,
 ];
 const QUOTED = /"[^"]*"|(?<!\w)'[^']*'(?!\w)/g;
 const WORD = /\bport \d+|[\w./@:-]+/g;
 /** A number by itself counts or measures something. */
-const QUANTITY = /^[-.:/]*(?:\d+(?:\.\d+)?[a-z]{0,3}[-.:/]*){1,2}$/i;
+const QUANTITY = /^[-.:/]*\d+(?:\.\d+)?(?:(?:[a-z]{1,3}|[-:/])\d+(?:\.\d+)?)*[a-z]{0,3}[-.:/]*$/i;
 const URL_PATH = /(?<=:\/\/[^\s/"']{1,200})\/[^\s"']*/g;
 
 /** Identifies the names in an error; '' if it has none. The jobs that call one host differ in their paths, which are ignored. */

@@ -7,7 +7,7 @@ export const ERROR_WORDS = /error|exception|fatal|fail|panic|denied|refused|cann
 
 /** The usual words for the reason of a failure. */
 const REASON =
-  /\bno (?:such|space|route)\b|\bnot (?:found|permitted|allowed|supported|an?)\b|\b(?:does|is) ?n[o']t (?!recoverable)|n[o']t (?:find|locate|resolve|connect)\b|denied|refused|rejected|timed? ?out|unreachable|reset by peer|broken pipe|read-only|out of memory|too many|exceeded|expired|missing|invalid|unknown|undefined|unexpected|unrecogni[sz]ed|unauthori[sz]ed|forbidden|already|syntax error|(?:verification|authentication) failed|(?:error|status|HTTP):? [45]\d\d\b/i;
+  /\bno (?:such|space|route)\b|\bnot (?:found|permitted|allowed|supported|an?)\b|\b(?:does|is) ?n[o']t (?!recoverable)|n[o']t (?:find|locate|resolve|connect)\b|denied|refused|rejected|timed? ?out|unreachable|reset by peer|broken pipe|read-only|out of memory|too many|exceeded|(?:has|is|token) expired|missing|invalid|unknown|undefined|unexpected|unrecogni[sz]ed|unauthori[sz]ed|forbidden|already (?:exists|in use)|syntax error|(?:verification|authentication) failed|(?:error|status|HTTP):? [45]\d\d\b/i;
 const SYSTEM_ERROR = /\bE(?:CONN[A-Z]+|NO[A-Z]{3,}|ACCES|PERM|PIPE|AI_AGAIN|[A-Z]+UNREACH)\b/;
 const WARNING = /\b(?:warn|warning|notice|info|debug)\b/i;
 
@@ -43,7 +43,11 @@ export function explainingLine(lines: readonly string[], at: number): string {
   const isSpecific = (line: string, index: number): boolean => reportsError(line) && !isSummaryAt(index);
   const line = lines[at] ?? '';
   if (!isSummaryAt(at) && !isConsequence(line)) return line;
-  const end = isSummaryAt(at) ? lines.findLastIndex(isSpecific) : at;
+  // Progress reports use the words of reasons too, so a line without error words needs a subject or an error next to it.
+  const isCause = (other: string, index: number): boolean =>
+    isSpecific(other, index) &&
+    (other.includes(': ') || ERROR_WORDS.test(lines.slice(Math.max(0, index - 1), index + 2).join()));
+  const end = isSummaryAt(at) ? lines.findLastIndex(isCause) : at;
   const start = lines.findLastIndex((other, index) => index < end && !reportsError(other)) + 1;
   const block = lines.filter((other, index) => index >= start && index <= end && isSpecific(other, index));
   return block.find(hasReason) ?? (isSummaryAt(at) ? block[0] : undefined) ?? line;

@@ -26,10 +26,9 @@ export interface Alert extends Omit<Incident, 'jobs' | 'names'> {
 export const STRAY_FAILURES = 'stray-failures';
 
 const SEVERAL_JOBS = 3;
-/** Keeps log entries small if names are long. */
-const NAME_CHARACTERS_MAX = 1_500;
-const TEXT_MAX = 600;
-const OTHER_CAUSES = { max: 4, characters: 240 };
+/** These keep 50 changes and their rows within one log entry. */
+const BYTES_MAX = { names: 1_500, text: 640, otherCause: 400 };
+const OTHER_CAUSES_MAX = 4;
 
 export function isReportable({ state }: Alert): boolean {
   return state === 'active' || state === 'past';
@@ -63,8 +62,8 @@ export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
   const names = new Set(sorted.flatMap(({ job }) => job ?? []));
   return {
     ...first,
-    summary: first.summary.slice(0, TEXT_MAX),
-    cause: first.cause.slice(0, TEXT_MAX),
+    summary: firstBytes(first.summary, BYTES_MAX.text),
+    cause: firstBytes(first.cause, BYTES_MAX.text),
     sinceMs: sorted.reduce((ms, { sinceMs }) => Math.min(ms, sinceMs), first.sinceMs),
     jobs: names.size,
     names: firstNames(names),
@@ -84,8 +83,8 @@ export function otherCausesOf(alerts: readonly Alert[], incident: Incident): rea
   const distinct = new Map(oldestFirst.map((alert) => [idOf(alert), alert]));
   if (main !== undefined) distinct.delete(idOf(main));
   return [...distinct.values()]
-    .slice(-OTHER_CAUSES.max)
-    .map((alert) => `${alert.job}: ${withHost(alert.cause, alert.host)}`.slice(0, OTHER_CAUSES.characters))
+    .slice(-OTHER_CAUSES_MAX)
+    .map((alert) => firstBytes(`${alert.job}: ${withHost(alert.cause, alert.host)}`, BYTES_MAX.otherCause))
     .reverse();
 }
 
@@ -94,14 +93,19 @@ export function withHost(text: string, host: string | undefined): string {
   return text === '' ? `calling ${host}` : `${text} (calling ${host})`;
 }
 
-export function firstNames(names: Iterable<string>): readonly string[] {
+export function firstNames(names: Iterable<string>, bytesMax: number = BYTES_MAX.names): readonly string[] {
   const first: string[] = [];
-  let characters = 0;
+  let bytes = 0;
   for (const name of names) {
-    characters += name.length;
-    if (characters > NAME_CHARACTERS_MAX || first.push(name) === NAMES_MAX) break;
+    bytes += Buffer.byteLength(name);
+    if (bytes > bytesMax || first.push(name) === NAMES_MAX) break;
   }
   return first;
+}
+
+function firstBytes(text: string, bytesMax: number): string {
+  if (Buffer.byteLength(text) <= bytesMax) return text;
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytesMax)).read);
 }
 
 function withSharedStrays(alerts: readonly Alert[]): readonly Alert[] {

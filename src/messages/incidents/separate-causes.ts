@@ -34,7 +34,12 @@ export function separateCauses(all: readonly Alert[], recipient: Recipient): Sep
     if (!isErrorKey(errorKey)) return group;
     const incidents = incidentsByError.get(errorKey) ?? [];
     const open = incidents.filter(({ isResolved }) => !isResolved);
-    const placed = place(group, open, recipient);
+    const ended = incidents.filter(({ isResolved }) => isResolved);
+    const placed = place(
+      group.filter((alert) => !isCovered(alert, ended, recipient)),
+      open,
+      recipient,
+    );
     const isOpen = (key: string): boolean => known.get(key)?.isResolved === false;
     const fresh = placed.filter(({ key, state }) => !isOpen(key) && state !== 'acknowledged' && state !== 'pending');
     const recent = incidents
@@ -73,10 +78,10 @@ function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recip
     const [exact, own = []] = [byVariant.get(variant), isSettled ? [] : byJob.get(job)];
     const key =
       chosen.get(job) ??
-      earlierIncidentOf(alert, recipient) ??
       own.find((key) => key === exact) ??
       own[0] ??
       exact ??
+      earlierIncidentOf(alert, recipient) ??
       combined ??
       variantKey(alert.key, variant);
     chosen.set(job, key);
@@ -84,8 +89,19 @@ function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recip
   });
 }
 
-/** An upgrade opens no page: an incident that 0.16 opened keeps the problems that it was reported for. */
-function earlierIncidentOf({ key, earlierKey = key, sinceMs }: Alert, { known }: Recipient): string | undefined {
-  const { openedMs, isResolved, toldMs, changedMs = 0 } = known.get(earlierKey) ?? { isResolved: true };
-  return !isResolved && openedMs === undefined && sinceMs <= Math.max(toldMs ?? 0, changedMs) ? earlierKey : undefined;
+/** An upgrade opens no page: an incident that 0.16 opened keeps its jobs, even those that it has not stored by name. */
+function earlierIncidentOf(alert: Alert, { known, members }: Recipient): string | undefined {
+  const { key, earlierKey = key, job = '', sinceMs } = alert;
+  const tracked = known.get(earlierKey);
+  if (tracked === undefined || tracked.isResolved || tracked.openedMs !== undefined) return undefined;
+  const [{ names, jobs }, own] = [tracked.incident, members.get(earlierKey)];
+  const wasListed = names.includes(job) || (jobs > names.length && sinceMs <= (tracked.toldMs ?? tracked.changedMs));
+  return (own === undefined ? wasListed : own.get(job)?.isQuiet === false) ? earlierKey : undefined;
+}
+
+/** A past problem is still reported for a while after the end of the incident that has covered it. */
+function isCovered({ job = '', lastMs }: Alert, ended: readonly TrackedIncident[], { members }: Recipient): boolean {
+  const hadJob = ({ incident: { key, names } }: TrackedIncident): boolean =>
+    members.get(key)?.has(job) ?? names.includes(job);
+  return lastMs !== undefined && ended.some((one) => lastMs <= (one.goneMs ?? 0) && hadJob(one));
 }

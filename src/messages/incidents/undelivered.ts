@@ -12,7 +12,7 @@ export function asUnsent(
   readers: Audience,
 ): TrackedIncident {
   const { change, isPast, caveat: _caveat, leftovers: _leftovers, endedMs = queued.sinceMs, ...incident } = queued;
-  const tracked = stored ?? unsentEnd(incident, endedMs, endedMs);
+  const tracked = stored ?? { ...unsentEnd(incident, endedMs, endedMs), destination: 'unknown' };
   const wasFirst = change === 'opened' || (change === 'resolved' && isPast === true);
   // A request without a response may have opened a page, which must be closed.
   const toldMs = wasFirst && readers === 'people' ? null : tracked.toldMs;

@@ -23,7 +23,7 @@ export interface Written {
 }
 
 /** For the jobs that a change singles out. */
-const SINGLED_OUT_MAX = 10;
+const SINGLED_OUT_MAX = { names: 10, bytes: 512 };
 
 export function writeChange(due: DueIncident, writing: Writing): Written {
   const { tracked, news } = due;
@@ -92,12 +92,14 @@ function writeEnd({ tracked, members }: DueIncident, writing: Writing): Incident
   const { incident: known, toldMs, goneMs, destination, isMerged } = tracked;
   const ended = { change: 'resolved', endedMs: goneMs ?? writing.nowMs } as const;
   if (known.kind === RESTORE) return { ...known, ...ended };
-  const hasHeard = toldMs !== null && (destination === undefined || destination === writing.destination);
+  const isSameReader = destination === undefined || destination === writing.destination;
+  const hasHeard = toldMs !== null && (isSameReader || [...members.keys()].every(writing.isVisible));
   const jobs = [...members].filter(([job, { state }]) => state !== 'left' && (hasHeard || writing.isVisible(job)));
-  if (known.jobs > 0 && jobs.length === 0) return undefined;
+  // A page is closed even if its jobs have been silenced.
+  const names = jobs.length === 0 && hasHeard && isSameReader ? known.names : jobs.map(([job]) => job);
+  if (known.jobs > 0 && names.length === 0) return undefined;
   const alerts = jobs.flatMap(([, { alert }]) => (alert?.kind === known.kind ? alert : []));
   const latest = incidentOf(alerts) ?? known;
-  const names = jobs.map(([job]) => job);
   const whole = {
     ...{ ...latest, names, sinceMs: Math.min(known.sinceMs, latest.sinceMs) },
     count: Math.max(latest.count, hasHeard ? known.count : 0),
@@ -142,5 +144,5 @@ function withNames(incident: Incident, names: readonly string[]): Incident {
 }
 
 function singledOut(names: readonly string[]): Pick<Incident, 'jobs' | 'names'> {
-  return { jobs: names.length, names: names.slice(0, SINGLED_OUT_MAX) };
+  return { jobs: names.length, names: firstNames(names.slice(0, SINGLED_OUT_MAX.names), SINGLED_OUT_MAX.bytes) };
 }

@@ -38,9 +38,9 @@ export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
   const alerts = streakAlerts(facts);
   const own = alerts.find(({ kind }) => kind === 'failed-run');
   const { group } = facts.streak.cause ?? facts.streak.latest;
-  // While most runs fail, the streak describes its error better.
-  const isFailing = own?.state === 'active' || own?.state === 'acknowledged';
-  const frequent = facts.frequent.filter((error) => !isFailing || error.group !== group);
+  // If most runs fail or have failed, the streak describes its error better.
+  const isOutage = facts.streak.isPersistent || own?.state === 'active' || own?.state === 'acknowledged';
+  const frequent = facts.frequent.filter((error) => !isOutage || error.group !== group);
   const isReplaced = frequent.some((error) => error.group === group);
   return [
     ...alerts.filter((alert) => alert !== own || !isReplaced),

@@ -1,4 +1,5 @@
 /** Finds the errors with which a large share of one job's runs fail, although most runs succeed. */
+import { MINUTE_MS } from '../../base/time-units.ts';
 import type { ErrorTally } from '../../scheduler/state/model/incident-rows.ts';
 import { TALLY_MS } from '../../scheduler/state/notifications/error-tallies.ts';
 import { PERSISTENT } from '../../scheduler/state/notifications/failure-streak.ts';
@@ -13,8 +14,8 @@ interface Sample {
   readonly count: number;
 }
 
-/** Within `TALLY_MS`. The share keeps the stray failures of a very busy queue out. */
-const FREQUENT = { failures: 10, percent: 10 };
+/** Within `TALLY_MS`. The share keeps out the stray failures of a busy queue, and the higher number their chance clusters. */
+const FREQUENT = { percent: 15, failures: 10, failuresIfOld: 20, newForMs: 5 * MINUTE_MS };
 /** Rounds are seconds apart, so samples are kept for longer than the period that they must cover. */
 const SAMPLED_MS = TALLY_MS + 15_000;
 
@@ -27,7 +28,8 @@ export class FrequentErrors {
     const earlier = this.#samples;
     this.#samples = new Map();
     return tallies.flatMap((tally) => {
-      const { group, sinceMs, endedBefore, count } = tally;
+      const { group, sinceMs, lastMs, endedBefore, count } = tally;
+      const failures = nowMs - sinceMs <= FREQUENT.newForMs ? FREQUENT.failures : FREQUENT.failuresIfOld;
       const key = `${group} ${sinceMs}`;
       const all = earlier.get(key) ?? [{ atMs: sinceMs, ended: endedBefore, count: 0 }];
       const samples = all.filter(({ atMs }) => nowMs - atMs <= SAMPLED_MS);
@@ -36,10 +38,12 @@ export class FrequentErrors {
       const start = samples.find(
         (sample) =>
           nowMs - sample.atMs >= PERSISTENT.afterMs &&
-          count - sample.count >= FREQUENT.failures &&
+          count - sample.count >= failures &&
           percentSince(sample) >= FREQUENT.percent,
       );
-      return start === undefined ? [] : [{ ...tally, percent: Math.min(100, Math.round(percentSince(start))) }];
+      return start === undefined || nowMs - lastMs >= MINUTE_MS
+        ? []
+        : [{ ...tally, percent: Math.min(100, Math.round(percentSince(start))) }];
     });
   }
 }

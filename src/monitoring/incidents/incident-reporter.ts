@@ -84,11 +84,11 @@ export class IncidentReporter {
     });
     const queued = meta.messages?.due ? await readQueuedReports(reader) : undefined;
     const jobs = new RecipientJobs({ survey, rules, meta, reader, router: this.#router });
-    const earlier = this.#members;
-    this.#members = new Map();
-    for (const name of new Set([...alerts.keys(), ...stored.keys(), ...(queued?.keys() ?? [])])) {
+    const names = new Set([...alerts.keys(), ...stored.keys(), ...(queued?.keys() ?? [])]);
+    for (const name of this.#members.keys()) if (!names.has(name)) this.#members.delete(name);
+    for (const name of names) {
       await pause();
-      const [rows = new Map<string, IncidentRow>(), members = new Map()] = [stored.get(name), earlier.get(name)];
+      const [rows = new Map<string, IncidentRow>(), members = new Map()] = [stored.get(name), this.#members.get(name)];
       const isRemoved =
         !alerts.has(name) && (name.includes('@') ? rules.ownersOn.length === 0 : !rules.receivers.has(name));
       const plan = isRemoved
@@ -102,7 +102,7 @@ export class IncidentReporter {
             alerts: alerts.get(name) ?? [],
             queued: queued?.get(name) ?? [],
           });
-      this.#members.set(name, (await this.#submit(reportIntents(name, rows, plan))) ? plan.members : members);
+      if (await this.#submit(reportIntents(name, rows, plan))) this.#members.set(name, plan.members);
     }
   }
 

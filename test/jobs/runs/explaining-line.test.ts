@@ -55,6 +55,13 @@ const OUTPUTS = {
   'an excerpt of the source': ['', 'ERROR: division by zero', '\nLINE 1: select 1/0 from failures\n     ^'],
   'a warning before a summary': ['', 'error: blocked', '\nwarning: cache not found\nBUILD FAILED in 3s'],
   'a summary without an explanation': ['billed 40 customers\n', 'Error: job failed', ''],
+  'progress before a summary': ['Already up to date.\ncompiling\nlinking\n', 'Build failed', ''],
+  'progress that resembles a reason': [
+    'Requirement already satisfied: six\ndeleted 14 expired sessions\n',
+    'Job failed',
+    '',
+  ],
+  'progress long before a summary': ['skipped 3 invalid rows\nuploading\n', 'Job failed', ''],
   'a specific error after another': ['error: cache not found\n', 'error: customer 7 is blocked', ''],
   'a specific error with last words': ['error: cache not found\n', 'error: customer 7 is blocked, exiting', ''],
   'a list of errors on one line': ['error: cache not found\n', 'Validation errors: name is empty', ''],
