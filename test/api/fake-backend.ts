@@ -277,6 +277,7 @@ export class FakeBackend implements Backend {
       this.runFilter = filter;
       return this.listed && { ...this.listed, index: this.index };
     },
+    payloadParts: async () => undefined,
     mayHaveDropped: async () => false,
     jobOfExpired: async () => undefined,
     ofJob: async (job) =>

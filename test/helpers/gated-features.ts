@@ -145,6 +145,8 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'backup-problems',
   'cluster-problems',
   'deletion-gaps',
+  'error-lines',
+  'error-tallies',
   'event-headers',
   'exception-groups',
   'expired-retries',

@@ -11,6 +11,8 @@ import { payloadParts } from '../../scheduler/state/events/payload-store.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
+import { entryOf } from '../../scheduler/state/events/payload-store.ts';
+import type { Checkpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -30,8 +32,8 @@ import type { WaitingRuns } from './waiting-runs.ts';
 export interface FoundRun extends FinishedRun, Indexed {
   /** Between attempts, the earliest time of the retry. */
   readonly nextTryMs?: number | null;
-  /** JSON text. Absent for a run on several nodes, which may have one for each. */
-  readonly checkpoint?: string | undefined;
+  /** Absent for a run on several nodes, which may have one for each. */
+  readonly checkpoint?: Checkpoint | undefined;
 }
 
 interface RunSources {
@@ -115,6 +117,9 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     },
     /** For a run that was not found: the name of its job, if retention has probably removed the run. */
     jobOfExpired: async (run: string) => jobOfExpiredRun(reader, run),
+    /** How many parts of a payload or an upload the job has. Undefined if the job does not exist. */
+    payloadParts: (job: string, id: string) =>
+      ofJob(job, ({ uid }) => ({ count: entryOf(reader, uid, id)?.parts ?? 0 })),
     mayHaveDropped: async (uid: string, sinceMs: number | null) => mayHaveDroppedRuns(reader, uid, sinceMs),
   };
 }

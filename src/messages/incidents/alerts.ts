@@ -1,4 +1,5 @@
 /** Groups the problems that one recipient may see by their cause. */
+import { groupBy } from '../../base/group-by.ts';
 import { type Incident, NAMES_MAX } from './report.ts';
 
 /** One problem of a job or of the cluster. */
@@ -14,22 +15,27 @@ export interface Alert extends Omit<Incident, 'jobs' | 'names'> {
   readonly state: 'active' | 'pending' | 'acknowledged' | 'stray' | 'past';
   /** For a past problem: when it last occurred. */
   readonly lastMs?: number;
+  /** For an error: the result of `variantOf`. */
+  readonly variant?: string;
+  /** The job keeps failing with this variant. */
+  readonly isSettled?: boolean;
+  /** The key under which 0.16 reported the problem, if that differs. */
+  readonly earlierKey?: string;
 }
 
 export const STRAY_FAILURES = 'stray-failures';
 
 const SEVERAL_JOBS = 3;
-/** Keeps log entries small if names are long. */
-const NAME_CHARACTERS_MAX = 1_500;
-const TEXT_MAX = 600;
+/** These keep 50 changes and their rows within one log entry. */
+const BYTES_MAX = { names: 1_500, text: 640, otherCause: 400 };
+const OTHER_CAUSES_MAX = 4;
+
+export function isReportable({ state }: Alert): boolean {
+  return state === 'active' || state === 'past';
+}
 
 export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, readonly Alert[]> {
-  const groups = new Map<string, Alert[]>();
-  for (const alert of withoutExplained(withSharedStrays(alerts))) {
-    const group = groups.get(alert.key);
-    if (group === undefined) groups.set(alert.key, [alert]);
-    else group.push(alert);
-  }
+  const groups = groupBy(withoutExplained(withSharedStrays(alerts)), ({ key }) => key);
   for (const [key, group] of groups) {
     // The acknowledgements of all its victims also cover the cluster's problem, such as a lost agent.
     const ofJobs = group.filter(({ job }) => job !== undefined);
@@ -38,34 +44,68 @@ export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, reado
   return groups;
 }
 
-/** The cluster's problem describes the incident, or else the oldest problem that goes on. Undefined without alerts. */
+/** The cluster's problem describes the incident, or else the oldest problem that continues. Undefined without alerts. */
 export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
   const rankOf = ({ job, state }: Alert): number => (job === undefined ? 0 : state === 'past' ? 2 : 1);
   const sorted = alerts.toSorted((left, right) => rankOf(left) - rankOf(right) || left.sinceMs - right.sinceMs);
   if (sorted[0] === undefined) return undefined;
-  const { job: _job, state: _state, lastMs: _lastMs, ...first } = sorted[0];
+  const {
+    job: _job,
+    state: _state,
+    lastMs: _lastMs,
+    variant: _variant,
+    isSettled: _isSettled,
+    earlierKey: _earlierKey,
+    host,
+    ...first
+  } = sorted[0];
   const names = new Set(sorted.flatMap(({ job }) => job ?? []));
   return {
     ...first,
-    summary: first.summary.slice(0, TEXT_MAX),
-    cause: first.cause.slice(0, TEXT_MAX),
+    summary: firstBytes(first.summary, BYTES_MAX.text),
+    cause: firstBytes(first.cause, BYTES_MAX.text),
     sinceMs: sorted.reduce((ms, { sinceMs }) => Math.min(ms, sinceMs), first.sinceMs),
     jobs: names.size,
     names: firstNames(names),
     count: sorted.reduce((sum, { kind, count }) => sum + (kind === first.kind ? count : 0), 0),
+    ...(host !== undefined && sorted.every((alert) => alert.host === host) && { host }),
     ...(sorted.some(({ isUndercounted }) => isUndercounted) && { isUndercounted: true }),
     ...(sorted.some(({ isEscalated }) => isEscalated) && { isEscalated: true }),
   };
 }
 
-export function firstNames(names: Iterable<string>): readonly string[] {
+/** The newest errors that differ from the one that describes the incident, each with one of its jobs. */
+export function otherCausesOf(alerts: readonly Alert[], incident: Incident): readonly string[] {
+  const failures = alerts.filter(({ kind, variant }) => variant !== undefined || kind === STRAY_FAILURES);
+  const idOf = ({ variant, cause, host }: Alert): string => `${variant ?? cause} ${host}`;
+  const main = failures.find(({ cause, host }) => cause === incident.cause && host === incident.host);
+  const oldestFirst = failures.toSorted((left, right) => left.sinceMs - right.sinceMs);
+  const distinct = new Map(oldestFirst.map((alert) => [idOf(alert), alert]));
+  if (main !== undefined) distinct.delete(idOf(main));
+  return [...distinct.values()]
+    .slice(-OTHER_CAUSES_MAX)
+    .map((alert) => firstBytes(`${alert.job}: ${withHost(alert.cause, alert.host)}`, BYTES_MAX.otherCause))
+    .reverse();
+}
+
+export function withHost(text: string, host: string | undefined): string {
+  if (host === undefined || text.includes(host)) return text;
+  return text === '' ? `calling ${host}` : `${text} (calling ${host})`;
+}
+
+export function firstNames(names: Iterable<string>, bytesMax: number = BYTES_MAX.names): readonly string[] {
   const first: string[] = [];
-  let characters = 0;
+  let bytes = 0;
   for (const name of names) {
-    characters += name.length;
-    if (characters > NAME_CHARACTERS_MAX || first.push(name) === NAMES_MAX) break;
+    bytes += Buffer.byteLength(name);
+    if (bytes > bytesMax || first.push(name) === NAMES_MAX) break;
   }
   return first;
+}
+
+function firstBytes(text: string, bytesMax: number): string {
+  if (Buffer.byteLength(text) <= bytesMax) return text;
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytesMax)).read);
 }
 
 function withSharedStrays(alerts: readonly Alert[]): readonly Alert[] {
