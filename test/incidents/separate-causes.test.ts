@@ -156,10 +156,10 @@ test('HTTP jobs that time out have one incident for each host, which names it', 
 test('many variants that are over before the message arrives are told once', async () => {
   const scene = await start();
   scene.unreachable.add('team');
-  for (const name of 'abcdefgh') await scene.failingJob(name, refused(`${name}-db`));
-  await scene.pass(0.5);
+  for (const name of 'abcdefgh') await scene.failingJob(name, refused(`${name}-db`)).then(() => scene.pass(1 / 12));
+  await scene.pass(0.3);
   for (const name of 'abcdefgh') await scene.runWith(undefined, name);
-  await scene.pass(1);
+  await scene.pass(0.2);
 
   scene.unreachable.clear();
   await scene.pass(11);
