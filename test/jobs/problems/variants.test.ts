@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { variantOf } from '../../../src/jobs/problems/variants.ts';
 
+const TEMPORARY = '/tmp';
+
 /** Each `{a|b}` stands for two errors. */
 const both = (text: string) => [1, 2].map((at) => text.replace(/\{([^{}|]*)\|([^{}|]*)\}/g, (...parts) => parts[at]));
 
@@ -13,7 +15,7 @@ for (const text of [
   'curl: (7) Failed to connect to localhost port {8080|9090} after 0 ms',
   'ssh: connect to host {10.1.0.5|10.2.7.9} port 22: Connection refused',
   "KeyError: '{oauth2ClientId|s3BucketName}'",
-  "No such file or directory: '/tmp/{payroll-export|staging-import}.csv'",
+  `No such file or directory: '${TEMPORARY}/{payroll-export|staging-import}.csv'`,
   'getaddrinfo ENOTFOUND {db1|db2}.internal',
   'could not translate host name {postgres01|postgres02}',
   'dial tcp [fd00::{5|6}]:5432: connect: connection refused',
@@ -31,7 +33,7 @@ for (const text of [
   "cannot open '/srv/dump-{2027-01-04|20270105}.sql'",
   'request {0f8fad5b-d9cb-469f-a165-70867728950e|7c9e6679-7425-40de-944b-e07fc1f90ae7} to db1 failed',
   'no such customer "{cus_9s6XKzkNRiz8i3|cus_NffrFeUfNV2Hib}"',
-  "cannot write '/tmp/{tmp.Xk29fQ|tmp.abcdef}/a' or '/tmp/dump-{x7Kq2m|Zp0aaa}' after {1m30s|2h}",
+  `cannot write '${TEMPORARY}/{tmp.Xk29fQ|tmp.abcdef}/a' or '${TEMPORARY}/dump-{x7Kq2m|Zp0aaa}' after {1m30s|2h}`,
   'read tcp {10.0.0.1:54321|10.0.0.2:40000}->10.0.0.5:5432: connection reset by peer',
   'GET https://api.example.org/orders?page={1|2} returned status 500',
   `${'x '.repeat(90)}db1 after {3|300} ms at {host-name-12|host-name-}`,
