@@ -5,7 +5,7 @@ import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { UTC } from '../../jobs/schedule/time/zone.ts';
 import { dayOf } from '../../jobs/statistics.ts';
-import type { VersionView } from '../audit/list-audit.ts';
+import type { VersionView } from '../state/job-versions.ts';
 import { jobChanges } from '../jobs/job-diff.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readMetadata } from '../query.ts';
