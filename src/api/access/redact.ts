@@ -1,5 +1,6 @@
 /** Masks plaintext secrets for callers below the operator role. `dispatch.ts` applies it to responses and their events. */
 
+import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { withoutPlainSecrets } from '../../jobs/secrets/plain-secrets.ts';
@@ -77,5 +78,16 @@ function redactOptions(path: string, value: JsonOut): JsonOut {
 function redactRaw(path: string, value: RawJson): JsonOut {
   const read = JSON.parse(value.text) as Json;
   const hidden = withoutPlainSecrets(path, read);
-  return JSON.stringify(hidden) === JSON.stringify(read) ? value : hidden;
+  return JSON.stringify(hidden) === JSON.stringify(read) ? value : withExactNumbers(hidden, value.text);
+}
+
+/** Restores the numbers that parsing has changed. `text` is the JSON that `value` was masked from. */
+function withExactNumbers(value: Json, text: string): JsonOut {
+  if (typeof value === 'number') return String(value) === text ? value : new RawJson(text);
+  if (value === null || typeof value !== 'object') return value;
+  if (Array.isArray(value)) return partsOf(text).map((part, at) => withExactNumbers(value[at] ?? null, part));
+  const members = membersOf(text);
+  return Object.fromEntries(
+    Object.entries(value).map(([name, own]) => [name, withExactNumbers(own, members.get(name) ?? 'null')]),
+  );
 }

@@ -1,5 +1,5 @@
 import type { ListedRun, RunView } from '../../scheduler/state/model/views.ts';
-import { redactPayload } from '../access/redact.ts';
+import { maySeeSecrets, redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { writeListedRun, writePayload } from '../view-json.ts';
@@ -8,7 +8,8 @@ import { RunExplainer } from './run-explainer.ts';
 
 /**
  * Serialises the runs of a list, each with its explanation and a preview of its payload. With `isWhole`, adds
- * payloads and headers, which `dispatch.ts` masks as it does for a single run.
+ * payloads and headers, which `dispatch.ts` masks as it does for a single run. Stored payloads require the operator
+ * role, and have no preview: masking megabytes would stall the main thread.
  */
 export function writeListedRuns(
   context: ApiContext,
@@ -20,12 +21,22 @@ export function writeListedRuns(
   const redact = (payload: string): string => redactPayload(rights, payload);
   return Promise.all(
     items.map(async (item) => {
-      const run = runAsSupplied(context, isWhole ? withStoredPayload(context, item.run) : item.run);
+      const run = runAsSupplied(context, item.run);
       const fields = await explainer.fields(item);
-      const whole = isWhole && { headers: run.options?.headers, ...writePayload(run) };
+      const whole = isWhole && { headers: run.options?.headers, ...writeWholePayload(context, rights, item.run) };
       return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
     }),
   );
+}
+
+function writeWholePayload(
+  context: ApiContext,
+  rights: ApiRequest['rights'],
+  run: RunView,
+): Readonly<Record<string, JsonOut>> {
+  if (run.change?.storedPayload !== undefined && !maySeeSecrets(rights))
+    return { ...writePayload(runAsSupplied(context, run)), payload_withheld: true };
+  return writePayload(runAsSupplied(context, withStoredPayload(context, run)));
 }
 
 function withStoredPayload({ backend }: ApiContext, run: RunView): RunView {

@@ -187,8 +187,11 @@ export const LISTED_RUN = object(
     exception: optional(text('the message of the stack trace that ends the output')),
     payload_preview: optional(text('its payload as JSON text, cut after 200 characters')),
     headers: optional(mapOf(text(), 'with `payloads`: its headers')),
-    payload: optional(anything('with `payloads`: its whole payload, unless that has been deleted')),
+    payload: optional(anything('with `payloads`: its whole payload, unless that has been deleted or is withheld')),
     stored_payload: optional(as(STORED_PAYLOAD, 'with `payloads`: the size of a large, gathered or deleted payload')),
+    payload_withheld: optional(
+      bool('with `payloads`: true if the payload is large or gathered, and the caller is below the `operator` role'),
+    ),
   },
   'ListedRun',
 );

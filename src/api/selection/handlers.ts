@@ -1,6 +1,7 @@
 /** Handlers that list and count runs by selector. */
 
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import { maySeeSecrets } from '../access/redact.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, withWarnings } from '../request.ts';
 import { listedRunOf } from '../runs/list-runs.ts';
@@ -23,7 +24,7 @@ async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiRe
   const { limit = FOUND_DEFAULT, payloads } = readFields(params, request.query);
   const isWhole = payloads === 'true';
   const found: ListedRun[] = [];
-  const isFull = pageBudget(isWhole);
+  const isFull = pageBudget(isWhole && maySeeSecrets(request.rights));
   const visit = (match: Match): boolean =>
     found.push(listedMatch(match, context.clock.now())) < limit && !isFull(match.row);
   const progress = await scanRuns(context, { ...selection, visit });

@@ -2,6 +2,7 @@
 
 import { pluralize } from '../../base/text/pluralize.ts';
 import { RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
+import { maySeeSecrets } from '../access/redact.ts';
 import { checkRetries } from '../failures/start-review.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
@@ -26,7 +27,7 @@ import { visibilityFor } from './visibility.ts';
 export async function listRunsByTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const filter = await readFilter(context, request);
   const isWhole = readFields(PAYLOAD_PARAMS, request.query).payloads === 'true';
-  const page = await context.backend.runs.list({ ...filter, loadsPayloads: isWhole });
+  const page = await context.backend.runs.list({ ...filter, loadsPayloads: isWhole && maySeeSecrets(request.rights) });
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const warnings =
     page.isCut === true

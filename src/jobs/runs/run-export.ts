@@ -33,6 +33,7 @@ export class RunExport {
   readonly #options: ExportOptions;
   #hasHeader = false;
   #missingPayloads = 0;
+  #withheldPayloads = 0;
   #hasLongCell = false;
 
   constructor(options: ExportOptions) {
@@ -50,7 +51,6 @@ export class RunExport {
     const { format, hasPayloads, limit = Number.POSITIVE_INFINITY } = this.#options;
     const found = partsOf(membersOf(page).get('items') ?? '[]');
     const items = found.slice(0, limit - this.runs);
-    this.runs += items.length;
     this.isCut ||= items.length < found.length;
     let text = '';
     if (format === 'csv' && !this.#hasHeader)
@@ -58,9 +58,11 @@ export class RunExport {
     this.#hasHeader = true;
     for (const item of items) {
       const members = hasPayloads ? membersOf(item) : undefined;
-      if (members?.has('stored_payload') && !members.has('payload')) this.#missingPayloads += 1;
+      if (members?.has('payload_withheld')) this.#withheldPayloads += 1;
+      else if (members?.has('stored_payload') && !members.has('payload')) this.#missingPayloads += 1;
       text += format === 'csv' ? this.#row(JSON.parse(item), members) : `${item}\n`;
     }
+    this.runs += items.length;
     return text;
   }
 
@@ -71,10 +73,15 @@ export class RunExport {
 
   /** What the finished export lacks. */
   warnings(): readonly string[] {
-    const missing = this.#missingPayloads;
+    const [missing, withheld] = [this.#missingPayloads, this.#withheldPayloads];
     const isTooLarge = this.#options.format === 'csv' && (this.#hasLongCell || this.runs >= SPREADSHEET_MAX.rows);
     return [
       ...(missing > 0 ? [`${pluralize(missing, 'payload')} ${missing === 1 ? 'is' : 'are'} no longer stored`] : []),
+      ...(withheld > 0
+        ? [
+            `${pluralize(withheld, 'large or gathered payload')} ${withheld === 1 ? 'is' : 'are'} omitted: exporting such payloads requires the operator role`,
+          ]
+        : []),
       ...(isTooLarge
         ? [
             `${this.#hasLongCell ? 'a cell' : 'the file'} is too large for a spreadsheet, which would cut it: use JSON lines`,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { FoundRuns } from '../../../src/api/selection/schemas.ts';
+import { RunExport } from '../../../src/jobs/runs/run-export.ts';
 import { test } from '../../helpers/slow.ts';
 import { makeRuns, setup } from '../repairs/failing-queue.ts';
 
@@ -41,22 +42,32 @@ test('on request, a list has the payload and headers that the same caller gets f
     }
 });
 
-test('a large payload is listed whole, masked for a viewer, and only within the scope', { slow: true }, async () => {
+test('a large payload is listed whole for an operator, and as its size for a viewer', { slow: true }, async () => {
   const { call, enqueue, list, token } = await start();
   await enqueue({ payload: { password: 'hunter2', text: LARGE } });
   const admin = await token('root', { role: 'admin' });
-  const viewerOf = async (team: string) => {
-    const { text } = await call('POST', `/v1/tokens/${team}`, { role: 'viewer', labels: { team } }, admin);
+  const callerOf = async (role: string, team: string) => {
+    const { text } = await call('POST', `/v1/tokens/${role}-${team}`, { role, labels: { team } }, admin);
     return { authorization: `Bearer ${JSON.parse(text).token}` };
   };
-  const [web, app] = [await viewerOf('web'), await viewerOf('app')];
+  const [web, app] = [await callerOf('operator', 'web'), await callerOf('operator', 'app')];
+  const viewer = await callerOf('viewer', 'web');
 
   for (const route of ROUTES) {
     const payloads = async (caller: Record<string, string>) =>
       (await list(`${route}?payloads=true&phase=waiting`, caller)).map(({ payload }) => payload);
 
-    assert.deepEqual(await payloads(admin), [{ password: 'hunter2', text: LARGE }]);
-    assert.deepEqual(await payloads(web), [{ password: '***', text: LARGE }]);
+    const url = `${route}?payloads=true&phase=waiting`;
+    const [[withheld], [whole]] = [await list(url, viewer), await list(url, web)];
+    const file = new RunExport({ format: 'jsonl', hasPayloads: true });
+    file.write((await call('GET', url, undefined, viewer)).text);
+
+    assert.deepEqual([typeof withheld?.payload, withheld?.stored_payload], ['undefined', { bytes: 600_032 }]);
+    assert.deepEqual(file.warnings(), [
+      '1 large or gathered payload is omitted: exporting such payloads requires the operator role',
+    ]);
+    assert.deepEqual([withheld?.payload_preview, whole?.payload_preview], [undefined, undefined]);
+    assert.deepEqual(await payloads(web), [{ password: 'hunter2', text: LARGE }]);
     assert.deepEqual(await payloads(app), []);
   }
 });
@@ -92,4 +103,16 @@ test('a run whose payload was deleted is listed with its size alone', { slow: tr
   const [run] = await list('/v1/runs/find?job=mail&payloads=true');
 
   assert.deepEqual([run?.payload, run?.stored_payload], [undefined, { bytes: 600_002 }]);
+});
+
+test('masking a payload keeps the text of its numbers', async () => {
+  const { call, post, token } = await start();
+  const numbers = '"order":12345678901234567890,"items":[{"price":1.10},1e400]';
+  await post('/v1/jobs/mail/runs', `{"runs":[{"payload":{"password":"hunter2",${numbers}}}]}`);
+  const admin = await token('root', { role: 'admin' });
+  const viewer = JSON.parse((await call('POST', '/v1/tokens/ann', { role: 'viewer' }, admin)).text).token;
+
+  const { text } = await call('GET', '/v1/runs/find?payloads=true', undefined, { authorization: `Bearer ${viewer}` });
+
+  assert.ok(text.includes(`"payload":{"password":"***",${numbers}}`), text);
 });
