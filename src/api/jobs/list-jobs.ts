@@ -54,7 +54,7 @@ export async function listJobs({ reader, marks, entries }: JobSource, filter: Jo
   // The index has no commands, so the jobs that pass the other filters are read from disk.
   const fits = (entry: JobEntry): boolean =>
     fitsEntry(entry) && (uses === undefined || usesText(reader.get(keys.job(entry.uid))?.job, uses));
-  const selection = { fits, compare, start, end };
+  const selection = { fits, compare, start, end, ...(uses !== undefined && { itemsPerTurn: SEARCHES_PER_TURN }) };
   const { items, total } = await selectPage(await entries(), selection);
   const source = reader.asSource();
   const views: JobView[] = [];
@@ -68,6 +68,7 @@ export async function listJobs({ reader, marks, entries }: JobSource, filter: Jo
 }
 
 const VIEWS_PER_TURN = 200;
+const SEARCHES_PER_TURN = 100;
 
 function isPlain(filter: JobFilter): boolean {
   return (

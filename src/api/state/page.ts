@@ -22,6 +22,8 @@ interface Selection<Item> {
   readonly compare: (left: Item, right: Item) => number;
   readonly start: number;
   readonly end: number | null;
+  /** Set it if `fits` is expensive. */
+  readonly itemsPerTurn?: number;
 }
 
 const ITEMS_PER_TURN = 5_000;
@@ -29,7 +31,7 @@ const ITEMS_PER_TURN = 5_000;
 /** Filters, sorts and pages the items in slices, yielding between them. `total` counts all matches. */
 export async function selectPage<Item>(
   items: Iterable<Item>,
-  { fits, compare, start, end }: Selection<Item>,
+  { fits, compare, start, end, itemsPerTurn = ITEMS_PER_TURN }: Selection<Item>,
 ): Promise<Page<Item>> {
   const most = end ?? Number.POSITIVE_INFINITY;
   let best: readonly Item[] = [];
@@ -48,9 +50,8 @@ export async function selectPage<Item>(
       if (most > 0 && (last === undefined || compare(item, last) < 0)) found.push(item);
     }
     visited += 1;
-    if (visited % ITEMS_PER_TURN !== 0) continue;
-    take();
-    await pause();
+    if (visited % ITEMS_PER_TURN === 0) take();
+    if (visited % itemsPerTurn === 0) await pause();
   }
   take();
   return { items: best.slice(start), total };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listJobs, SparseNameIndex } from '../../../src/api/jobs/list-jobs.ts';
+import { type JobFilter, listJobs, SparseNameIndex } from '../../../src/api/jobs/list-jobs.ts';
 import { readJobsQuery } from '../../../src/api/query.ts';
 import type { Query } from '../../../src/api/request.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
@@ -54,12 +54,12 @@ test('selecting from a long list yields to the event loop', async () => {
 function setup(...jobs: readonly Partial<Job>[]) {
   const machine = new Machine();
   const uids = jobs.map((job) => machine.put(job));
-  const list = async (query: Query, nowMs = machine.nowMs): Promise<string> => {
+  const list = async (query: Query, nowMs = machine.nowMs, extra: Partial<JobFilter> = {}): Promise<string> => {
     const reader = diskOf(machine);
     const entries = new JobEntries(reader);
     for (const uid of uids) entries.read(uid);
     const source = { reader, marks: new SparseNameIndex(), entries: async () => entries.all.values() };
-    const { items } = await listJobs(source, readJobsQuery(query, nowMs).filter);
+    const { items } = await listJobs(source, { ...readJobsQuery(query, nowMs).filter, ...extra });
     return items.map(({ job }) => job.name).join(' ');
   };
   return { machine, list };
@@ -127,4 +127,19 @@ test('jobs are found by a case-insensitive substring of their name or display na
     no: '',
   }))
     assert.equal(await list({ q }), names, q);
+});
+
+test('a search by command yields to the event loop after every 100 jobs', async () => {
+  const { list } = setup(...Array.from({ length: 450 }, (_, index) => ({ name: `job-${index}` })));
+  let turns = 0;
+  const count = (): void => {
+    turns += 1;
+    next = setImmediate(count);
+  };
+  let next = setImmediate(count);
+
+  const names = await list({}, 0, { uses: 'no such command' });
+  clearImmediate(next);
+
+  assert.deepEqual([names, turns], ['', 4]);
 });
