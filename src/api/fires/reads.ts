@@ -4,6 +4,7 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { scheduleMisses, scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
 import type { FireView, MissView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
+import { readLimit } from '../state/read-limit.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import { listUpcoming, type UpcomingFilter } from '../upcoming/list-upcoming.ts';
 import { countFinished, countStarts, type StartsRange } from './count-starts.ts';
@@ -27,6 +28,7 @@ export function fireReads({ reader, jobIndex, stored, indexed, ofJob }: StoredSt
     const count = scheduleSummary(reader, uid)?.count;
     return count === undefined ? {} : { keyed: { count, misses: scheduleMisses(reader, uid) } };
   };
+  const limited = readLimit('lists of upcoming runs');
   return {
     list: (job: string, range: FireRange) =>
       ofJob(job, async (row): Promise<FiresPage> => {
@@ -44,8 +46,9 @@ export function fireReads({ reader, jobIndex, stored, indexed, ofJob }: StoredSt
       indexed(async (index) => ({
         counts: await countStarts(reader, schedules, await jobIndex.entries(index), range, nowMs),
       })),
+    /** Throws `overloaded`. */
     upcoming: (filter: UpcomingFilter) =>
-      indexed(async (index) => listUpcoming(reader, schedules, await jobIndex.entries(index), filter)),
+      indexed((index) => limited(async () => listUpcoming(reader, schedules, await jobIndex.entries(index), filter))),
     ended: (range: StartsRange) => stored().then(() => countFinished(reader, range)),
   };
 }

@@ -1,12 +1,12 @@
 /** Reads the daily statistics of jobs, and ranks jobs by them. */
 
-import { CodedError } from '../../base/errors.ts';
 import { pause } from '../../base/system-clock.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope } from '../state/job-filters.ts';
 import { type Order, type Page, selectPage } from '../state/page.ts';
+import { readLimit } from '../state/read-limit.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import { type DropFilter, findDroppedRuns } from './dropped-runs.ts';
 import type { RankedJob, RankingSort } from './schemas.ts';
@@ -21,7 +21,6 @@ export interface RankingFilter extends JobScope, Order<RankingSort> {
 
 /** A job with a year of statistics takes about 0.1 ms. */
 const JOBS_PER_TURN = 50;
-export const RANKINGS_MAX = 16;
 
 const SORT_KEYS: Readonly<Record<Exclude<RankingSort, 'name'>, (job: RankedJob) => number | null>> = {
   success_rate: (job) => job.success_rate,
@@ -33,7 +32,7 @@ const SORT_KEYS: Readonly<Record<Exclude<RankingSort, 'name'>, (job: RankedJob) 
 
 export function statisticsReads(state: StoredState) {
   const { reader, jobIndex, indexed, ofJob } = state;
-  let rankings = 0;
+  const limited = readLimit('rankings');
 
   /** Keeps only the sort key of each job, and reads the jobs of the page again. */
   async function rank(jobs: Iterable<JobEntry>, filter: RankingFilter): Promise<Page<RankedJob>> {
@@ -69,16 +68,7 @@ export function statisticsReads(state: StoredState) {
       }),
     /** Throws `overloaded`. */
     rank: (filter: RankingFilter) =>
-      indexed(async (index) => {
-        if (rankings >= RANKINGS_MAX)
-          throw new CodedError('overloaded', `this server is already computing ${rankings} rankings: try again`);
-        rankings += 1;
-        try {
-          return await rank(await jobIndex.entries(index), filter);
-        } finally {
-          rankings -= 1;
-        }
-      }),
+      indexed((index) => limited(async () => rank(await jobIndex.entries(index), filter))),
     dropped: (filter: DropFilter) => findDroppedRuns(state, filter),
   };
 }

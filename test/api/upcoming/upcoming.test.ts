@@ -234,3 +234,16 @@ test('a window that is unreadable, reversed, past or too far ahead is refused wi
     assert.match(text, cause);
   }
 });
+
+test('a server computes at most 16 lists at once, and accepts more afterwards', { slow: true }, async () => {
+  const { cluster, put, upcoming } = await setup();
+  // Enough jobs for each request to yield.
+  for (let index = 0; index < 50; index += 1) await put(`job-${index}`, { schedule: '@daily' });
+
+  const replies = await cluster.send(Array.from({ length: 18 }, () => ({ method: 'GET', url: '/v1/upcoming' })));
+
+  const refused = replies.filter(({ status }) => status !== 200);
+  assert.equal(refused.length, 2);
+  for (const { text } of refused) assert.match(text, /already computing 16 lists of upcoming runs/);
+  assert.equal((await upcoming(WEEK)).total, 50);
+});
