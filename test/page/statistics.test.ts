@@ -47,14 +47,14 @@ test('the job list ranks jobs by success rate or by change, and keeps the choice
 
   await tab.getByRole('link', { name: 'Statistics' }).press('Enter');
   await tab.getByRole('heading', { name: '2 jobs had failed or missed runs' }).waitFor();
-  await tab.getByText('4 jobs in the last 30 days (UTC), compared with the 30 days before.').waitFor();
-  await tab.getByRole('row', { name: /^geo-import 56 succeeded, 4 failed 60 93\.3% −1\.7 points/ }).waitFor();
+  await tab.getByText('4 jobs, today and in the previous 30 days (UTC), compared with the period before.').waitFor();
+  await tab.getByRole('row', { name: /^geo-import 58 succeeded, 4 failed 62 93\.5% −1\.6 points/ }).waitFor();
   assert.deepEqual(await textsOf(tab, '.ranking .key a'), ['broken', 'geo-import', 'rollup', 'weekly']);
   await tab.getByRole('button', { name: 'Duration change' }).press('Enter');
   await tab.reload();
 
   await tab.getByRole('heading', { name: '1 job has become slower' }).waitFor();
-  await tab.locator('.ranking tbody tr:first-child', { hasText: 'rollup' }).getByText('2.8× slower').waitFor();
+  await tab.locator('.ranking tbody tr:first-child', { hasText: 'rollup' }).getByText('2.7× slower').waitFor();
 });
 
 test('the ranking is filtered by label, and its period carries over to the job page', async () => {
@@ -64,7 +64,7 @@ test('the ranking is filtered by label, and its period carries over to the job p
   await tab.getByText('Not filtered by label: write it as key=value.').waitFor();
   await tab.getByLabel('Label', { exact: true }).fill('team=db');
   await tab.getByRole('button', { name: '1 year' }).click();
-  await tab.getByText('2 jobs in the last 365 days').waitFor();
+  await tab.getByText('2 jobs, today and in the previous 365 days').waitFor();
   await tab.getByRole('link', { name: 'rollup' }).click();
 
   await tab.getByText(/^364 succeeded, 1 failed\./).waitFor();

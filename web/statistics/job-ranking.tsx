@@ -2,6 +2,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { JobRanking, RankedJob, RankingSort } from '../../src/api/statistics/schemas.ts';
+import { changeText, isSlower, percentText } from '../../src/jobs/statistics-figures.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { PageHeader } from '../components/card.tsx';
@@ -13,7 +14,7 @@ import { displayNameOf } from '../jobs/job-list.ts';
 import { dayNumber } from './day-scale.ts';
 import { DayStrip } from './day-strip.tsx';
 import { PeriodChoice, StatisticsError, usePeriod } from './period.tsx';
-import { changeText, durationText, headlineOf, isSlower, outcomesText, percentText } from './statistics-text.ts';
+import { durationText, headlineOf, outcomesText } from './statistics-text.ts';
 
 interface Column {
   readonly sort: RankingSort;
@@ -45,7 +46,7 @@ export function JobRankingPage(): ReactNode {
   const { data, error } = useApi<JobRanking>(pathOf(page), false);
   const top = useApi<JobRanking>(pathOf(0), false).data;
   const ranking = data?.body;
-  const days = ranking && dayNumber(ranking.until) - dayNumber(ranking.since) + 1;
+  const days = ranking && dayNumber(ranking.until) - dayNumber(ranking.since);
   // The previous response stays visible while the next one loads, and its headline needs its own order.
   const topSort = COLUMNS.find((column) => column.sort === new URLSearchParams(top?.path ?? '').get('_sort'))?.sort;
   return (
@@ -61,7 +62,7 @@ export function JobRankingPage(): ReactNode {
       >
         <p role="status">
           {ranking !== undefined &&
-            `${count(ranking.total, 'job')} in the last ${days} days (UTC), compared with the ${days} days before.`}
+            `${count(ranking.total, 'job')}, today and in the previous ${days} days (UTC), compared with the period before.`}
         </p>
       </PageHeader>
       <div className="filters">

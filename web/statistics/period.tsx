@@ -15,7 +15,7 @@ const PERIODS = [
 export function usePeriod(): { readonly name: string; readonly since: string } {
   const [read] = useUrlState();
   const { name, days } = PERIODS.find((period) => period.name === read('period')) ?? PERIODS[0];
-  return { name, since: `${days - 1}d` };
+  return { name, since: `${days}d` };
 }
 
 export function PeriodChoice(): ReactNode {

@@ -1,8 +1,11 @@
 /** Tells the caller of a list, count or search over a period that retention has dropped runs of that period. */
 
 import { levelOf } from '../../base/features.ts';
+import { DAY_MS } from '../../base/time-units.ts';
 import { RUN_STATE_NAMES, type RunEnd, type RunState } from '../../jobs/run.ts';
 import { droppedRunsText } from '../../jobs/runs/search-progress.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { STATISTICS_DAYS } from '../../jobs/statistics.ts';
 import type { ApiContext } from '../request.ts';
 import type { DroppedRuns } from '../statistics/schemas.ts';
 import { FINISHED_PHASES, type RunSelector } from './selector.ts';
@@ -24,7 +27,7 @@ const NO_NOTE: DroppedNote = { fields: {}, warnings: [] };
 
 /** Call it after reading the runs, so that it includes those that were dropped meanwhile. */
 export async function droppedNote(
-  { backend }: ApiContext,
+  { backend, clock }: ApiContext,
   { job, labels = {}, phases, sinceMs, untilMs }: RunSelector,
   { cursor, states, jobText = '' }: OtherFilters = {},
 ): Promise<DroppedNote> {
@@ -40,9 +43,26 @@ export async function droppedNote(
   const level = levelOf('job-statistics');
   const [first, second] = dropped.jobs;
   const [command, route] = second === undefined ? [` ${first}`, `jobs/${first}/stats`] : ['', 'stats/jobs'];
+  const period = statisticsPeriod(sinceMs, untilMs, clock.now());
+  const flags = period.map(([name, date]) => ` --${name} ${date}`).join('');
+  const query = period.map((field) => field.join('=')).join('&');
   const advice =
     backend.cluster.facts(level).level < level
       ? ''
-      : `: carillon job stats${command} (GET /v1/${route}) counts all runs by day`;
+      : `: carillon job stats${command}${flags} (GET /v1/${route}?${query}) counts all runs by day`;
   return { fields: { dropped_runs: dropped }, warnings: [droppedRunsText(dropped) + advice] };
+}
+
+/** The period as UTC dates. It always has a start, since statistics would otherwise cover only 30 days. */
+function statisticsPeriod(
+  sinceMs: number | undefined,
+  untilMs: number | undefined,
+  nowMs: number,
+): readonly (readonly [string, string])[] {
+  const dateOf = (atMs: number): string => writeInstant(Math.max(0, Math.min(atMs, nowMs))).slice(0, 10);
+  const since = [
+    'since',
+    dateOf(sinceMs ?? Math.min(untilMs ?? nowMs, nowMs) - (STATISTICS_DAYS - 1) * DAY_MS),
+  ] as const;
+  return untilMs === undefined ? [since] : [since, ['until', dateOf(untilMs)]];
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changeText, headlineOf, percentText, summaryOf } from '../../../web/statistics/statistics-text.ts';
+import { changeText, percentText } from '../../../src/jobs/statistics-figures.ts';
+import { headlineOf, summaryOf } from '../../../web/statistics/statistics-text.ts';
 import { jobWith, NO_RUNS, rankingOf } from './statistics-fixtures.ts';
 
 test('a success rate is never rounded to 100% or 0%', () => {

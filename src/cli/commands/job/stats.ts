@@ -8,6 +8,7 @@ import {
   type StatisticsTotals,
 } from '../../../api/statistics/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { changeText, percentText } from '../../../jobs/statistics-figures.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, pastTime, table } from '../common/output.ts';
 import {
@@ -108,10 +109,10 @@ function rankingText(ranking: JobRanking): string {
   const rows = ranking.items.map((job) => [
     job.name,
     ...[job.runs, job.failed, job.missed].map(String),
-    marked(rateText(job.success_rate), job.partial),
-    marked(rateText(job.previous.success_rate), job.previous_partial),
+    figure(percentText, job.success_rate, job.partial),
+    figure(percentText, job.previous.success_rate, job.previous_partial),
     ...durationCells(job),
-    marked(changeText(job.duration_change), job.previous_partial),
+    figure(changeText, job.duration_change, job.previous_partial),
     job.previous_partial
       ? `${dateOf(job.begins_at)} (${BEGINNINGS[job.begins_because]?.[0] ?? job.begins_because})`
       : '',
@@ -138,7 +139,7 @@ function jobText(job: JobStatistics): string {
   ];
   const header = ['DAY', 'RUNS', 'SUCCEEDED', 'FAILED', 'CANCELLED', 'SKIPPED', 'MISSED', 'SUCCESS', 'MEAN', 'MAX'];
   const why = BEGINNINGS[job.begins_because]?.[1] ?? job.begins_because;
-  const change = marked(changeText(job.duration_change), job.previous_partial);
+  const change = figure(changeText, job.duration_change, job.previous_partial);
   return [
     `${job.name}: ${periodText(job)}\n`,
     table([...header, job.edits.length === 0 ? '' : 'EDITS'], rows, ''),
@@ -159,26 +160,20 @@ function totalsCells(totals: StatisticsTotals | undefined): readonly string[] {
   const counts = (['runs', 'succeeded', 'failed', 'cancelled', 'skipped', 'missed'] as const).map((field) =>
     String(totals?.[field] ?? 0),
   );
-  return [...counts, rateText(totals?.success_rate ?? null), ...durationCells(totals)];
+  return [...counts, figure(percentText, totals?.success_rate ?? null), ...durationCells(totals)];
 }
 
 function durationCells(totals: StatisticsTotals | undefined): readonly string[] {
   return [totals?.mean_duration_ms, totals?.max_duration_ms].map((ms) => (typeof ms === 'number' ? duration(ms) : '-'));
 }
 
-/** A rate with any failure is never rounded up to 100%. */
-function rateText(rate: number | null): string {
-  return rate === null ? '-' : `${Math.min(Math.round(1_000 * rate), rate < 1 ? 999 : 1_000) / 10}%`;
-}
-
-function changeText(ratio: number | null): string {
-  if (ratio === null) return '-';
-  const factor = Math.max(ratio, 1 / ratio).toFixed(1);
-  return factor === '1.0' ? 'unchanged' : `${factor}x ${ratio > 1 ? 'slower' : 'faster'}`;
+/** A table cell, with `*` if the figure covers only a part of its period. */
+function figure(format: (value: number) => string, value: number | null, isPartial = false): string {
+  return value === null ? '-' : marked(format(value), isPartial);
 }
 
 function marked(text: string, isPartial: boolean): string {
-  return isPartial && text !== '-' ? `${text}*` : text;
+  return isPartial ? `${text}*` : text;
 }
 
 function dateOf(time: string): string {
