@@ -21,7 +21,6 @@ export const FEATURES = {
   'deletion-gaps': [16, 'A deletion records the oldest scheduled time that was due but had no run'],
   'run-repairs': [12, 'Starting waiting runs now, and retrying a run with another payload'],
   'error-lines': [17, 'Error groups use the line that explains a failure, not a summary or warning after it'],
-  'error-tallies': [17, 'Incidents notice a new or frequent error among stray failures'],
   'event-headers': [12, 'Runs receive the headers of NATS messages'],
   'exception-groups': [12, 'Error groups use exception messages'],
   'exit-codes': [15, '`success_exit_codes` and `no_retry_exit_codes`'],
@@ -35,6 +34,7 @@ export const FEATURES = {
   'full-disks': [14, 'Nodes that take no work because of a full disk are recorded'],
   incidents: [15, '`problem` and `resolved` notifications, `mail_owners`, and further reasons to need attention'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
+  'incident-causes': [17, 'Incidents tell apart the variants of an error, and notice a new or frequent one'],
   'incident-reports': [16, 'The event type `incident`, and heartbeat URLs'],
   'stoppage-kinds': [
     16,

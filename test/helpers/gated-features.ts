@@ -145,7 +145,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'cluster-problems',
   'deletion-gaps',
   'error-lines',
-  'error-tallies',
+  'incident-causes',
   'event-headers',
   'exception-groups',
   'expired-retries',

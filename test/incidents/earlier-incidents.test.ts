@@ -76,3 +76,21 @@ test('an HTTP job that was timing out stays in its own incident', async () => {
 
   assert.equal(scene.transcript('ann@example.org'), '');
 });
+
+test('while level 16 is held, incidents have the keys of 0.16, which they keep afterwards', async () => {
+  const scene = await Scene.start({ receivers: {}, level: 16 });
+  for (const name of ['staging', 'payroll']) await scene.failingJob(name, refused(name), SUBSCRIBED);
+  await scene.pass(0.5);
+  scene.cluster.crash(scene.cluster.server);
+  scene.cluster.server.knownLevel = 17;
+  await scene.cluster.start();
+
+  for (let run = 0; run < 3; run += 1) await scene.runWith(refused('payroll'), 'payroll').then(() => scene.pass(2));
+
+  const key = `error ${groupIdOf(errorPattern(`exit code 1: ${refused('payroll')}`, true))}`;
+  assert.deepEqual(
+    scene.changes('ann@example.org').map((change) => [change.key, change.jobs]),
+    [[key, 2]],
+  );
+  assert.match(scene.texts('ann@example.org').join(), /"staging".*"payroll"/s);
+});

@@ -77,7 +77,15 @@ function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf)
       zone: 'UTC',
     }));
     const { reports, ...next } = planReports({
-      ...{ nowMs, alerts, known: plan.tracked, members: plan.members, queued: [], readers: 'people' },
+      ...{
+        nowMs,
+        alerts,
+        known: plan.tracked,
+        members: plan.members,
+        queued: [],
+        separatesCauses: true,
+        readers: 'people',
+      },
       ...{ isVisible: () => true, isInMaintenance: () => false },
       ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }) },
     });

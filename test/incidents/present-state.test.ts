@@ -90,7 +90,7 @@ test('an update does not ask for an agent to be started that is back', async () 
   await scene.pass(2);
 
   const later = scene.texts().slice(earlier).join();
-  assert.match(later, /work had a problem/);
+  assert.match(later, /work had a problem.*node a1 was unavailable/);
   assert.doesNotMatch(later, /Start it|has needed attention/);
 });
 
@@ -116,15 +116,16 @@ for (const receiver of ['team', 'pager']) {
     );
   });
 
-  test(`a fault that began and ended while ${receiver} was unreachable is told once`, async () => {
+  test(`a fault that began and ended while ${receiver} was unreachable is not called present`, async () => {
     const repair = (scene: Scene) => scene.runWith(undefined, 'first').then(() => scene.runWith(undefined, 'second'));
     const scene = await unreachableAt(repair, 6);
     await scene.skip(10 * MINUTE_MS);
 
     assert.deepEqual(
       scene.changes(receiver).map(({ change, names }) => `${change} ${names}`),
-      ['resolved first,second'],
+      [...(receiver === 'pager' ? ['opened first,second'] : []), 'resolved first,second'],
     );
+    assert.doesNotMatch(scene.texts(receiver).join(), /been failing/);
   });
 
   test(`a message that waits for ${receiver} is not written again while nothing changes`, async () => {

@@ -122,6 +122,7 @@ for (const [title, fields, runs] of [
       ["exit code 1: KeyError: 'currency'"],
     );
     assert.equal(pages(scene), 2);
+    assert.equal(scene.changes('pager').at(-1)?.cause, "exit code 1: KeyError: 'customer'");
   });
 
 test('the variants of stray failures add no message', async () => {
@@ -168,4 +169,15 @@ test('many variants that are over before the message arrives are told once', asy
     scene.changes().map(({ change, jobs }) => `${change} ${jobs}`),
     ['resolved 8'],
   );
+});
+
+test('the page of an acknowledged job stays open when the job fails on another host', async () => {
+  const scene = await start();
+  await scene.failingJob('work', refused('a-db'));
+  await scene.pass(0.3);
+  await scene.ok('POST /v1/jobs/work/take');
+
+  for (let run = 0; run < 3; run += 1) await scene.runWith(refused('b-db')).then(() => scene.pass(2.5));
+
+  assert.deepEqual(openPages(scene), ['work']);
 });

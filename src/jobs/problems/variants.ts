@@ -22,21 +22,24 @@ const INCIDENTAL: readonly RegExp[] = [
   // A random token, such as `cus_9s6XKzkNRiz8i3`.
   /\b(?=\w*[A-Z])(?=[a-z]{2,4}_[a-zA-Z]*\d|(?:[a-zA-Z_]*\d+[a-zA-Z]){3})\w{16,}\b/g,
   /(?:(?:\/tmp\/)?\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-](?=\w*[A-Z\d]))\w{6,}/g,
+  // A process ID, and a request ID such as `req_8f3a1c`.
+  /(?<=\(node):\d+|[._-]\d+(?=\.(?:tmp|temp|part)\b)|_(?=\d*[a-f]+\d|\d+[a-f])[0-9a-f]{6,}\b/g,
   // The local end of a connection.
   /[\d.]+:\d+->/g,
 ];
 const QUOTED = /"[^"]*"|(?<!\w)'[^']*'(?!\w)/g;
 const WORD = /\bport \d+|[\w./@:-]+/g;
 /** A number by itself counts or measures something. */
-const QUANTITY = /^[-.:/]*\d+(?:\.\d+)?(?:(?:[a-z]{1,3}|[-:/])\d+(?:\.\d+)?)*[a-z]{0,3}[-.:/]*$/i;
+const QUANTITY = /^(?!::)[-.:/]*\d+(?:\.\d+)?(?:(?:[a-z]{1,3}|[-:/])\d+(?:\.\d+)?)*[a-z]{0,3}[-.:/]*$/i;
+const OF_PATH = /\b40[34]\b|not found|no such (?!host)|forbidden|denied|does not exist/i;
 const URL_PATH = /(?<=:\/\/[^\s/"']{1,200})\/[^\s"']*/g;
 
-/** Identifies the names in an error; '' if it has none. The jobs that call one host differ in their paths, which are ignored. */
+/** Identifies the names in an error; '' if it has none. A URL's path counts only if it is at fault, and never for an HTTP job. */
 export function variantOf(error: string, isOfHttpJob: boolean): string {
   const whole = error.length > WHOLE_CHARACTERS_MAX ? error.replace(/\S*$/, '') : error;
   const text = INCIDENTAL.reduce(
     (rest, part) => rest.replace(part, ''),
-    isOfHttpJob ? whole.replace(URL_PATH, '') : whole,
+    isOfHttpJob || !OF_PATH.test(whole) ? whole.replace(URL_PATH, '') : whole,
   );
   const words = text.replace(QUOTED, ' ').match(WORD) ?? [];
   const names = [

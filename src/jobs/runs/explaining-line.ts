@@ -62,7 +62,7 @@ export function isSummary(line: string): boolean {
   if (POINTER.test(line) || BACK_REFERENCE.test(line)) return true;
   if (hasReason(line.replace(COUNTER, ''))) return false;
   const text = line.replace(LABEL, '');
-  const words = text.toLowerCase().match(/(?<![\p{L}\d])\p{L}+/gu) ?? [];
+  const words = text.toLowerCase().match(/(?<![a-z\u00c0-\uffff\d])[a-z\u00c0-\uffff]+/g) ?? [];
   return TALLY.test(line) || ADVICE.test(line) || ADVICE.test(text) || words.every((word) => GENERIC_WORDS.has(word));
 }
 

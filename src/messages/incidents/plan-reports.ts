@@ -44,10 +44,16 @@ export function planReports(situation: Situation): Plan {
   const { nowMs, queued, readers } = situation;
   const waiting = queued.filter(({ hasFailed, report }) => hasFailed || elapsedMs(report.atMs, nowMs) >= DELIVERY_MS);
   if (waiting.length === 0) return planInsteadOf([], situation);
-  const { reports } = planInsteadOf(waiting, situation);
-  const byKey = new Map(reports.map(({ changes }) => [readers === 'programs' && changes[0]?.key, changes]));
-  const isOutdated = ({ report: { changes } }: QueuedReport): boolean =>
-    !saySame(changes, byKey.get(readers === 'programs' && changes[0]?.key) ?? []);
+  const { reports, tracked } = planInsteadOf(waiting, situation);
+  const byKey = new Map(reports.map(({ changes }) => [changes[0]?.key, changes]));
+  const isOutdated = ({ report: { changes } }: QueuedReport): boolean => {
+    if (readers === 'people') return !saySame(changes, reports[0]?.changes ?? []);
+    const { key = '', change } = changes[0] ?? {};
+    const present = byKey.get(key) ?? [];
+    const hasEnded = (present[0]?.change ?? tracked.get(key)?.unsent) === 'resolved';
+    // A pager ignores an end alone, so the end waits behind the start, which is in the past tense by now.
+    return !(change === 'opened' && hasEnded) && !saySame(changes, present);
+  };
   return planInsteadOf(waiting.filter(isOutdated).slice(0, OUTDATED_MAX), situation);
 }
 

@@ -57,6 +57,12 @@ export function separateCauses(all: readonly Alert[], recipient: Recipient): Sep
   return { alerts, combined, merged };
 }
 
+/** Below level 17, a leader of 0.16 may take over, and must find the incidents under the keys that it would choose. */
+export function withEarlierKeys(alerts: readonly Alert[]): SeparatedCauses {
+  const rekeyed = alerts.map((alert) => ({ ...alert, key: alert.earlierKey ?? alert.key }));
+  return { alerts: rekeyed, combined: new Set(), merged: new Set() };
+}
+
 /** The alerts and the open incidents are those of one error. */
 function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recipient: Recipient): readonly Alert[] {
   const byVariant = new Map<string, string>();
@@ -89,7 +95,7 @@ function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recip
   });
 }
 
-/** An upgrade opens no page: an incident that 0.16 opened keeps its jobs, even those that it has not stored by name. */
+/** An upgrade opens no page: an incident from below level 17 keeps its jobs, even those that it has not stored by name. */
 function earlierIncidentOf(alert: Alert, { known, members }: Recipient): string | undefined {
   const { key, earlierKey = key, job = '', sinceMs } = alert;
   const tracked = known.get(earlierKey);

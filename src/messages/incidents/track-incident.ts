@@ -13,7 +13,7 @@ export interface TrackedIncident {
   /** The change that the recipient still lacks. Most updates are found anew in each round. `escalated` is one that must not wait. */
   readonly unsent: IncidentChange['change'] | 'escalated' | null;
   readonly changedMs: number;
-  /** Absent if 0.16 opened it. */
+  /** Absent if it was opened below level 17. */
   readonly openedMs?: number;
   /** Null if the recipient has never heard of it. */
   readonly toldMs: number | null;
@@ -84,7 +84,7 @@ function whileClosed(
   if (incident === undefined)
     return before?.unsent === null && elapsedMs(before.changedMs, nowMs) >= DAY_MS ? undefined : before;
   const opened = {
-    ...{ incident, changedMs: nowMs, openedMs: nowMs, updates: 0 },
+    ...{ incident, changedMs: nowMs, updates: 0 },
     ...{ isAcknowledged: false, goneMs: null, isResolved: false },
   };
   if (before === undefined) return { ...opened, unsent: 'opened', toldMs: null, relapses: 0 };

@@ -100,8 +100,10 @@ function writeEnd({ tracked, members }: DueIncident, writing: Writing): Incident
   if (known.jobs > 0 && names.length === 0) return undefined;
   const alerts = jobs.flatMap(([, { alert }]) => (alert?.kind === known.kind ? alert : []));
   const latest = incidentOf(alerts) ?? known;
+  // A job's last alert may already have had the error of its next incident.
+  const described = hasHeard && known.kind !== STRAY_FAILURES ? known : latest;
   const whole = {
-    ...{ ...latest, names, sinceMs: Math.min(known.sinceMs, latest.sinceMs) },
+    ...{ ...described, names, sinceMs: Math.min(known.sinceMs, latest.sinceMs) },
     count: Math.max(latest.count, hasHeard ? known.count : 0),
     jobs: Math.max(names.length, hasHeard ? known.jobs : 0),
   };

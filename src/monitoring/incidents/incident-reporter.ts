@@ -74,10 +74,11 @@ export class IncidentReporter {
   async #report(survey: Survey, rules: Rules, meta: MetaRow): Promise<void> {
     const { backend, reader, clock } = this.#options;
     const stored = await readIncidents(reader);
+    const separatesCauses = hasFeature({ meta }, 'incident-causes');
     const isEarlier = ({ tracked }: IncidentRow): boolean => !tracked.isResolved && tracked.openedMs === undefined;
     const alerts = await this.#router.route(survey, rules, {
       ...{ reader, nowMs: clusterNow(this.#options), monotonicMs: clock.monotonic() },
-      hasEarlierIncidents: [...stored.values()].some((rows) => [...rows.values()].some(isEarlier)),
+      needsEarlierKeys: !separatesCauses || [...stored.values()].some((rows) => [...rows.values()].some(isEarlier)),
       isEnding: (problem) => backend.clusterProblems.isEnding(problem),
       // A workflow's steps may belong to other teams than its subscribers, so none is named.
       describe: async (problem) => (await backend.attention.describe([problem], { fits: () => false }))[0],
@@ -94,7 +95,7 @@ export class IncidentReporter {
       const plan = isRemoved
         ? { tracked: new Map(), members: new Map(), reports: [], outdated: [] }
         : planReports({
-            ...{ nowMs: clock.now(), members, ...jobs.of(name, clock.now()) },
+            ...{ nowMs: clock.now(), members, separatesCauses, ...jobs.of(name, clock.now()) },
             readers: (rules.receivers.get(name) ?? EMAIL_DEFAULTS).readers,
             destination: rules.receivers.get(name)?.destination,
             restoredMs: meta.restored?.untilMs,

@@ -33,8 +33,8 @@ export interface Round {
   /** Cluster time. */
   readonly nowMs: number;
   readonly monotonicMs: number;
-  /** Incidents that 0.16 opened are still open. */
-  readonly hasEarlierIncidents: boolean;
+  /** The cluster is below level 17, or has open incidents from that time. */
+  readonly needsEarlierKeys: boolean;
   /** Whether a recorded problem of the cluster is gone, although it has not stayed away for long enough to end. */
   readonly isEnding: (problem: ProblemName) => boolean;
   readonly describe: (problem: JobProblem) => Promise<DescribedProblem | undefined>;
@@ -66,7 +66,10 @@ export class JobAlerts {
   /** When each problem was first found. A new leader starts the time again. */
   #foundMs = new Map<string, number>();
   readonly #described = new Map<AttentionKind, { readonly problem: DescribedProblem; readonly atMs: number }>();
-  readonly #latest = new Map<Alert['kind'], Readonly<{ key: string; occurrence: unknown; seenMs: number }>>();
+  readonly #latest = new Map<
+    Alert['kind'],
+    Readonly<{ key: string; cause: string; occurrence: unknown; seenMs: number }>
+  >();
   readonly #drops = new DropWatch();
   readonly #uncounted = new UncountedFailures();
   readonly #frequent = new FrequentErrors();
@@ -92,14 +95,14 @@ export class JobAlerts {
           host: entry.httpHost,
           runType: alert.run && findRun(round.reader, alert.run)?.options?.type,
         }),
-        cause: withRedirect(round.reader, alert.cause, alert.run),
-        ...{ job: entry.name, zone: entry.timing.zone, key: this.#keyOf(alert, entry, round) },
+        ...{ job: entry.name, zone: entry.timing.zone, cause: withRedirect(round.reader, alert.cause, alert.run) },
+        ...this.#placed(alert, entry, round),
         state: reported.some(({ kind }) => EXPLANATIONS[alert.kind]?.includes(kind)) ? 'pending' : alert.state,
       }),
     );
     return this.#variants.mark(alerts, {
       isDueSoon: isQueue(entry) || (entry.nextMs ?? Number.POSITIVE_INFINITY) - round.nowMs <= SELDOM_MS,
-      earlierKeyOf: (alert) => (round.hasEarlierIncidents ? earlierKeyOf(alert, entry, round.reader) : undefined),
+      earlierKeyOf: (alert) => (round.needsEarlierKeys ? earlierKeyOf(alert, entry, round.reader) : undefined),
     });
   }
 
@@ -138,19 +141,23 @@ export class JobAlerts {
   }
 
   /** A problem stays in its incident when it is over, and when the lost agent that caused it has returned. */
-  #keyOf(
-    { key: shared, kind, sinceMs, state, run, workflow, percent }: JobAlert,
+  #placed(
+    { key: shared, cause, kind, sinceMs, state, run, workflow, percent }: JobAlert,
     { name }: JobEntry,
     { monotonicMs }: Round,
-  ): string {
+  ): Pick<Alert, 'key'> & Partial<Pick<Alert, 'cause'>> {
     const latest = this.#latest.get(kind);
     const own = kind === 'pending-approval' ? `${kind} ${workflow}` : (SAME_INCIDENT[kind] ?? kind);
     const [key, occurrence] = [shared ?? `job ${name} ${own}`, kind === 'failed-run' ? run : sinceMs];
-    if (percent !== undefined) return key;
-    if (state === 'past') return latest !== undefined && monotonicMs - latest.seenMs <= 2 * QUIET_MS ? latest.key : key;
+    if (percent !== undefined) return { key };
+    if (state === 'past') {
+      if (latest === undefined || monotonicMs - latest.seenMs > 2 * QUIET_MS) return { key };
+      // The record of missed times lacks the nodes that were missing.
+      return { key: latest.key, ...(kind === 'missed' && { cause: latest.cause }) };
+    }
     const kept = latest?.key.startsWith('agent-down ') && latest.occurrence === occurrence ? latest.key : key;
-    if (state !== 'stray') this.#latest.set(kind, { key: kept, occurrence, seenMs: monotonicMs });
-    return kept;
+    if (state !== 'stray') this.#latest.set(kind, { key: kept, cause, occurrence, seenMs: monotonicMs });
+    return { key: kept };
   }
 }
 

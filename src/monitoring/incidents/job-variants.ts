@@ -33,8 +33,9 @@ export class JobVariants {
         before !== undefined && before.run === alert.run ? before : sight(alert, before, earlierKeyOf(alert));
       this.#sightings.set(id, sighting);
       const { variant, changes, repeats, earlierKey } = sighting;
-      // One run alone may differ from those that an earlier leader saw.
-      const isSettled = changes + repeats > 0 && repeats + Number(!isDueSoon) >= changes;
+      // One run alone may differ from those that an earlier leader saw. An acknowledged job could open no new incident.
+      const isSettled =
+        alert.state !== 'acknowledged' && changes + repeats > 0 && repeats + Number(!isDueSoon) >= changes;
       return { ...alert, variant, isSettled, ...(earlierKey && { earlierKey }) };
     });
   }

@@ -22,7 +22,7 @@ export function recordFailure({ state, loggedMs }: ApplyContext, row: JobRow, ru
     atMs: loggedMs,
     ended: status.finishedNext,
     isSilenced: isInMaintenance(status, loggedMs),
-    hasTallies: hasFeature(state, 'error-tallies'),
+    hasTallies: hasFeature(state, 'incident-causes'),
   });
   patchNotificationState(state, row.uid, { streak });
 }
