@@ -126,3 +126,22 @@ test('the errors of an outage are not called frequent after its repair', async (
     ['opened', 'resolved'],
   );
 });
+
+for (const [keys, isReported] of [
+  [['API_KEY', 'API_KEY'], true],
+  [['voucher', 'discount'], false],
+] as const)
+  test(`after one missing key, failures for ${keys.join(' and ')} are ${isReported ? '' : 'not '}an outage`, async () => {
+    const scene = await start();
+    await scene.failingJob('work', "KeyError: 'coupon'");
+    await scene.runWith(undefined);
+    await scene.pass(6);
+
+    for (const key of keys) await scene.runWith(`KeyError: '${key}'`).then(() => scene.pass(1));
+
+    assert.equal(
+      scene.open().some(({ kind }) => kind === 'failed-run'),
+      isReported,
+      scene.transcript(),
+    );
+  });

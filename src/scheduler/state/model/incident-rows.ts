@@ -62,7 +62,9 @@ export interface FailureStreak {
   /** The stray failures before this streak. */
   readonly strays: StrayFailures | null;
   /** The error with which the previous streak ended. From level 17. */
-  readonly earlierGroup?: string;
+  readonly earlier?: RunError;
+  /** The latest two failures have the same text. From level 17. */
+  readonly isVerbatim?: boolean;
   /** Most recent first. They outlast the streak. From level 17. */
   readonly tallies?: readonly ErrorTally[];
 }

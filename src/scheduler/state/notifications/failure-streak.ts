@@ -39,7 +39,8 @@ export function streakAfterFailure(before: FailureStreak | undefined, failure: F
     ...causeAfter(streak, latest, atMs),
     ...{ latest, ended, excess, isSilenced, lastMs: atMs },
     count: Math.max(inRow, streak.count + 1),
-    ...(hasTallies && !isContinued && before !== undefined && { earlierGroup: before.latest.group }),
+    ...(hasTallies && !isContinued && before !== undefined && { earlier: before.latest }),
+    ...(hasTallies && isContinued && { isVerbatim: latest.error === before.latest.error }),
     ...(hasTallies && { tallies: isSilenced ? [] : talliesAfter(before?.tallies ?? [], latest, atMs, ended) }),
   };
   const hasLasted = suggestsOutage(next) && atMs - streak.sinceMs >= PERSISTENT.afterMs;
@@ -47,10 +48,12 @@ export function streakAfterFailure(before: FailureStreak | undefined, failure: F
 }
 
 /** Two failures in a row suffice if their error is known to differ from those of the job's stray failures. */
-export function suggestsOutage({ excess, sameInRow, latest, earlierGroup, strays }: FailureStreak): boolean {
-  const groups = strays?.errors.map(({ group }) => group) ?? [];
-  const isNew =
-    earlierGroup !== undefined && groups.length < STRAY_ERRORS_MAX && ![earlierGroup, ...groups].includes(latest.group);
+export function suggestsOutage({ excess, sameInRow, latest, earlier, isVerbatim, strays }: FailureStreak): boolean {
+  const errors = strays?.errors ?? [];
+  // A text that repeats exactly is no chance variation of its group.
+  const differs = ({ group, error }: RunError): boolean =>
+    isVerbatim ? error !== latest.error : group !== latest.group;
+  const isNew = earlier !== undefined && errors.length < STRAY_ERRORS_MAX && [earlier, ...errors].every(differs);
   return excess >= (isNew && sameInRow > 1 ? 2 : PERSISTENT.excess);
 }
 
