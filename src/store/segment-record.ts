@@ -1,7 +1,7 @@
 /**
  * The format of a segment, one file of the append-only journal: a header, then one record per synced write. A record's
- * header has its own checksum, to detect a corrupt length. A record's last byte is never zero, to tell a torn write
- * from later corruption. Numbers are big-endian.
+ * header has its own checksum, to detect a corrupt length. The end mark helps to tell a torn write from later
+ * corruption (`segment-tear.ts`). Zeros may follow the newest segment's last record. Numbers are big-endian.
  *
  *   segment  u32 magic │ u32 version │ u32 number │ u32 CRC32 of all before it
  *   record   u32 magic │ u32 body length │ u48 sequence │ u32 previous record's header CRC │ u32 CRC32 of body
@@ -73,7 +73,7 @@ export function encodeRecord(
   bytes.writeUInt32BE(crc32(bytes.subarray(RECORD_HEADER_BYTES, bodyEnd)), 18);
   const headerCrc = crc32(bytes.subarray(0, 22));
   bytes.writeUInt32BE(headerCrc, 22);
-  bytes.writeUInt32BE(END_MARK, bodyEnd);
+  bytes.set(UNSEALED_MARK, bodyEnd);
   return { bytes, headerCrc };
 }
 
@@ -172,4 +172,6 @@ export const END_MARK_BYTES = 4;
 /** Starts every record, so that the reader can find the next one after corruption. */
 export const RECORD_MAGIC = 0xc7a1107e;
 const SEGMENT_MAGIC = 0xca2111a0;
-const END_MARK = 0x5a3cc3a5;
+/** Each byte of an end mark has four set bits, since it may be alone in its sector. */
+export const UNSEALED_MARK: Buffer = Buffer.from('a5c33c5a', 'hex');
+export const SEALED_MARK: Buffer = Buffer.from('5a3cc3a5', 'hex');

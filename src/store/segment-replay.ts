@@ -1,25 +1,23 @@
 /**
  * Replays a journal's segments on opening, to rebuild the index, find damage and determine where to resume writing.
  *
- * Writes are synced one at a time before they are acknowledged, so only the very last record can be torn. It counts as
- * torn if the file ends inside it, or has only zeros from a sector boundary on. Anything else is damage: a complete
- * record with a wrong checksum, a corrupt record before a valid one, a gap in the sequence, or a missing segment.
+ * Writes are synced one at a time before they are acknowledged, so only the very last record can be torn.
+ * `segment-tear.ts` recognises that. Anything else is damage: a complete record with a wrong checksum, a corrupt record
+ * before a valid one, a gap in the sequence, or a missing segment.
  */
 
 import { SegmentIndex } from './segment-index.ts';
 import {
-  END_MARK_BYTES,
-  RECORD_HEADER_BYTES,
   RECORD_MAGIC,
   readRecord,
   readRecordHeader,
   SEGMENT_HEADER_BYTES,
   type SegmentRecord,
 } from './segment-record.ts';
+import { isTorn, needsSeal } from './segment-tear.ts';
 import type { JournalDamage } from './storage.ts';
 
-/** An incomplete last write, which was never acknowledged. */
-interface TornTail {
+interface SegmentRange {
   readonly segment: number;
   readonly start: number;
   readonly end: number;
@@ -29,7 +27,8 @@ export class SegmentReplay {
   readonly index = new SegmentIndex();
   readonly #label: (segment: number) => string;
   #losses: Loss[] = [];
-  #torn: TornTail | null = null;
+  #torn: SegmentRange | null = null;
+  #unsealed: SegmentRange | null = null;
   /** The last valid record's sequence number; null before the first. */
   #sequence: number | null = null;
   /** The last valid record's header CRC; null at the start and after damage. */
@@ -48,9 +47,14 @@ export class SegmentReplay {
     return this.#first;
   }
 
-  /** Valid after `finish`. */
-  get torn(): TornTail | null {
+  /** The zeros or the incomplete write after the last record. Valid after `finish`. */
+  get torn(): SegmentRange | null {
     return this.#torn;
+  }
+
+  /** The last record, if a crash left it valid but without the end mark that it needs. Valid after `finish`. */
+  get unsealed(): SegmentRange | null {
+    return this.isEndLost ? null : this.#unsealed;
   }
 
   /** The sequence number for the next record. It leaves a gap if records were lost at the end of the journal. */
@@ -82,16 +86,22 @@ export class SegmentReplay {
     if (this.#lowest === null) this.#lowest = number;
     else if (number > this.#last + 1) this.#lose(this.#last + 1, `${this.#label(this.#last + 1)} is missing`);
     this.#last = number;
+    let lastRecord: SegmentRange | undefined;
     for (const part of readSegment(bytes, (this.#sequence ?? 0) + 1)) {
       if (this.#torn !== null) {
         const { segment, start, end } = this.#torn;
         this.#lose(segment, `${this.#label(segment)} is cut short in bytes ${start} to ${end}, and more follows`);
         this.#torn = null;
       }
-      if (part.type === 'record') this.#takeRecord(number, part.start, part.record);
-      else if (part.isTorn) this.#torn = { segment: number, start: part.start, end: part.end };
+      if (part.type === 'record') {
+        this.#takeRecord(number, part.start, part.record);
+        lastRecord = { segment: number, start: part.start, end: part.record.end };
+      } else if (part.isTorn) this.#torn = { segment: number, start: part.start, end: part.end };
       else this.#lose(number, `${this.#label(number)} is broken in bytes ${part.start} to ${part.end}`);
     }
+    if (lastRecord === undefined) return;
+    const { start, end } = lastRecord;
+    this.#unsealed = needsSeal(bytes.subarray(start, end), start) ? lastRecord : null;
   }
 
   /** Call after the last segment. */
@@ -169,7 +179,9 @@ export function* readSegment(bytes: Buffer, sequence: number): Generator<Segment
       start = record.end;
       continue;
     }
-    const end = findRecord(bytes, start + 1, next);
+    // A value can look like a record, so skip the body if its length is known.
+    const header = readRecordHeader(bytes, start);
+    const end = findRecord(bytes, header !== undefined && header.sequence >= next ? header.bodyEnd : start + 1, next);
     yield { type: 'broken', start, end: end ?? bytes.length, isTorn: end === undefined && isTorn(bytes, start) };
     if (end === undefined) return;
     start = end;
@@ -185,18 +197,5 @@ function findRecord(bytes: Buffer, from: number, sequence: number): number | und
   return undefined;
 }
 
-function isTorn(bytes: Buffer, start: number): boolean {
-  if (start + RECORD_HEADER_BYTES > bytes.length) return true;
-  const header = readRecordHeader(bytes, start);
-  if (header !== undefined && header.bodyEnd + END_MARK_BYTES > bytes.length) return true;
-  let zerosFrom = bytes.length;
-  while (zerosFrom > start && bytes[zerosFrom - 1] === 0) zerosFrom -= 1;
-  if (zerosFrom === start) return true;
-  // A disk writes whole sectors, so zeros that start inside a sector were really written.
-  const sector = Math.ceil(zerosFrom / SECTOR_BYTES) * SECTOR_BYTES;
-  return sector < (header === undefined ? start + RECORD_HEADER_BYTES : header.bodyEnd + END_MARK_BYTES);
-}
-
-const SECTOR_BYTES = 512;
 const MAGIC = Buffer.alloc(4);
 MAGIC.writeUInt32BE(RECORD_MAGIC, 0);

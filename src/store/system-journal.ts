@@ -16,6 +16,7 @@ import {
   type SegmentOperation,
 } from './segment-record.ts';
 import { SegmentReplay } from './segment-replay.ts';
+import { needsSeal } from './segment-tear.ts';
 import type { Journal, JournalDamage, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
 import { SystemSegment, segmentNumbers, segmentPath } from './system-segment.ts';
@@ -85,6 +86,12 @@ async function openSegments(
   if (isIncomplete) numbers.pop();
   const segments: SystemSegment[] = [];
   for (const number of numbers) segments.push(await SystemSegment.open(directory, number, sizeOf(number)));
+  const { unsealed } = replay;
+  if (unsealed !== null) {
+    const segment = segments.find(({ number }) => number === unsealed.segment);
+    await segment?.sync();
+    await segment?.seal(unsealed.end);
+  }
   if (isIncomplete) segments.push(await SystemSegment.create(directory, last));
   else if (last === 0 || replay.isEndLost) {
     segments.push(await SystemSegment.create(directory, Math.max(replay.first, last + 1)));
@@ -102,6 +109,8 @@ class SystemJournal extends GroupCommit implements Journal {
   readonly #segments: SystemSegment[];
   #sequence: number;
   #headerCrc: number;
+  /** A moving average. */
+  #recordBytes = 0;
   /** Dropped segments are freed one at a time, and commits do not wait for that. */
   #freed = Promise.resolve();
 
@@ -158,7 +167,12 @@ class SystemJournal extends GroupCommit implements Journal {
     if (next !== null) operations.push({ type: 'end' });
     const { bytes, headerCrc } = encodeRecord(this.#sequence, this.#headerCrc, operations);
     const start = target.size;
-    await target.append(bytes);
+    this.#recordBytes += (bytes.length - this.#recordBytes) / AVERAGED_RECORDS;
+    const isSmall = Math.max(bytes.length, this.#recordBytes) < SMALL_RECORD_BYTES;
+    // The record that ends a segment starts at or after its limit, so no zeros remain. They would be reported as damage.
+    const fillTo = isSmall ? Math.min(start + bytes.length + FILL_BYTES, this.#segmentBytes) : 0;
+    await target.append(bytes, fillTo);
+    if (needsSeal(bytes, start)) await target.seal(target.size);
     this.#onAppend?.(target.size - start);
     this.#sequence += 1;
     this.#headerCrc = headerCrc;
@@ -213,5 +227,9 @@ class SystemJournal extends GroupCommit implements Journal {
 
 /** A few long-lived rows must not keep their segment, and with it all later ones. */
 const NEARLY_EMPTY_SHARE = 0.001;
+/** Zeros double the bytes written, which outweighs the saved flush unless records are small on average. */
+const SMALL_RECORD_BYTES = 32 * 1024;
+const AVERAGED_RECORDS = 16;
+const FILL_BYTES = 512 * 1024;
 const OPEN = new Set<string>();
 const SEGMENT_BYTES = 16 * 1024 * 1024;

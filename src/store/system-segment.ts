@@ -1,10 +1,11 @@
 /** Reads and appends to a segment, which is one numbered file of the append-only journal. */
 import { constants, readSync, write } from 'node:fs';
 import { type FileHandle, open, readdir, unlink } from 'node:fs/promises';
+import { constants as osConstants } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { RowLocation } from './segment-index.ts';
-import { encodeSegmentHeader } from './segment-record.ts';
+import { END_MARK_BYTES, encodeSegmentHeader, SEALED_MARK } from './segment-record.ts';
 
 export async function segmentNumbers(directory: string): Promise<number[]> {
   const names = await readdir(directory);
@@ -23,6 +24,8 @@ export class SystemSegment {
   readonly #path: string;
   readonly #file: FileHandle;
   #size: number;
+  /** Zeros are not written again until the records pass this offset, even if they did not fit on the disk. */
+  #filledTo = 0;
 
   private constructor(number: number, path: string, file: FileHandle, size: number) {
     this.number = number;
@@ -51,23 +54,30 @@ export class SystemSegment {
     return new SystemSegment(number, path, file, size);
   }
 
+  /** Excludes the zeros after the last record. */
   get size(): number {
     return this.#size;
   }
 
-  /** Resolves once the bytes are durable. O_DSYNC needs one thread pool task, where write and sync would need two. */
-  append(bytes: Buffer): Promise<void> {
-    // `FileHandle.write` would use 50% more CPU.
-    return new Promise((resolve, reject) => {
-      write(this.#file.fd, bytes, 0, bytes.length, this.#size, (error, bytesWritten) => {
-        if (error !== null) return reject(error);
-        if (bytesWritten !== bytes.length) {
-          return reject(new Error(`only ${bytesWritten} of ${bytes.length} bytes were written`));
-        }
-        this.#size += bytes.length;
-        resolve();
-      });
-    });
+  /**
+   * Resolves once the bytes are durable. If they pass the filled part of the file, zeros are written after them up to
+   * `fillTo`. Overwriting those takes one flush, where extending the file takes two.
+   */
+  async append(bytes: Buffer, fillTo = 0): Promise<void> {
+    const end = this.#size + bytes.length;
+    const isWritten = end > this.#filledTo && fillTo > end && (await this.#writeWithZeros(bytes, fillTo));
+    if (!isWritten) await this.#write(bytes, this.#size);
+    this.#size = end;
+  }
+
+  /** Marks the record that ends at `end` as completely on disk. */
+  seal(end: number): Promise<void> {
+    return this.#write(SEALED_MARK, end - END_MARK_BYTES);
+  }
+
+  /** After a crash, the file's content may still be only in the page cache. */
+  sync(): Promise<void> {
+    return this.#file.datasync();
   }
 
   async read(location: RowLocation): Promise<Buffer> {
@@ -87,14 +97,54 @@ export class SystemSegment {
   }
 
   /** Waits for pending reads. */
-  close(): Promise<void> {
-    return this.#file.close();
+  async close(): Promise<void> {
+    if (this.#filledTo > this.#size) await this.#removeZeros();
+    await this.#file.close();
+  }
+
+  /** Returns false if the disk lacks the space, which the zeros must then not take from other files. */
+  async #writeWithZeros(bytes: Buffer, fillTo: number): Promise<boolean> {
+    this.#filledTo = fillTo;
+    try {
+      await this.#write(Buffer.concat([bytes], fillTo - this.#size), this.#size);
+      return true;
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      await this.#removeZeros();
+      return false;
+    }
+  }
+
+  /** A failure is harmless: zeros may follow the last record, and opening removes them. */
+  #removeZeros(): Promise<void> {
+    return this.#file.truncate(this.#size).catch(() => {});
+  }
+
+  /** O_DSYNC needs one thread pool task, where write and sync would need two. */
+  #write(bytes: Buffer, offset: number): Promise<void> {
+    // `FileHandle.write` would use 50% more CPU.
+    return new Promise((resolve, reject) => {
+      write(this.#file.fd, bytes, 0, bytes.length, offset, (error, bytesWritten) => {
+        if (error !== null) reject(error);
+        else if (bytesWritten === bytes.length) resolve();
+        else reject(new ShortWrite(`only ${bytesWritten} of ${bytes.length} bytes were written`));
+      });
+    });
   }
 
   #verified({ offset, length, crc }: RowLocation, bytes: Buffer, bytesRead: number): Buffer {
     if (bytesRead === length && crc32(bytes) === crc) return bytes;
     throw new Error(`${this.#path} was changed in bytes ${offset} to ${offset + length}`);
   }
+}
+
+class ShortWrite extends Error {}
+
+/** Compares numbers, because Node 20 has no code for EDQUOT. */
+function isOutOfSpace(error: unknown): boolean {
+  const { ENOSPC, EDQUOT, EFBIG } = osConstants.errno;
+  const { errno = 0 } = error as NodeJS.ErrnoException;
+  return error instanceof ShortWrite || [ENOSPC, EDQUOT, EFBIG].includes(-errno);
 }
 
 const WRITE_FLAGS = constants.O_RDWR | constants.O_DSYNC;

@@ -195,7 +195,11 @@ const DURABILITY_BUGS: readonly Bug[] = [
     test: durabilityTest('a log segment is deleted only after the record that replaces it is synced'),
     changes: [
       { file: 'store/system-journal.js', from: 'await dropped.unlink();', to: '' },
-      { file: 'store/system-journal.js', from: 'await target.append(bytes);', to: 'await dropped?.unlink(); $&' },
+      {
+        file: 'store/system-journal.js',
+        from: 'await target.append(bytes, fillTo);',
+        to: 'await dropped?.unlink(); $&',
+      },
     ],
   },
 ];

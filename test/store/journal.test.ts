@@ -333,6 +333,20 @@ test('no acknowledged write is lost when the disk fills up and space is freed ag
   assert.deepEqual([later, lost], [60, 0]);
 });
 
+test('on a nearly full disk, the zeros take no space from records or other files', {
+  slow: true,
+  skip: process.getuid?.() === 0 ? false : 'only root may mount a small file system',
+}, async (context) => {
+  const directory = join(await setup(context), '..');
+  const script = fileURLToPath(new URL('./fixtures/small-disk.js', import.meta.url));
+
+  const command = 'mount -t tmpfs -o size=256k none "$2" && exec "$0" "$1" "$2"';
+  const { stdout } = await run('unshare', ['-m', '/bin/sh', '-c', command, process.execPath, script, directory]);
+
+  const fitting = Math.floor((128 * 1024 - 16) / 1_000);
+  assert.deepEqual(JSON.parse(stdout), { acknowledged: fitting, found: fitting, damage: [] });
+});
+
 test('a legacy LevelDB log is rejected and left untouched, even if a journal also exists', async (context) => {
   const path = await setup(context);
   const disk = await openSystemDisk(path);

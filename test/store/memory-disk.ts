@@ -127,7 +127,9 @@ export class MemoryDisk implements Disk {
       if (this.#journals.get(name)?.isOpen === true) {
         throw new CodedError('directory-unusable', `${this.label}/${name} is open already`);
       }
-      const storage = this.#drive.database(name).open();
+      const database = this.#drive.database(name);
+      database.isJournal = true;
+      const storage = database.open();
       this.#opened.add(storage);
       this.#journals.set(name, storage);
       return storage;

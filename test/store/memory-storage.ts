@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import type { Clock } from '../../src/base/clock.ts';
 import { CodedError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
+import { type Random, seededRandom } from '../../src/base/random.ts';
 import { SortedRows } from '../../src/store/sorted-rows.ts';
 import {
   assertBatch,
@@ -14,10 +14,12 @@ import {
   type StorageSnapshot,
   type Write,
 } from '../../src/store/storage.ts';
+import { survivesPowerCut } from './torn-write.ts';
 
 /**
  * Which pending batches survive a crash. `prefix` models a killed process: the operating system keeps the writes that
  * it received, in order. `any-subset` models power loss: each batch independently survives or is lost.
+ * In a journal, that is decided by replaying a random subset of the batch's sectors.
  */
 export type CrashMode = 'prefix' | 'any-subset';
 
@@ -43,6 +45,7 @@ export class MemoryDatabase {
   readonly #handles = new Set<MemoryStorage>();
   /** The total number of batches submitted. */
   batchCount = 0;
+  isJournal = false;
   #rows = new SortedRows();
   /** Pending batches, oldest first. Unbounded, because only tests use this class. */
   #pending: PendingBatch[] = [];
@@ -99,7 +102,7 @@ export class MemoryDatabase {
     const undecided = [...this.#failedBatches, ...this.#pending];
     const keptCount = mode === 'prefix' ? Math.floor(random() * (undecided.length + 1)) : 0;
     for (const [index, { batch }] of undecided.entries()) {
-      const isKept = mode === 'prefix' ? index < keptCount : random() < 0.5;
+      const isKept = mode === 'prefix' ? index < keptCount : this.#survives(batch, random());
       if (isKept) this.#apply(batch);
     }
     this.#pending = [];
@@ -138,6 +141,10 @@ export class MemoryDatabase {
   decay(key: string, value: Uint8Array | null): void {
     if (value === null) this.#rows.delete(key);
     else this.#rows.put(key, value);
+  }
+
+  #survives(batch: readonly Write[], draw: number): boolean {
+    return this.isJournal ? survivesPowerCut(batch, seededRandom(Math.floor(draw * 2 ** 32))) : draw < 0.5;
   }
 
   #createHandle(): MemoryStorage {

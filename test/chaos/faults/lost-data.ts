@@ -17,10 +17,12 @@ export async function damageLog({ spec }: NodeProcess, draw: number): Promise<st
     return 'its log deleted';
   }
   const bytes = await readFile(join(log, name));
-  const offset = Math.floor(draw * bytes.length);
+  // A killed server's log ends in zeros.
+  const usedBytes = bytes.findLastIndex((byte) => byte !== 0) + 1;
+  const offset = Math.floor(draw * usedBytes);
   bytes[offset] = (bytes[offset] ?? 0) ^ 1;
   await writeFile(join(log, name), bytes);
-  return `byte ${offset} of ${bytes.length} in its log changed`;
+  return `byte ${offset} of ${usedBytes} in its log changed`;
 }
 
 /** Deletes the contents but keeps the directory, which may be a mount point. */

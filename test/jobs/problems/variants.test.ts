@@ -32,7 +32,8 @@ for (const text of [
   'GET https://api.example.org/orders?page={1|2} returned status 500',
   `${'x '.repeat(90)}db1 after {3|300} ms at {host-name-12|host-name-}`,
 ])
-  test(`one cause: ${text.slice(-90)}`, () => assert.equal(new Set(both(text).map((one) => variantOf(one, false))).size, 1));
+  test(`one cause: ${text.slice(-90)}`, () =>
+    assert.equal(new Set(both(text).map((one) => variantOf(one, false))).size, 1));
 
 test('the paths of HTTP jobs are no variants', () => {
   assert.equal(new Set(both('POST https://shop.test/{a|b} failed').map((one) => variantOf(one, true))).size, 1);
