@@ -1,7 +1,7 @@
 /** The queues and workers of a usage pattern, configured alike in Carillon and BullMQ. */
-import { connect } from '../../src/client/connect.ts';
+import { importCarillon } from '../queues/open-client.ts';
 import { importLibraries } from '../queues/peers.ts';
-import type { Payload } from '../queues/queue.ts';
+import type { Endpoint, Payload } from '../queues/queue.ts';
 import type { Pattern } from './loads.ts';
 
 export interface HandlerContext {
@@ -10,7 +10,7 @@ export interface HandlerContext {
   progress(percent: number): unknown;
 }
 
-interface Setup {
+interface Setup extends Pick<Endpoint, 'library'> {
   readonly url: string;
   readonly names: readonly string[];
   readonly pattern: Pattern;
@@ -29,7 +29,8 @@ const SLOTS = 32;
 const KEPT_RESULTS = 1_000;
 const RETRY_MS = 10;
 
-export async function startCarillon({ url, names, pattern, handle, onError }: Setup): Promise<Application> {
+export async function startCarillon({ url, library, names, pattern, handle, onError }: Setup): Promise<Application> {
+  const { connect } = await importCarillon(library);
   const client = await connect(url);
   const settings = { keep_results: KEPT_RESULTS, retries: retriesOf(pattern), retry: { delay: RETRY_MS } };
   const queues = await Promise.all(names.map((name) => client.queue<Payload>(name, settings)));

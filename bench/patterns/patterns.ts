@@ -12,7 +12,7 @@ import {
 import { orderItems } from '../payloads/order.ts';
 import { labelOf, shareLabel, warmUpSecondsOf } from '../payloads/payloads.ts';
 import { nowMs, type Payload, payloadOf } from '../queues/queue.ts';
-import { findSides, type Side } from '../queues/sides.ts';
+import { findSides, type Side, type SideKey } from '../queues/sides.ts';
 import { Rounds } from '../rounds.ts';
 import { type HandlerContext, startBullMq, startCarillon } from './applications.ts';
 import { PATTERNS, type Pattern, PLAIN } from './loads.ts';
@@ -32,7 +32,9 @@ const IDLE_MS = 100;
 const IDLE_CPU_US_MAX = 20_000;
 
 export async function patterns({ scale, progress }: BenchContext): Promise<Figure[]> {
-  const { sides, missing } = await findSides(BENCHMARK, scale, ['bullmq', 'node']);
+  const keys: SideKey[] = ['bullmq', 'node'];
+  if (scale.baselineDirectory !== null) keys.push('baseline-node');
+  const { sides, missing } = await findSides(BENCHMARK, scale, keys);
   const loads = Object.entries(PATTERNS).filter(([name]) => isSelected(scale.loads, name));
   const rounds = new Rounds(BENCHMARK);
   const servers: Server[] = [];
@@ -95,7 +97,8 @@ async function measureRate(
   };
   const names = Array.from({ length: queues }, (_none, index) => `${name}-${index}`);
   const start = side.kind === 'carillon' ? startCarillon : startBullMq;
-  const { producers, close } = await start({ url: system.urls[0] ?? '', names, pattern, handle, onError });
+  const url = system.urls[0] ?? '';
+  const { producers, close } = await start({ url, library: side.library, names, pattern, handle, onError });
   const enqueue = async (): Promise<void> => {
     await producers[sent % queues]?.({ ...payloadOf(sent++), items: ITEMS });
     acknowledged += 1;
