@@ -78,8 +78,7 @@ async function openSegments(
   const numbers = [...sizes.keys()].filter((number) => number >= replay.first);
   // Drop an empty last segment that its predecessor does not mention (after a crash): its loss could not be detected.
   const isUnannounced = numbers.length > 1 && sizeOf(numbers.at(-1) ?? 0) <= SEGMENT_HEADER_BYTES && !replay.isFollowed;
-  if (isUnannounced) numbers.pop();
-  for (const number of sizes.keys()) if (!numbers.includes(number)) await unlink(segmentPath(directory, number));
+  if (isUnannounced) await unlink(segmentPath(directory, numbers.pop() ?? 0));
   const last = numbers.at(-1) ?? 0;
   // A segment without a complete header was being created during a crash, and has no records.
   const isIncomplete = last > 0 && sizeOf(last) < SEGMENT_HEADER_BYTES && !replay.isEndLost;
@@ -87,11 +86,9 @@ async function openSegments(
   const segments: SystemSegment[] = [];
   for (const number of numbers) segments.push(await SystemSegment.open(directory, number, sizeOf(number)));
   const { unsealed } = replay;
-  if (unsealed !== null) {
-    const segment = segments.find(({ number }) => number === unsealed.segment);
-    await segment?.sync();
-    await segment?.seal(unsealed.end);
-  }
+  if (unsealed !== null) await segments.find(({ number }) => number === unsealed.segment)?.seal(unsealed.end);
+  // Only now is the record that drops them certain to be on disk.
+  for (const number of sizes.keys()) if (number < replay.first) await unlink(segmentPath(directory, number));
   if (isIncomplete) segments.push(await SystemSegment.create(directory, last));
   else if (last === 0 || replay.isEndLost) {
     segments.push(await SystemSegment.create(directory, Math.max(replay.first, last + 1)));
@@ -111,6 +108,7 @@ class SystemJournal extends GroupCommit implements Journal {
   #headerCrc: number;
   /** A moving average. */
   #recordBytes = 0;
+  #lastWritten: SystemSegment | undefined;
   /** Dropped segments are freed one at a time, and commits do not wait for that. */
   #freed = Promise.resolve();
 
@@ -173,6 +171,7 @@ class SystemJournal extends GroupCommit implements Journal {
     const fillTo = isSmall ? Math.min(start + bytes.length + FILL_BYTES, this.#segmentBytes) : 0;
     await target.append(bytes, fillTo);
     if (needsSeal(bytes, start)) await target.seal(target.size);
+    this.#lastWritten = target;
     this.#onAppend?.(target.size - start);
     this.#sequence += 1;
     this.#headerCrc = headerCrc;
@@ -189,6 +188,8 @@ class SystemJournal extends GroupCommit implements Journal {
   protected override async release(): Promise<void> {
     OPEN.delete(this.label);
     await this.#freed;
+    // A sealed record cannot pass for a torn one. If this fails, the log is as it would be after a kill.
+    await this.#lastWritten?.seal(this.#lastWritten.size).catch(() => {});
     for (const segment of this.#segments) await segment.close();
   }
 

@@ -47,10 +47,9 @@ export class SystemSegment {
   static async open(directory: string, number: number, size: number): Promise<SystemSegment> {
     const path = segmentPath(directory, number);
     const file = await open(path, WRITE_FLAGS);
-    if ((await file.stat()).size > size) {
-      await file.truncate(size);
-      await file.datasync();
-    }
+    if ((await file.stat()).size > size) await file.truncate(size);
+    // After a kill, the last write or an earlier truncation may still be only in the page cache.
+    await file.datasync();
     return new SystemSegment(number, path, file, size);
   }
 
@@ -73,11 +72,6 @@ export class SystemSegment {
   /** Marks the record that ends at `end` as completely on disk. */
   seal(end: number): Promise<void> {
     return this.#write(SEALED_MARK, end - END_MARK_BYTES);
-  }
-
-  /** After a crash, the file's content may still be only in the page cache. */
-  sync(): Promise<void> {
-    return this.#file.datasync();
   }
 
   async read(location: RowLocation): Promise<Buffer> {

@@ -221,3 +221,12 @@ test('only the newest segment ends in zeros', async (context) => {
   );
   await journal.close();
 });
+
+test('after a graceful shutdown, a zeroed sector inside the last record is damage', async (context) => {
+  const { path, file } = await setup(context);
+  const journal = await openSystemJournal(path);
+  await write(journal, put('a', 'text'.repeat(500)));
+  await journal.close();
+
+  assert.equal(outcomeOf((await readFile(file)).fill(0, SECTOR, 2 * SECTOR)), 'damage');
+});
