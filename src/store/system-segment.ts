@@ -1,6 +1,6 @@
 /** Reads and appends to a segment, which is one numbered file of the append-only journal. */
 import { constants, readSync, write } from 'node:fs';
-import { type FileHandle, open, readdir, unlink } from 'node:fs/promises';
+import { type FileHandle, open, readdir, statfs, unlink } from 'node:fs/promises';
 import { constants as osConstants } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -96,9 +96,11 @@ export class SystemSegment {
     await this.#file.close();
   }
 
-  /** Returns false if the disk lacks the space, which the zeros must then not take from other files. */
+  /** Returns false if space is short, since the zeros must not take it from other files. A quota shows only in the write. */
   async #writeWithZeros(bytes: Buffer, fillTo: number): Promise<boolean> {
     this.#filledTo = fillTo;
+    const space = await statfs(this.#path).catch(() => undefined);
+    if (space === undefined || space.bavail * space.bsize < FREE_BYTES_MIN) return false;
     try {
       await this.#write(Buffer.concat([bytes], fillTo - this.#size), this.#size);
       return true;
@@ -141,5 +143,6 @@ function isOutOfSpace(error: unknown): boolean {
   return error instanceof ShortWrite || [ENOSPC, EDQUOT, EFBIG].includes(-errno);
 }
 
+const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const WRITE_FLAGS = constants.O_RDWR | constants.O_DSYNC;
 const SEGMENT_NAME = /^[0-9]{10}\.segment$/;

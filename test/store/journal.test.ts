@@ -340,10 +340,11 @@ test('on a nearly full disk, the zeros take no space from records or other files
   const directory = join(await setup(context), '..');
   const script = fileURLToPath(new URL('./fixtures/small-disk.js', import.meta.url));
 
-  const command = 'mount -t tmpfs -o size=256k none "$2" && exec "$0" "$1" "$2"';
+  // The zeros would fit, but not together with the other file.
+  const command = 'mount -t tmpfs -o size=576k none "$2" && exec "$0" "$1" "$2"';
   const { stdout } = await run('unshare', ['-m', '/bin/sh', '-c', command, process.execPath, script, directory]);
 
-  const fitting = Math.floor((128 * 1024 - 16) / 1_000);
+  const fitting = Math.floor((448 * 1024 - 16) / 1_000);
   assert.deepEqual(JSON.parse(stdout), { acknowledged: fitting, found: fitting, damage: [] });
 });
 
