@@ -167,3 +167,34 @@ for (const fields of [
       assert.deepEqual(await countRuns(node, 'mail'), { succeeded, failed: Math.max(inHistory, asFailures) }, sentence);
       assert.equal(await sentenceIn('queue show mail'), sentence);
     });
+
+test('raising keep_runs of a new queue warns once, with options that restore the defaults', {
+  slow: true,
+}, async () => {
+  const { cli, ok } = await virtualCli();
+
+  const created = await cli('queue create bulk --keep-runs 500');
+  const repeated = await cli('queue create bulk --keep-runs 500');
+  const fixed = await cli(`queue create bulk ${advisedOptions(created.error)}`);
+  const small = await cli('queue create small --keep-runs 5');
+
+  assert.deepEqual([repeated.error, fixed.error, small.error], ['', '', '']);
+  assert.match(await ok('queue show bulk'), /last 500 runs.* event runs for 1h .* or parent for 14d /);
+});
+
+test('keep_results_for warns once that it omits scheduled runs, with options that keep them', {
+  slow: true,
+}, async () => {
+  const node = await virtualCli();
+  node.cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
+  await node.ok('job add sync --schedule @minutely --command true');
+
+  const covered = await node.cli('job update sync --keep-results-for 90m');
+  const { error } = await node.cli('job update sync --keep-results-for 150m');
+  const unrelated = await node.cli('job update sync --timeout 30s');
+  const fixed = await node.cli(`job update sync ${advisedOptions(error)}`);
+  await node.cluster.runFor(160 * MINUTE_MS);
+
+  for (const other of [covered, unrelated, fixed]) assert.doesNotMatch(other.error, /keep_/);
+  assert.ok([150, 151].includes((await countRuns(node, 'sync')).succeeded));
+});

@@ -19,7 +19,8 @@ export async function retentionWarnings(
 ): Promise<readonly string[]> {
   const forMs = Math.min(job.keepRunsForMs ?? 0, KEEP_MS_MAX);
   const warnings = forMs === 0 ? [] : periodWarnings(job, forMs, countTimes(context, schedules, job, forMs));
-  return warnings.length > 0 ? warnings : fewerFailuresWarnings(context, job);
+  if (warnings.length > 0) return warnings;
+  return isQueue(job) ? fewerFailuresWarnings(context, job) : scheduledResultsWarnings(context, schedules, job);
 }
 
 /** `keep_runs_for` reads like a promise, but only shortens the history, and turns the default periods off. */
@@ -49,10 +50,12 @@ function periodWarnings(job: Job, forMs: number, times: number): readonly string
       : `the job ${kept} and as many older failures, and the default period for ${lost.join(' and ')} no longer applies`;
   const max = lost.includes('results') ? `, up to the ${job.keepResults} of keep_results` : '';
   const aim = times > KEEP_RUNS_MAX ? 'as many runs as a job can' : `runs for ${period}${max}`;
+  return [`keep_runs_for ${period} only shortens the history: ${effect}; to keep ${aim}, set ${settingsText(options)}`];
+}
+
+function settingsText(options: readonly string[]): string {
   const fields = options.map((option) => option.slice(2).replaceAll('-', '_').replace(' ', ': '));
-  return [
-    `keep_runs_for ${period} only shortens the history: ${effect}; to keep ${aim}, set ${fields.join(', ')} (${options.join(' ')})`,
-  ];
+  return `${fields.join(', ')} (${options.join(' ')})`;
 }
 
 /** The period that the largest history covers, rounded down to days, which are never more than 86,400 runs. */
@@ -68,13 +71,44 @@ function countTimes({ backend, clock }: ApiContext, schedules: Schedules, job: J
   return Math.min(countInstants(schedule, context, nowMs, nowMs + forMs).count, job.maxRuns ?? Infinity);
 }
 
-/** Warns if a change to a queue's history also makes it keep fewer failed runs. */
+/** Warns if a change to a queue's history, or a new queue's longer history, turns its default periods off. */
 async function fewerFailuresWarnings({ backend }: ApiContext, job: Job): Promise<readonly string[]> {
-  if (!isQueue(job) || failureLimit(job) === job.keepFailures) return [];
+  if (failureLimit(job) === job.keepFailures) return [];
   const stored = await backend.workflows.job(job.name);
-  if (stored === undefined || failureLimit(fullJob(stored)) <= failureLimit(job)) return [];
+  const isLonger = job.keepRuns > JOB_DEFAULTS.keepRuns;
+  if (stored === undefined ? !isLonger : failureLimit(fullJob(stored)) <= failureLimit(job)) return [];
+  const { resultsForMs, failuresForMs } = retentionPolicy({
+    ...job,
+    keepRuns: JOB_DEFAULTS.keepRuns,
+    keepRunsForMs: null,
+  });
+  const results = job.keepResultsForMs === null ? periodText(resultsForMs) : undefined;
+  const also = results ? `, and results are no longer kept for ${results}` : '';
+  const options = [
+    ...(results ? [`--keep-results-for ${results}`] : []),
+    `--keep-failures-for ${periodText(failuresForMs)}`,
+  ];
   return [
-    `keep_runs also limits this queue's failed runs: beyond its history, it keeps only ${pluralize(job.keepRuns, 'failed run')}, and older ones are dropped and cannot be retried; set keep_failures_for to keep them`,
+    `keep_runs also limits this queue's failed runs: beyond its history, it keeps only ${pluralize(job.keepRuns, 'failed run')}, older ones are dropped and cannot be retried${also}; to keep them, set ${settingsText(options)}`,
+  ];
+}
+
+/** Warns when `keep_results_for` is set or changed to a period that a scheduled job's history does not cover. */
+async function scheduledResultsWarnings(
+  context: ApiContext,
+  schedules: Schedules,
+  job: Job,
+): Promise<readonly string[]> {
+  const { keepResultsForMs: forMs, keepRuns } = job;
+  if (!forMs || job.keepRunsForMs !== null || hasEventTriggers(job)) return [];
+  const times = countTimes(context, schedules, job, forMs);
+  if (times <= keepRuns || keepRuns === KEEP_RUNS_MAX) return [];
+  const stored = await context.backend.workflows.job(job.name);
+  if (stored !== undefined && fullJob(stored).keepResultsForMs === forMs) return [];
+  const kept = periodText(times > KEEP_RUNS_MAX ? longestPeriodMs(forMs, times) : forMs);
+  const options = [`--keep-runs ${KEEP_RUNS_MAX}`, `--keep-runs-for ${kept}`];
+  return [
+    `keep_results_for does not cover scheduled runs: the job has ${times} scheduled times in ${periodText(forMs)}, but keeps only its last ${pluralize(keepRuns, 'run')}; to keep scheduled runs for ${kept}, set ${settingsText(options)}`,
   ];
 }
 
