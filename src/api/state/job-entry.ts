@@ -40,6 +40,8 @@ export interface JobEntry
   /** Scheduled runs left under `max_runs`; absent if unlimited. */
   readonly runsLeft?: number;
   readonly jitterMs?: number;
+  /** Its first success deletes it. */
+  readonly isEphemeral?: true;
   /** Its parents trigger it, instead of a schedule. */
   readonly isDependent?: true;
   readonly nats?: NatsJob;
@@ -185,11 +187,12 @@ export class JobEntries {
         mayNeedAttention(status),
       newest: fire === undefined ? null : newestOf(fire, row),
       ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
+      ...(job.ephemeral && { isEphemeral: true }),
       ...(job.jitterMs ? { jitterMs: job.jitterMs } : {}),
       ...(triggersOf(job).isScheduled ? {} : { isDependent: true }),
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
-      ...dropsOf(status),
+      ...dropsOf(row, status),
       ...queueOf(job, status),
       ...httpHostOf(job),
       ...secretsOf(job),
@@ -236,9 +239,11 @@ function mayNeedAttention(row: StatusRow): boolean {
   return failedRuns + waiting + running + retrying + (told?.attention?.length ?? 0) > 0;
 }
 
-function dropsOf(status: StatusRow): Pick<JobEntry, 'droppedMs' | 'failureDroppedMs'> {
-  if (status.finishedFirst === 0) return {};
-  const failureDroppedMs = status.failuresSinceMs ?? Number.POSITIVE_INFINITY;
+function dropsOf({ createdMs }: JobRow, status: StatusRow): Pick<JobEntry, 'droppedMs' | 'failureDroppedMs'> {
+  // A job that has the statistics of a deleted job lacks that job's runs.
+  const deletedMs = status.restoredStatistics === null ? 0 : createdMs;
+  if (status.finishedFirst === 0) return deletedMs === 0 ? {} : { droppedMs: deletedMs, failureDroppedMs: deletedMs };
+  const failureDroppedMs = Math.max(status.failuresSinceMs ?? Number.POSITIVE_INFINITY, deletedMs);
   const droppedMs = Math.max(status.lastDroppedMs ?? Number.POSITIVE_INFINITY, failureDroppedMs);
   return failureDroppedMs === 0 ? { droppedMs } : { droppedMs, failureDroppedMs };
 }

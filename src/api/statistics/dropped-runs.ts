@@ -1,7 +1,7 @@
 /**
  * Finds the jobs of which retention has dropped runs that finished in a period. A job's status has the finish times of
  * its newest dropped failure and of its newest other dropped run. Up to those times, the statistics show whether the
- * period had any runs in the selected phases.
+ * period had any runs in the selected phases. A restored job has also lost the runs that were deleted with it.
  */
 
 import { pause } from '../../base/system-clock.ts';
@@ -81,9 +81,10 @@ function checkJob(reader: DiskReader, meta: MetaRow, uid: string, { sinceMs, unt
   if (row === undefined || status === undefined) return 'none';
   const begin = statisticsBeginMs(meta, row, status, meta.loggedMs);
   // Restored runs may be older than their job, and the backup may have had no statistics.
-  const isOwn = status.restores === null;
+  const isOwn = status.restores === null && status.restoredStatistics === null;
   if (isOwn && untilMs < row.createdMs) return 'none';
-  const isCounted = isOwn && (begin.reason === 'created' || begin.atMs <= sinceMs);
+  const isCounted =
+    (isOwn || status.restoredStatistics !== null) && (begin.reason === 'created' || begin.atMs <= sinceMs);
   const check = (kind: readonly RunEnd[], recordedMs: number | null, boundMs: number | null): Verdict => {
     const [wanted, newestMs] = [kind.filter((end) => ends.includes(end)), recordedMs ?? boundMs];
     if (wanted.length === 0 || !newestMs || newestMs < sinceMs) return 'none';
@@ -98,6 +99,7 @@ function checkJob(reader: DiskReader, meta: MetaRow, uid: string, { sinceMs, unt
   const verdicts = [
     check(FAILURES, status.failuresSinceMs, failuresMs),
     check(OTHERS, status.lastDroppedMs, hasOnlyMovedFailures ? null : (allMs ?? failuresMs)),
+    check(ends, null, status.restoredStatistics && row.createdMs),
   ];
   return verdicts.includes('certain') ? 'certain' : verdicts.includes('possible') ? 'possible' : 'none';
 }

@@ -48,7 +48,7 @@ interface DroppedRuns {
 
 export function droppedRunsText({ jobs, has_more_jobs: hasMore, is_certain: isCertain }: DroppedRuns): string {
   const which = `${jobs.length === 1 && !hasMore ? 'job' : 'jobs'} ${jobs.join(', ')}${hasMore ? ' and others' : ''}`;
-  return `retention ${isCertain ? 'has' : 'may have'} dropped runs of ${which} in this period, so the result may be incomplete`;
+  return `a deletion or retention ${isCertain ? 'has' : 'may have'} dropped runs of ${which} in this period, so the result may be incomplete`;
 }
 
 function counted(count: number, one: string, many = `${one}s`): string {

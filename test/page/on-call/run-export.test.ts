@@ -78,5 +78,5 @@ test('an export says that retention has dropped runs of its period', async () =>
 
   await start();
 
-  await tab.getByRole('dialog').getByText('Warning: retention has dropped runs of job tick').waitFor();
+  await tab.getByRole('dialog').getByText('Warning: a deletion or retention has dropped runs of job tick').waitFor();
 });

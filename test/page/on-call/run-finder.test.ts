@@ -179,7 +179,9 @@ test('bulk actions work while an upgrade is incomplete', async (context) => {
 test('a list or search over a period says that retention has dropped runs of it, and links to the statistics', async () => {
   await node.call('PUT', '/v1/queues/sync', { body: { command: 'true', keep_runs: 1, keep_results_for: '0s' } });
   for (let count = 0; count < 3; count += 1) await node.call('POST', '/v1/jobs/sync/run');
-  const note = tab.getByRole('note').filter({ hasText: 'Retention has dropped runs of job sync in this period' });
+  const note = tab
+    .getByRole('note')
+    .filter({ hasText: 'A deletion or retention has dropped runs of job sync in this period' });
 
   await tab.goto(`${node.url}/ui/runs?job=sync&since=1h&phase=failed`);
   await tab.getByText('No matching runs').waitFor();
