@@ -330,7 +330,10 @@ export const JOB_OPERATIONS = {
     query: {
       metadata: LABELS,
       from: param(timeText, 'start: `2h`, `22:00`, `Saturday 22:00`, or a time; default and earliest: now'),
-      to: param(timeText, 'end, exclusive, within 366 days from now; default: a week after `from`'),
+      to: param(
+        timeText,
+        'end, within 366 days from now: a time (exclusive), a day (inclusive), or a duration after `from`; default: `7d`',
+      ),
       periods: param(yesOrNo, '`true`: adds the field `periods`, and limits a page to 200 jobs instead of 1000'),
       _start: PAGE._start,
       _end: PAGE._end,

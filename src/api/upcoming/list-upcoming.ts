@@ -126,7 +126,8 @@ function timeCounter(schedules: Schedules, pauses: readonly SharedPause[], filte
     return pause();
   };
   return async (job: JobEntry, gapMs: number): Promise<DueTimes> => {
-    const { timing, nextMs, jitterMs, runsLeft: runs = Number.POSITIVE_INFINITY } = job;
+    const { timing, nextMs, jitterMs, runsLeft = Number.POSITIVE_INFINITY } = job;
+    const runs = job.isEphemeral ? Math.min(runsLeft, 1) : runsLeft;
     const pausedUntilMs = pausedThroughMs(pausesOf(job, job.paused, pauses));
     // A time in the past has no run yet while it waits for its jitter.
     const cursorMs = Math.min(nowMs, (nextMs ?? Number.POSITIVE_INFINITY) - 1);

@@ -1,10 +1,10 @@
 /** `GET /v1/upcoming`: the jobs that are due in a window. */
-import { DAY_MS } from '../../base/time-units.ts';
+import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { readEndTime, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalidField, readFields, readMetadata } from '../query.ts';
-import { upcoming } from '../query-parsers.ts';
+import { instant } from '../query-parsers.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import type { DueJob } from './list-upcoming.ts';
 import type { Upcoming } from './schemas.ts';
@@ -37,10 +37,11 @@ export async function readUpcoming(context: ApiContext, { query }: ApiRequest): 
 function readWindow(from: string | undefined, to: string | undefined, clock: WallClock) {
   const { nowMs, zone } = clock;
   const latestMs = nowMs + DAYS_AHEAD_MAX * DAY_MS;
-  /** A time of day or a weekday means its first occurrence after `afterMs`. */
-  const read = (field: string, text: string, afterMs: number): number => {
-    const after = { nowMs: afterMs, zone };
-    const atMs = upcoming.read(text)?.(clock) ?? readEndTime(text, after) ?? readEndTime(`${text} 00:00`, after);
+  /** A duration, a time of day and a weekday count from `afterMs`. A day without a time is part of the window. */
+  const read = (field: 'from' | 'to', text: string, afterMs: number): number => {
+    const timeOf = (time: string) => instant.read(time)?.(clock) ?? readEndTime(time, { nowMs: afterMs, zone });
+    const lastMinuteMs = field === 'to' ? timeOf(`${text} 23:59`) : undefined;
+    const atMs = lastMinuteMs === undefined ? (timeOf(text) ?? timeOf(`${text} 00:00`)) : lastMinuteMs + MINUTE_MS;
     if (atMs === undefined) throw invalidField(field, text, UNTIL_SYNTAX, 'cannot be read as a time');
     if (atMs >= latestMs)
       throw invalidField(field, text, `at most ${DAYS_AHEAD_MAX} days from now`, 'is too far ahead');
@@ -50,7 +51,7 @@ function readWindow(from: string | undefined, to: string | undefined, clock: Wal
   const toMs = to === undefined ? Math.min(fromMs + DAYS_DEFAULT * DAY_MS, latestMs) : read('to', to, fromMs);
   if (toMs > fromMs) return { fromMs, toMs };
   const start = `is not after the start of the window, ${writeInstantIn(fromMs, zone)}`;
-  throw invalidField('to', to, 'a later time; a duration counts from now', toMs < nowMs ? 'has passed' : start);
+  throw invalidField('to', to, 'a later time, or a duration', toMs < nowMs ? 'has passed' : start);
 }
 
 function writeDueJob({ job, times, meanDurationMs }: DueJob, hasPeriods: boolean): Upcoming['items'][number] {

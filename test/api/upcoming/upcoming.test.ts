@@ -6,7 +6,7 @@ import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
-const WEEK = 'from=2026-01-05&to=2026-01-12';
+const WEEK = 'from=2026-01-05&to=2026-01-11';
 
 async function setup(jobs: Readonly<Record<string, object>> = {}) {
   const cluster = new VirtualCluster(1);
@@ -117,8 +117,8 @@ test('daylight saving time skips and repeats times, as each job specifies', asyn
     once: { ...night, clock_change: { missing: 'next', repeated: 'once' } },
   });
 
-  assert.deepEqual(await rows('from=2026-03-29&to=2026-03-30'), ['once 1 2026-03-29T01:00:00Z 2026-03-29T01:00:00Z']);
-  assert.deepEqual(await rows('from=2026-10-25&to=2026-10-26'), [
+  assert.deepEqual(await rows('from=2026-03-29&to=2026-03-29'), ['once 1 2026-03-29T01:00:00Z 2026-03-29T01:00:00Z']);
+  assert.deepEqual(await rows('from=2026-10-25&to=2026-10-25'), [
     'once 1 2026-10-25T00:30:00Z 2026-10-25T00:30:00Z',
     'plain 2 2026-10-25T00:30:00Z 2026-10-25T01:30:00Z',
   ]);
@@ -213,7 +213,7 @@ test("the window is read forwards, in the cluster's time zone", async () => {
   };
 
   assert.equal(await windowOf('from=Saturday 22:00&to=06:00'), '2026-01-03T21:00:00Z 2026-01-04T05:00:00Z');
-  assert.equal(await windowOf('from=SAT&to=monday'), '2026-01-02T23:00:00Z 2026-01-04T23:00:00Z');
+  assert.equal(await windowOf('from=SAT&to=sunday'), '2026-01-02T23:00:00Z 2026-01-04T23:00:00Z');
   assert.equal(await windowOf('from=tomorrow'), '2026-01-01T23:00:00Z 2026-01-08T23:00:00Z');
   const beforeMs = cluster.nowMs;
   assert.ok(Date.parse((await upcoming('from=yesterday')).from) >= beforeMs);
@@ -224,7 +224,7 @@ test('a window that is unreadable, reversed, past or too far ahead is refused wi
 
   for (const [query, cause] of [
     ['from=soon', /from.*cannot be read as a time/],
-    ['from=2d&to=1d', /to.*is not after the start of the window, 2026-01-03T12:00/],
+    ['from=2d&to=tomorrow', /to.*is not after the start of the window, 2026-01-03T12:00/],
     ['from=2025-12-01&to=2025-12-02', /to.*has passed/],
     ['to=2027-06-01', /to.*at most 366 days from now/],
     ['from=9999-01-01', /from.*at most 366 days from now/],
@@ -246,4 +246,21 @@ test('a server computes at most 16 lists at once, and accepts more afterwards', 
   assert.equal(refused.length, 2);
   for (const { text } of refused) assert.match(text, /already computing 16 lists of upcoming runs/);
   assert.equal((await upcoming(WEEK)).total, 50);
+});
+
+test('an ephemeral job is listed with one run, since its first success deletes it', async () => {
+  const { rows } = await setup({ once: { schedule: '@hourly', ephemeral: true } });
+
+  assert.deepEqual(await rows('to=1d'), ['once 1 2026-01-01T13:00:00Z 2026-01-01T13:00:00Z']);
+  assert.deepEqual(await rows(WEEK), []);
+});
+
+test('as the end of a window, a duration counts from its start, and a day is included', async () => {
+  const { upcoming } = await setup();
+
+  for (const end of ['1d', '2026-01-02', 'tomorrow', 'Friday', '2026-01-03 00:00']) {
+    const { from, to } = await upcoming(`from=tomorrow&to=${end}`);
+
+    assert.deepEqual([from, to], ['2026-01-02T00:00:00Z', '2026-01-03T00:00:00Z'], end);
+  }
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { virtualCli } from '../../virtual-cli.ts';
 
-const WEEKEND = 'job upcoming --from saturday --to monday';
+const WEEKEND = 'job upcoming --from saturday --to sunday';
 
 async function setup(rewrite?: (url: string) => string) {
   const virtual = await virtualCli({}, rewrite);
@@ -39,7 +39,7 @@ test('the due jobs are listed with the window as it was understood, and with wha
 test('--since and --until are accepted too, and --label and --json apply', async () => {
   const { ok } = await setup();
 
-  const { items } = JSON.parse(await ok('job upcoming --since sat --until sun --label team=db --json'));
+  const { items } = JSON.parse(await ok('job upcoming --since sat --until sat --label team=db --json'));
 
   assert.deepEqual(
     items.map(({ job, count }: { job: string; count: number }) => [job, count]),
