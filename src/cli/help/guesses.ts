@@ -7,6 +7,7 @@ const CALENDAR: Guess = [
   /unknown option '--(?:(?:skip|exclude)-(?:calendar|holiday|date)|holiday)/,
   'to skip the dates of a calendar, use --calendars NAME',
 ];
+const FORMAT: Guess = [/option '--format\b/, 'for machine-readable output, use --json'];
 
 const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   'carillon server': [
@@ -17,6 +18,7 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
     ],
   ],
   'carillon apply': [[/option '--dry-run'/, 'to see what would change: carillon plan -f FILE']],
+  'carillon audit': [FORMAT],
   'carillon job update': [
     CALENDAR,
     [/option '(?:-l|--(?:select|where|filter|match)\w*)\b/, 'to select jobs by label, use --with-label NAME=VALUE'],
@@ -38,7 +40,15 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
     [/option '--[\w-]+-exit-codes/, 'use --executor-config success_exit_codes=CODES or no_retry_exit_codes=CODES'],
     [HTTP_OPTION, "to create an HTTP job: carillon job add NAME --http-url URL --method POST --header 'Name: value'"],
   ],
+  'carillon job pause': [
+    [
+      /option '--from\b/,
+      'a pause starts at once; for a later period, list its dates in a blackout calendar: carillon calendar put CALENDAR FILE, then carillon job update NAME --blackout CALENDAR',
+    ],
+  ],
+  'carillon job stats': [FORMAT],
   'carillon job upcoming': [
+    FORMAT,
     [
       /too many arguments/,
       "quote a time with spaces, as in --from 'Saturday 22:00'; to list one job's times: carillon schedule preview NAME",
@@ -47,6 +57,7 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   'carillon queue enqueue': [[/too many arguments/, 'to pass a payload: carillon queue enqueue NAME --payload TEXT']],
   'carillon queue retry': [[/option '--failed'/, 'to retry all failed runs: carillon queue retry NAME --all']],
   'carillon run list': [
+    [/option '--sort\b/, 'to find the slowest jobs: carillon job stats --sort duration'],
     [/option '--(?:search|grep|query|contains)\b/, 'to find runs by text: carillon run search TEXT'],
     [/option '--stat(?:us|e)\b/, 'to list failed runs: carillon run list --job NAME --failed'],
     [/option '(?:-o'|--(?:csv|jsonl|ndjson|export|output)\b)/, 'to export runs: carillon run list --format csv > FILE'],

@@ -28,7 +28,7 @@ export function addExport(job: Command): void {
     const documents = jobs.map((stored) => withCommand(definitionOf(stored)));
     if (session.isJson || jobs.length === 0) session.print(`${writeJson(documents.map(withRawInput))}\n`);
     else session.print((await Promise.all(documents.map(yamlOf))).join('---\n'));
-    warnAboutJobs(session, [...jobs.map(secretWarnings), ...jobs.map(pauseWarnings)]);
+    warnAboutJobs(session, [...jobs.map(secretWarnings), ...pauseWarnings(jobs)]);
     return 0;
   });
 }
@@ -54,10 +54,10 @@ async function yamlOf(document: JsonMap): Promise<string> {
   return writeYamlJob(shown, (value) => (value instanceof RawJson ? value.text : undefined));
 }
 
-function pauseWarnings({ name, paused }: JsonMap): WarnedJob {
-  const warning =
-    'the export omits the pause, so the job runs where it is saved; to pause it there: carillon job pause NAME';
-  return { name: String(name), warnings: isPaused(paused, Date.now()) ? [warning] : [] };
+function pauseWarnings(jobs: readonly JsonMap[]): readonly WarnedJob[] {
+  const names = jobs.filter(({ paused }) => isPaused(paused, Date.now())).map(({ name }) => String(name));
+  const warning = `the export omits the pause, so the job runs where it is saved; to pause it there: carillon job pause ${names.length === 1 ? names[0] : 'NAME'}`;
+  return names.map((name) => ({ name, warnings: [warning] }));
 }
 
 function secretWarnings(job: JsonMap): WarnedJob {

@@ -1,4 +1,4 @@
-/** The table of `carillon job list`, fitted to the terminal. A pipe gets every column in full. */
+/** The tables of `job list`, `job stats` and `job upcoming`, fitted to the terminal. A pipe gets every column in full. */
 import { oneLine, table } from '../common/output.ts';
 
 const HEADER = ['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED', 'MEANING'];
@@ -16,7 +16,7 @@ const CUT_WIDTH_MIN = 16;
 export function jobTable(rows: readonly (readonly string[])[]): string {
   // Scripts rely on the released header, which has no heading above the schedule in words.
   if (!process.stdout.isTTY) return table(HEADER.with(MEANING, ''), rows, 'no jobs');
-  const columns = Number(process.env['COLUMNS']) || process.stdout.columns || Number.POSITIVE_INFINITY;
+  const columns = terminalWidth();
   let lines = [HEADER, ...rows].map((row) => row.map(oneLine));
   if (totalOf(widthsOf(lines)) > columns)
     lines = lines.map((row) => row.map((cell, at) => (at === NEXT || at === LAST ? cell.replace(/ \(.*/, '') : cell)));
@@ -34,6 +34,28 @@ export function jobTable(rows: readonly (readonly string[])[]): string {
   }
   const [header = [], ...fitted] = lines.map((row) => widths.map((width, at) => cut(row[at] ?? '', width)));
   return table(header, fitted, 'no jobs');
+}
+
+/** Omits the `optional` columns, in that order, until the table fits, and says so. Empty columns go first. */
+export function narrowedTable(
+  header: readonly string[],
+  rows: readonly (readonly string[])[],
+  optional: readonly string[],
+): string {
+  const widths = widthsOf([header, ...rows].map((row) => row.map(oneLine)));
+  const columns = process.stdout.isTTY ? terminalWidth() : Number.POSITIVE_INFINITY;
+  const isEmpty = (heading: string): boolean => rows.every((row) => !row[header.indexOf(heading)]);
+  const omitted: string[] = [];
+  const shown = <Cell>(row: readonly Cell[]): Cell[] => row.filter((_, at) => !omitted.includes(header[at] ?? ''));
+  for (const heading of [...optional.filter(isEmpty), ...optional])
+    if (totalOf(shown(widths)) > columns) omitted.push(heading);
+  const lost = header.filter((heading) => omitted.includes(heading) && !isEmpty(heading));
+  const note = lost.length === 0 ? '' : `a wider terminal or a pipe also shows ${lost.join(', ')}\n`;
+  return table(shown(header), rows.map(shown), '') + note;
+}
+
+function terminalWidth(): number {
+  return Number(process.env['COLUMNS']) || process.stdout.columns || Number.POSITIVE_INFINITY;
 }
 
 function widthsOf(lines: readonly (readonly string[])[]): number[] {

@@ -1,10 +1,10 @@
 /** `carillon job upcoming` lists the jobs that are due in a window. */
 import { type Command, Option } from 'commander';
 import type { Upcoming } from '../../../api/upcoming/schemas.ts';
-import { CodedError } from '../../../base/errors.ts';
 import { describeSkipped, NOT_SHOWN } from '../../../jobs/schedule/not-shown.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { duration, formatTime, requireUnit, table } from '../common/output.ts';
+import { requiringSupport } from '../common/old-server.ts';
+import { duration, formatTime, requireUnit } from '../common/output.ts';
 import {
   answerOf,
   type ClientFlags,
@@ -15,6 +15,7 @@ import {
   sessionAction,
   wholeNumber,
 } from '../common/session.ts';
+import { narrowedTable } from './list-table.ts';
 
 interface UpcomingFlags extends ClientFlags {
   readonly from?: string;
@@ -32,7 +33,10 @@ export function addUpcoming(job: Command): void {
     .description('list the jobs that are scheduled to run in a window, the rarest first')
     .option('--from <time>', "start: 2h, 22:00, 'Saturday 22:00' (cluster time zone) or RFC 3339 (default: now)")
     .addOption(new Option('--since <time>', 'alias for --from').hideHelp().conflicts('from'))
-    .option('--to <time>', 'end, exclusive; 06:00 means the first 06:00 after the start (default: a week later)')
+    .option(
+      '--to <time>',
+      'end: a time (exclusive) or a day (inclusive); 2h and 06:00 count from the start (default: 7d)',
+    )
     .addOption(new Option('--until <time>', 'alias for --to').hideHelp().conflicts('to'))
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
     .option('--start <n>', 'skip the first n jobs')
@@ -47,10 +51,7 @@ async function listUpcoming(session: Session, flags: UpcomingFlags): Promise<num
   const start = wholeNumber('--start', flags.start ?? '0');
   const end = limit === undefined ? undefined : String(start + wholeNumber('--limit', limit));
   const query = { ...definedFields({ from, to, _start: String(start), _end: end }), ...metadataQuery(flags.label) };
-  const reply = await session.ask({ operation: 'upcoming', query }).catch((error: unknown) => {
-    if (!(error instanceof CodedError && error.code === 'not-found')) throw error;
-    throw new CodedError('conflict', 'the server is too old for job upcoming');
-  });
+  const reply = await requiringSupport(session.ask, 'job upcoming')({ operation: 'upcoming', query });
   const answer = answerOf(reply);
   const { items, total } = answer;
   session.print(session.isJson ? `${reply.text}\n` : upcomingText(answer));
@@ -83,7 +84,9 @@ function upcomingText({ from, to, zone, total, items }: Upcoming): string {
     ],
   );
   const header = ['JOB', 'RUNS', 'FIRST', 'LAST', 'TAKES', 'SCHEDULE', 'NOTE'];
-  return rows.length === 0 ? heading : `${heading}\n${table(header, rows, '')}`;
+  return rows.length === 0
+    ? heading
+    : `${heading}\n${narrowedTable(header, rows, ['LAST', 'TAKES', 'SCHEDULE', 'NOTE'])}`;
 }
 
 const WEEKDAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
