@@ -2,17 +2,18 @@
 import { CodedError } from '../../../base/errors.ts';
 import type { Ask } from './typed-calls.ts';
 
-/** Fails if the server has ignored the query `field` or, without `field`, lacks the route. `feature` is the command or flag. */
+/** Fails if the server ignores or refuses the query `field` or, without `field`, lacks the route. */
 export function requiringSupport(ask: Ask, feature: string, field?: string): Ask {
   const tooOld = (): CodedError => new CodedError('conflict', `the server is too old for ${feature}`);
+  const lacksField = (text: string): boolean =>
+    field !== undefined && new RegExp(`unknown (?:query )?field[^:]*: [^;]*\\b${field}\\b`).test(text);
+  const lacksRoute = ({ code, message }: CodedError): boolean =>
+    field === undefined && code === 'not-found' && !message.includes('there is no job');
   return async (call) => {
     const reply = await ask(call).catch((error: unknown) => {
-      const isUnknownRoute =
-        error instanceof CodedError && error.code === 'not-found' && !/there is no job/.test(error.message);
-      throw isUnknownRoute && field === undefined ? tooOld() : error;
+      throw error instanceof CodedError && (lacksRoute(error) || lacksField(error.message)) ? tooOld() : error;
     });
-    const ignored = /fields were ignored: ([^;]*)/.exec(reply.header('Carillon-Warning') ?? '')?.[1] ?? '';
-    if (field !== undefined && ignored.split(/\W+/).includes(field)) throw tooOld();
+    if (lacksField(reply.header('Carillon-Warning') ?? '')) throw tooOld();
     return reply;
   };
 }

@@ -4,23 +4,27 @@ import {
   DESCENDING_SORTS,
   type JobRanking,
   type JobStatistics,
+  RANKING_SORTS,
   type RankedJob,
+  type RankingSort,
   type StatisticsTotals,
 } from '../../../api/statistics/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { changeText, percentText } from '../../../jobs/statistics-figures.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { duration, pastTime, table } from '../common/output.ts';
+import { requiringSupport } from '../common/old-server.ts';
+import { duration, pastTime } from '../common/output.ts';
 import {
   answerOf,
   type ClientFlags,
   collect,
   definedFields,
   noteMore,
-  type Session,
   sessionAction,
   wholeNumber,
 } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
+import { narrowedTable } from './list-table.ts';
 
 interface StatsFlags extends ClientFlags {
   readonly since?: string;
@@ -34,7 +38,7 @@ interface StatsFlags extends ClientFlags {
 const LIMIT = '1000';
 const RANKING_FLAGS = ['label', 'sort', 'reverse', 'limit'] as const;
 const LEGEND =
-  'SUCCESS is the share of successes among successes, failures and misses; durations are those of successes';
+  'SUCCESS is the share of successes among successes, failures and misses;\ndurations are those of successes';
 
 /** For each reason why statistics begin: a table cell, and the end of a sentence. */
 const BEGINNINGS: Readonly<Record<string, readonly [string, string]>> = {
@@ -68,9 +72,14 @@ export function addStats(job: Command): void {
       since: since && pastTime('--since', since),
       until: until && pastTime('--until', until),
     });
+    const ask = requiringSupport(session.ask, 'job stats');
     if (name === undefined) {
-      const ranking = await fetchRanking(session, flags, query);
+      const sort = flags.sort === undefined ? undefined : readSort(flags.sort);
+      const ranking = await fetchRanking(ask, flags, sort, query);
       session.print(session.isJson ? `${JSON.stringify(ranking)}\n` : rankingText(ranking));
+      const change = sort === 'change' ? 'duration_change' : sort === 'success_rate_change' ? sort : undefined;
+      if (change !== undefined && ranking.items[0]?.[change] === null)
+        session.warn('nothing could be ranked by change: no job has figures for both periods; try a shorter --since');
       if (ranking.items.length < ranking.total)
         noteMore(session, `${ranking.items.length} of ${ranking.total} jobs; --limit shows more`, flags.limit);
       return 0;
@@ -78,19 +87,26 @@ export function addStats(job: Command): void {
     const misplaced = RANKING_FLAGS.find((flag) => flags[flag] !== undefined);
     if (misplaced !== undefined)
       throw new CodedError('invalid', `--${misplaced} applies only to a ranking: omit it, or the job's name`);
-    const reply = await session.ask({ operation: 'job-stats', name, query });
+    const reply = await ask({ operation: 'job-stats', name, query });
     session.print(session.isJson ? `${reply.text}\n` : jobText(answerOf(reply)));
     return 0;
   });
 }
 
+function readSort(text: string): RankingSort {
+  const name = text.toLowerCase().replaceAll('-', '_').replace('duration_change', 'change');
+  const sort = RANKING_SORTS.find((field) => field === name);
+  if (sort !== undefined) return sort;
+  throw new CodedError('invalid', `--sort ${text}: is not a sort field; allowed: ${RANKING_SORTS.join(', ')}`);
+}
+
 async function fetchRanking(
-  { ask }: Session,
+  ask: Ask,
   flags: StatsFlags,
+  sort: RankingSort | undefined,
   period: Readonly<Record<string, string>>,
 ): Promise<JobRanking> {
   const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-  const sort = flags.sort?.toLowerCase().replaceAll('-', '_').replace('duration_change', 'change');
   const reversed = DESCENDING_SORTS.some((field) => field === sort) ? 'ASC' : 'DESC';
   const order = definedFields({ _sort: sort, _order: flags.reverse === true ? reversed : undefined });
   const items: RankedJob[] = [];
@@ -119,7 +135,13 @@ function rankingText(ranking: JobRanking): string {
   ]);
   if (rows.length === 0) return 'no jobs\n';
   const header = ['NAME', 'RUNS', 'FAILED', 'MISSED', 'SUCCESS', 'BEFORE', 'MEAN', 'MAX', 'CHANGE'];
-  const list = table([...header, hasPartial ? 'DATA SINCE' : ''], rows, '');
+  const list = narrowedTable([...header, hasPartial ? 'DATA SINCE' : ''], rows, [
+    'DATA SINCE',
+    'MAX',
+    'BEFORE',
+    'FAILED',
+    'MISSED',
+  ]);
   const note = hasPartial ? '* covers only a part of its period: see DATA SINCE\n' : '';
   return `${periodText(ranking)}\n\n${list}\n${LEGEND}\n${note}`;
 }
@@ -142,7 +164,13 @@ function jobText(job: JobStatistics): string {
   const change = figure(changeText, job.duration_change, job.previous_partial);
   return [
     `${job.name}: ${periodText(job)}\n`,
-    table([...header, job.edits.length === 0 ? '' : 'EDITS'], rows, ''),
+    narrowedTable([...header, job.edits.length === 0 ? '' : 'EDITS'], rows, [
+      'SUCCEEDED',
+      'CANCELLED',
+      'SKIPPED',
+      'MAX',
+      'EDITS',
+    ]),
     ...(job.duration_change === null ? [] : [`mean duration: ${change}`]),
     LEGEND,
     ...(job.previous_partial ? [`* is partial: the statistics begin on ${dateOf(job.begins_at)}, ${why}`] : []),

@@ -118,7 +118,7 @@ test('job export says that it omits a pause, and how to repeat it', { slow: true
   await ok('job delete invoices --yes');
   await cli('job put -', paused.out);
   const arrived = await names('--paused');
-  await ok(advisedCommand(paused.error).replace('NAME', 'invoices'));
+  await ok(advisedCommand(paused.error));
 
   assert.match(paused.error, /job invoices: the export omits the pause/);
   assert.equal(running.error, '');
@@ -156,4 +156,54 @@ test('guesses at paused and stale jobs lead to the flags that list them', { slow
 
   assert.deepEqual(await advised('job list --status paused'), ['invoices']);
   assert.deepEqual((await advised('job list --not-run-since 14d')).slice(0, 2), ['thumbnails', 'dunning']);
+});
+
+test('guesses at --format, run list --sort and job pause --from get advice that works', { slow: true }, async () => {
+  const { cli, ok } = await withTeams();
+
+  for (const command of ['job stats', 'job upcoming', 'audit']) {
+    assert.match((await cli(`${command} --format csv`)).error, /use --json/);
+    assert.equal(typeof JSON.parse((await ok(`${command} --json`)).split('\n')[0] ?? ''), 'object');
+  }
+  assert.match(await ok(advisedCommand((await cli('run list --sort duration')).error)), /\ninvoices /);
+  const { error } = await cli('job pause invoices --from 2026-01-05');
+  const [, put = '', update = ''] = /carillon (calendar .*), then carillon (.*)/.exec(error) ?? assert.fail(error);
+  const fill = (line: string) => line.replace('CALENDAR', 'freeze').replace('NAME', 'invoices').replace('FILE', '-');
+  assert.equal((await cli(fill(put), '2026-01-05\n2026-01-06\n')).code, 0);
+  await ok(fill(update));
+  assert.match(await ok('job upcoming --label team=billing'), /\ninvoices .* 2 skipped/);
+});
+
+test('job stats explains an unknown sort field, and a ranking by change without an earlier period', {
+  slow: true,
+}, async () => {
+  const { cli } = await withTeams();
+
+  const unknown = await cli('job stats --sort failures');
+
+  assert.match(unknown.error, /--sort failures: .*success_rate/);
+  assert.doesNotMatch(unknown.error, /_sort/);
+  for (const sort of ['change', 'success-rate-change'])
+    assert.match((await cli(`job stats --sort ${sort}`)).error, /nothing could be ranked/);
+  assert.equal((await cli('job stats --sort runs')).error, '');
+});
+
+test('job stats and --payloads say that the server is too old', { slow: true }, async () => {
+  const { cli } = await virtualCli({}, (url) =>
+    url.replace('/stats', '/unknown').replace('payloads=', 'payloads-unknown='),
+  );
+  const current = await virtualCli();
+
+  for (const line of [
+    'job stats',
+    'job stats mail',
+    'run list --payloads --json',
+    'run list --payloads --format csv',
+  ]) {
+    const { code, out, error } = await cli(line);
+
+    assert.deepEqual([code === 0, out], [false, ''], line);
+    assert.match(error, /the server is too old/, line);
+  }
+  assert.doesNotMatch((await current.cli('job stats absent')).error, /too old/);
 });

@@ -51,3 +51,24 @@ test('piped output keeps its columns in full, as does a terminal that is wide en
     assert.ok(others.join().includes('migration-'.repeat(12)));
   }
 });
+
+test('job upcoming and job stats fit 80 columns, and say which columns they omit', { slow: true }, async () => {
+  const { post, ok, env, settle } = await virtualCli();
+  const job = { name: NAME, schedule: '30 2 * * *', timezone: 'Asia/Tokyo', jitter: '5m', command: 'true' };
+  await post('/v1/jobs', job);
+  await ok(`job run ${NAME} --no-wait`).then(settle);
+
+  for (const [line, omitted] of [
+    ['job upcoming', 'LAST'],
+    ['job stats', 'DATA SINCE'],
+    [`job stats ${NAME}`, 'SUCCEEDED'],
+  ] as const) {
+    const { out } = await carillon(line.split(' '), { isTerminal: true, env: { ...env, COLUMNS: '80' } });
+
+    const rows = out.split('\n').filter((row) => row.includes('  '));
+    assert.ok(rows.length > 1 && rows.every((row) => [...row].length <= 80), out);
+    assert.ok(out.includes(NAME), out);
+    assert.match(out, new RegExp(`wider terminal .*${omitted}`));
+    assert.match(await ok(line), new RegExp(`  ${omitted}`));
+  }
+});
