@@ -12,7 +12,7 @@ export const YEAR_JOBS = ['rollup', 'geo-import', 'weekly', 'broken'] as const;
 export async function startYear(): Promise<(tab: Tab) => Promise<void>> {
   const cluster = new VirtualCluster(1);
   await cluster.start();
-  const { put, run, send, skipDays } = pastOf(cluster);
+  const { put, run, skipDays } = pastOf(cluster);
   await put('rollup', { metadata: { team: 'db' }, timeout: '11s' });
   await put('weekly', { metadata: { team: 'db' }, timeout: '12h' });
   await put('geo-import');
@@ -27,6 +27,11 @@ export async function startYear(): Promise<(tab: Tab) => Promise<void>> {
     await put('geo-import', { description: `${daysAgo} days ago` });
     await run('geo-import', 1, daysAgo % 9 === 0 ? 'failed' : 2);
   }
+  return statisticsFrom(cluster);
+}
+
+export function statisticsFrom(cluster: VirtualCluster): (tab: Tab) => Promise<void> {
+  const { send } = pastOf(cluster);
   // The virtual cluster serves one request at a time.
   let served: Promise<unknown> = Promise.resolve();
   return (tab) =>

@@ -25,7 +25,7 @@ interface Column {
 
 const COLUMNS: readonly Column[] = [
   { sort: 'runs', heading: 'Runs', cellOf: ({ runs }) => runs.toLocaleString('en') },
-  { sort: 'success_rate', heading: 'Success rate', isAscending: true, cellOf: (job) => percentText(job.success_rate) },
+  { sort: 'success_rate', heading: 'Success rate', isAscending: true, cellOf: successRateOf },
   { sort: 'success_rate_change', heading: 'Rate change', isAscending: true, cellOf: rateChangeOf },
   { sort: 'duration', heading: 'Mean duration', cellOf: (job) => durationText(job.mean_duration_ms) },
   { sort: 'change', heading: 'Duration change', cellOf: durationChangeOf },
@@ -163,6 +163,16 @@ function Row(props: { readonly job: RankedJob; readonly ranking: JobRanking; rea
 
 function isPartlyCompared(job: RankedJob): boolean {
   return job.previous_partial && job.success_rate_change !== null;
+}
+
+/** Missed times lower the rate although they are not runs. */
+function successRateOf({ success_rate: rate, missed }: RankedJob): ReactNode {
+  return (
+    <>
+      {percentText(rate)}
+      {missed > 0 && <span className="soft"> ({missed.toLocaleString('en')} missed)</span>}
+    </>
+  );
 }
 
 function rateChangeOf(job: RankedJob): ReactNode {
