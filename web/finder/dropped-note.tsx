@@ -8,11 +8,12 @@ import { capitalize } from '../format/text.ts';
 
 export function DroppedNote({ dropped }: { readonly dropped: DroppedRuns | undefined }): ReactNode {
   if (dropped === undefined) return null;
-  const [job = '', other] = dropped.jobs;
-  const href = other === undefined ? `/jobs/${encodeSegment(job)}` : '/jobs?rank=success_rate';
+  const { job, has_more_jobs: hasMore } = dropped;
+  const href = hasMore ? '/jobs?rank=success_rate' : `/jobs/${encodeSegment(job)}`;
   return (
     <p className="warning" role="note">
-      {capitalize(droppedRunsText(dropped))}. The <Link href={href}>statistics</Link> count all runs by day.
+      {capitalize(droppedRunsText({ ...dropped, jobs: [job] }))}. The <Link href={href}>statistics</Link> count all runs
+      by day.
     </p>
   );
 }

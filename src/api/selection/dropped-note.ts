@@ -41,7 +41,7 @@ export async function droppedNote(
   });
   if (dropped === undefined) return NO_NOTE;
   const level = levelOf('job-statistics');
-  const [first, second] = dropped.jobs;
+  const [first = '', second] = dropped.jobs;
   const [command, route] = second === undefined ? [` ${first}`, `jobs/${first}/stats`] : ['', 'stats/jobs'];
   const period = statisticsPeriod(sinceMs, untilMs, clock.now());
   const flags = period.map(([name, date]) => ` --${name} ${date}`).join('');
@@ -50,7 +50,8 @@ export async function droppedNote(
     backend.cluster.facts(level).level < level
       ? ''
       : `: carillon job stats${command}${flags} (GET /v1/${route}?${query}) counts all runs by day`;
-  return { fields: { dropped_runs: dropped }, warnings: [droppedRunsText(dropped) + advice] };
+  const summary = { job: first, has_more_jobs: second !== undefined, is_certain: dropped.is_certain };
+  return { fields: { dropped_runs: summary }, warnings: [droppedRunsText(dropped) + advice] };
 }
 
 /** The period as UTC dates. It always has a start, since statistics would otherwise cover only 30 days. */

@@ -6,6 +6,7 @@
 
 import { pause } from '../../base/system-clock.ts';
 import type { RunEnd } from '../../jobs/run.ts';
+import type { DroppedJobs } from '../../jobs/runs/search-progress.ts';
 import { dayOf, type Statistics, sumStatistics } from '../../jobs/statistics.ts';
 import { readStatistics, statisticsBeginMs } from '../../scheduler/state/history/read-statistics.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -17,7 +18,6 @@ import type { JobEntry } from '../state/job-entry.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
-import type { DroppedRuns } from './schemas.ts';
 
 export interface DropFilter extends JobScope {
   readonly job: string | null;
@@ -36,7 +36,7 @@ const FAILURES: readonly RunEnd[] = ['failed', 'partially-failed', 'missed'];
 const OTHERS: readonly RunEnd[] = ['succeeded', 'cancelled'];
 
 /** Undefined if no run was dropped. */
-export async function findDroppedRuns(state: StoredState, filter: DropFilter): Promise<DroppedRuns | undefined> {
+export async function findDroppedRuns(state: StoredState, filter: DropFilter): Promise<DroppedJobs | undefined> {
   const candidates = await candidatesOf(state, filter);
   const meta = state.meta();
   const found: { readonly name: string; readonly isCertain: boolean }[] = [];

@@ -88,9 +88,10 @@ export const JOB_STATISTICS = object(
 );
 export type JobStatistics = ValueOf<typeof JOB_STATISTICS>;
 
+/** Has no list, because the CLI of 0.16.0 takes everything from the first `[` to the last `]` as a page's items. */
 const DROPPED_RUNS = object(
   {
-    jobs: listOf(text(), 'up to three jobs that have dropped runs of the period, by name'),
+    job: text('the first job by name that has dropped runs of the period; the warning lists up to three'),
     has_more_jobs: bool('other jobs are affected too'),
     is_certain: bool('false if it is only known that the period overlaps the time from which runs were dropped'),
   },
@@ -102,7 +103,7 @@ export const DROPPED_FIELD = {
   dropped_runs: optional(
     as(
       DROPPED_RUNS,
-      'in the first response for a period, and the last of `run-find`: retention has dropped runs of it, which may have matched',
+      'in the first response for a period, and the last of `run-find`: retention or a deletion has dropped runs of it, which may have matched',
     ),
   ),
 };

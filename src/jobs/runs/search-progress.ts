@@ -40,13 +40,13 @@ export function omissionsText({ skipped_payloads: payloads, partial_outputs: out
   return parts.length === 0 ? '' : `not searched: ${parts.join(', and ')}`;
 }
 
-interface DroppedRuns {
+export interface DroppedJobs {
   readonly jobs: readonly string[];
   readonly has_more_jobs: boolean;
   readonly is_certain: boolean;
 }
 
-export function droppedRunsText({ jobs, has_more_jobs: hasMore, is_certain: isCertain }: DroppedRuns): string {
+export function droppedRunsText({ jobs, has_more_jobs: hasMore, is_certain: isCertain }: DroppedJobs): string {
   const which = `${jobs.length === 1 && !hasMore ? 'job' : 'jobs'} ${jobs.join(', ')}${hasMore ? ' and others' : ''}`;
   return `a deletion or retention ${isCertain ? 'has' : 'may have'} dropped runs of ${which} in this period, so the result may be incomplete`;
 }

@@ -195,5 +195,5 @@ test('the last response of a list says that retention has dropped runs during th
   await cluster.runFor(60_000);
 
   const rest = await follow<FoundRuns>('GET', '/v1/runs/find', { job: 'push', since: '1h', cursor: `${first.next}` });
-  assert.deepEqual([first.dropped_runs, rest.at(-1)?.dropped_runs?.jobs], [undefined, ['push']]);
+  assert.deepEqual([first.dropped_runs, rest.at(-1)?.dropped_runs?.job], [undefined, 'push']);
 });

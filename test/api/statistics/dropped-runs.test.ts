@@ -38,7 +38,7 @@ test('a list, count or search over a period says that retention has dropped runs
     for (const query of ['since=7d', 'since=7d&job=sync', 'until=1d', 'since=7d&metadata[team]=db']) {
       const { json, headers } = await ok('GET', route + query);
 
-      assert.deepEqual(at(json, 'dropped_runs'), { jobs: ['sync'], has_more_jobs: false, is_certain: true });
+      assert.deepEqual(at(json, 'dropped_runs'), { job: 'sync', has_more_jobs: false, is_certain: true });
       assert.match(String(headers['carillon-warning']), /retention has dropped runs of job sync .*job stats sync/);
     }
   assert.match(String((await ok('GET', '/v1/stats?days=30')).headers['carillon-warning']), /retention has dropped/);
@@ -79,8 +79,8 @@ test('failures that have left the history are reported only once they are droppe
   await run('flaky', 'failed', 'failed', 'failed');
 
   assert.equal(whileRetained, undefined);
-  assert.deepEqual((await dropped('job=flaky&since=1h&phase=failed'))?.jobs, ['flaky']);
-  assert.deepEqual((await dropped('since=30d&phase=failed'))?.jobs, ['flaky']);
+  assert.deepEqual((await dropped('job=flaky&since=1h&phase=failed'))?.job, 'flaky');
+  assert.deepEqual((await dropped('since=30d&phase=failed'))?.job, 'flaky');
 });
 
 test("the warning lists a few jobs, and none outside the token's scope", SLOW, async () => {
@@ -91,7 +91,8 @@ test("the warning lists a few jobs, and none outside the token's scope", SLOW, a
     await run(name, 0, 0, 0);
   }
 
-  assert.deepEqual(await dropped('since=7d'), { jobs: ['a', 'b', 'c'], has_more_jobs: true, is_certain: true });
+  assert.deepEqual(await dropped('since=7d'), { job: 'a', has_more_jobs: true, is_certain: true });
+  assert.match(String((await ok('GET', '/v1/runs?since=7d')).headers['carillon-warning']), /jobs a, b, c and others/);
   assert.equal(await dropped('since=7d', { authorization: `Bearer ${at(json, 'token')}` }), undefined);
 });
 
@@ -115,7 +116,7 @@ test("deleting a job's runs also makes a period incomplete", SLOW, async () => {
   await ok('DELETE', '/v1/jobs/report/executions');
   await skipDays(1);
 
-  assert.deepEqual((await dropped('job=report&since=30d&phase=succeeded'))?.jobs, ['report']);
+  assert.deepEqual((await dropped('job=report&since=30d&phase=succeeded'))?.job, 'report');
   assert.equal(await dropped('job=report&since=5d'), undefined);
 });
 
@@ -127,4 +128,32 @@ test('below feature level 17, the oldest retained run limits which runs may have
   assert.match(String(headers['carillon-warning']), /retention may have dropped runs of job sync/);
   assert.doesNotMatch(String(headers['carillon-warning']), /job stats/);
   assert.equal(await dropped('since=2d'), undefined);
+});
+
+test('the CLI of 0.16.0, which cuts from the first [ to the last ], finds exactly the items', SLOW, async () => {
+  const { ok } = await setup();
+
+  for (const route of ['/v1/runs?', '/v1/runs/find?']) {
+    const { text, json } = await ok('GET', `${route}since=30d`);
+
+    assert.notEqual(at(json, 'dropped_runs'), undefined);
+    assert.deepEqual(JSON.parse(text.slice(text.indexOf('['), text.lastIndexOf(']') + 1)), at(json, 'items'));
+  }
+});
+
+test('the runs that were deleted with a job are reported after the job is restored', SLOW, async () => {
+  const { ok, dropped, skipDays, run } = await setup();
+  await ok('DELETE', '/v1/jobs/report');
+  const [{ version }] = (await ok('GET', '/v1/jobs/report/versions')).json as [{ version: number }];
+  await ok('POST', `/v1/jobs/report/versions/${version}/restore`);
+  await skipDays(1);
+  await run('report', 1);
+
+  for (const query of ['job=report&since=30d', 'metadata[team]=web&since=30d', 'job=report&until=5d']) {
+    const { headers } = await ok('GET', `/v1/runs/count?${query}`);
+
+    assert.match(String(headers['carillon-warning']), /a deletion or retention .* runs of job report/, query);
+  }
+  for (const query of ['since=1h', 'since=5d&until=3d', 'since=30d&phase=failed'])
+    assert.equal(await dropped(`job=report&${query}`), undefined, query);
 });

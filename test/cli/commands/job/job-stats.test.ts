@@ -78,7 +78,7 @@ test('a count, list or search warns on stderr of dropped runs, and its advice co
     assert.equal(warningSection(error), 'statistics#incomplete-results');
   }
   assert.equal(await output('run count --job rollup --since 30d'), '2\n');
-  assert.match(await output('run count --job rollup --since 30d --json'), /"dropped_runs":\{"jobs":\["rollup"\]/);
+  assert.match(await output('run count --job rollup --since 30d --json'), /"dropped_runs":\{"job":"rollup"/);
   assert.match(await output('job stats rollup'), /\nwhole period\* +5 /);
 });
 
