@@ -1,11 +1,12 @@
 /**
  * Finds the jobs of which retention has dropped runs that finished in a period. A job's status has the finish times of
  * its newest dropped failure and of its newest other dropped run. Up to those times, the statistics show whether the
- * period had any runs in the selected phases.
+ * period had any runs in the selected phases. A restored job has also lost the runs that were deleted with it.
  */
 
 import { pause } from '../../base/system-clock.ts';
 import type { RunEnd } from '../../jobs/run.ts';
+import type { DroppedJobs } from '../../jobs/runs/search-progress.ts';
 import { dayOf, type Statistics, sumStatistics } from '../../jobs/statistics.ts';
 import { readStatistics, statisticsBeginMs } from '../../scheduler/state/history/read-statistics.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -17,7 +18,6 @@ import type { JobEntry } from '../state/job-entry.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
-import type { DroppedRuns } from './schemas.ts';
 
 export interface DropFilter extends JobScope {
   readonly job: string | null;
@@ -36,7 +36,7 @@ const FAILURES: readonly RunEnd[] = ['failed', 'partially-failed', 'missed'];
 const OTHERS: readonly RunEnd[] = ['succeeded', 'cancelled'];
 
 /** Undefined if no run was dropped. */
-export async function findDroppedRuns(state: StoredState, filter: DropFilter): Promise<DroppedRuns | undefined> {
+export async function findDroppedRuns(state: StoredState, filter: DropFilter): Promise<DroppedJobs | undefined> {
   const candidates = await candidatesOf(state, filter);
   const meta = state.meta();
   const found: { readonly name: string; readonly isCertain: boolean }[] = [];
@@ -81,9 +81,10 @@ function checkJob(reader: DiskReader, meta: MetaRow, uid: string, { sinceMs, unt
   if (row === undefined || status === undefined) return 'none';
   const begin = statisticsBeginMs(meta, row, status, meta.loggedMs);
   // Restored runs may be older than their job, and the backup may have had no statistics.
-  const isOwn = status.restores === null;
+  const isOwn = status.restores === null && status.restoredStatistics === null;
   if (isOwn && untilMs < row.createdMs) return 'none';
-  const isCounted = isOwn && (begin.reason === 'created' || begin.atMs <= sinceMs);
+  const isCounted =
+    (isOwn || status.restoredStatistics !== null) && (begin.reason === 'created' || begin.atMs <= sinceMs);
   const check = (kind: readonly RunEnd[], recordedMs: number | null, boundMs: number | null): Verdict => {
     const [wanted, newestMs] = [kind.filter((end) => ends.includes(end)), recordedMs ?? boundMs];
     if (wanted.length === 0 || !newestMs || newestMs < sinceMs) return 'none';
@@ -98,6 +99,7 @@ function checkJob(reader: DiskReader, meta: MetaRow, uid: string, { sinceMs, unt
   const verdicts = [
     check(FAILURES, status.failuresSinceMs, failuresMs),
     check(OTHERS, status.lastDroppedMs, hasOnlyMovedFailures ? null : (allMs ?? failuresMs)),
+    check(ends, null, status.restoredStatistics && row.createdMs),
   ];
   return verdicts.includes('certain') ? 'certain' : verdicts.includes('possible') ? 'possible' : 'none';
 }
