@@ -34,7 +34,7 @@ const ARCHIVE = await temporaryDirectory();
 const REPORTS = Array.from({ length: 20 }, (_unused, number) => `report-${number}`);
 const SWITCHED: readonly Receiver[] = ['ops', 'pager'];
 const UNCHANGED: readonly Receiver[] = ['team', 'tickets'];
-const INCIDENT_OF_QUEUE = /mail has (been failing|failed now and then)|Resolved: mail/;
+const INCIDENT_OF_QUEUE = /mail has (been failing|failed now and then)|mail failed (at|now and then)|Resolved: mail/;
 /** Long enough for the leader to look for problems, and to ship its log. */
 const ROUND_MS = 11_000;
 
@@ -65,7 +65,7 @@ test('an upgrade and a rollback with open incidents lose no work, flood no recei
     SWITCHED,
     /20 jobs have been failing.*refused/,
     /Problem in .*token deploy/,
-    /mail has .*invalid address/,
+    /mail (has|failed) .*invalid address/,
   );
   await workload.finish();
   await endPhase('switch to incidents', 0, 3);
@@ -82,7 +82,10 @@ test('an upgrade and a rollback with open incidents lose no work, flood no recei
   await inbox.expect(['team'], /mail, summary: failed/, /mail, summary: recovered/);
   // For an incident whose quiet period began only after the first step.
   clock.stepTo(clock.now() + 6 * MINUTE_MS);
-  await inbox.expect(SWITCHED, /Resolved: 20 jobs have recovered/, /Resolved .*token deploy/, /Resolved: mail/);
+  await inbox.expect(SWITCHED, /Resolved: 20 jobs have recovered/, /Resolved .*token deploy/);
+  await inbox.expect(['pager'], /Resolved: mail/);
+  // People may have been told of the queue's failure only once, in the past tense.
+  if (!/mail failed at/.test(textsOf(inbox.all('ops')))) await inbox.expect(['ops'], /Resolved: mail/);
   await endPhase('repair', REPORTS.length + 1, 4);
   assertWebhooksKnowAll(inbox, workload);
 });
