@@ -51,8 +51,10 @@ export async function exportRuns({ scale, progress, startNode }: BenchContext): 
 
 async function measureExports(node: NodeProcess, runs: number, progress: Progress): Promise<Figure[]> {
   const [url = ''] = node.urls;
+  // The lateness of a run that retention has dropped is unknown, so it would count as missed.
+  const everySecond = { ...noopJob(EVERY_SECOND_JOB, '* * * * * *'), keep_runs: 10_000 };
   try {
-    await connected(url, (connection) => putJob(connection, noopJob(EVERY_SECOND_JOB, '* * * * * *')));
+    await connected(url, (connection) => putJob(connection, everySecond));
     await pause(SETTLE_MS);
     const { command } = await sampleExport(url, node.pid, ['--format', 'csv', '--limit', '1']);
     const before = { command, server: anonymousBytes(node.pid) };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { restoreStep } from '../helpers/job-restore.ts';
 
 const directory = await temporaryDirectory();
@@ -16,6 +16,8 @@ test('statistics return once with a version, from the archive, and from a backup
   const before = await figuresOn(node);
   assert.equal(before.succeeded, 2);
   await cli(node, 'backup', file);
+  const listing = async () => (await node.cli('backup', 'list', store, '--verify', '--json')).out;
+  await until('the archive has begun', async () => /"from"/.test(await listing()) || undefined);
 
   await call(node, 'DELETE', 'jobs/report');
   const [{ version }] = await call(node, 'GET', 'jobs/report/versions');
