@@ -186,11 +186,14 @@ class SystemJournal extends GroupCommit implements Journal {
   }
 
   protected override async release(): Promise<void> {
-    OPEN.delete(this.label);
-    await this.#freed;
-    // A sealed record cannot pass for a torn one. If this fails, the log is as it would be after a kill.
-    await this.#lastWritten?.seal(this.#lastWritten.size).catch(() => {});
-    for (const segment of this.#segments) await segment.close();
+    try {
+      await this.#freed;
+      // A sealed record cannot pass for a torn one. If this fails, the log is as it would be after a kill.
+      await this.#lastWritten?.seal(this.#lastWritten.size).catch(() => {});
+      for (const segment of this.#segments) await segment.close();
+    } finally {
+      OPEN.delete(this.label);
+    }
   }
 
   async #makeSegment(number: number): Promise<SystemSegment> {

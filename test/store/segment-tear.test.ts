@@ -4,6 +4,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { seededRandom } from '../../src/base/random.ts';
 import { encodeRecord, encodeSegmentHeader, SEALED_MARK } from '../../src/store/segment-record.ts';
 import { SegmentReplay } from '../../src/store/segment-replay.ts';
@@ -229,4 +230,16 @@ test('after a graceful shutdown, a zeroed sector inside the last record is damag
   await journal.close();
 
   assert.equal(outcomeOf((await readFile(file)).fill(0, SECTOR, 2 * SECTOR)), 'damage');
+});
+
+test('a journal cannot be opened while closing still changes its file', async (context) => {
+  const { path } = await setup(context);
+  const journal = await openSystemJournal(path);
+  await write(journal, put('a', 'text'));
+  await setImmediate();
+
+  const closing = journal.close();
+
+  await assert.rejects(openSystemJournal(path), /open already/);
+  await closing;
 });
