@@ -23,7 +23,7 @@ export interface Situation extends Knowledge, Omit<Writing, 'troubles'> {
 }
 
 export interface Plan {
-  /** What to remember once the reports are queued, by key. */
+  /** The state to store once the reports are queued, by key. */
   readonly tracked: ReadonlyMap<string, TrackedIncident>;
   readonly members: ReadonlyMap<string, Members>;
   /** Most urgent first. */

@@ -10,7 +10,7 @@ import { DROPPED_FAILURES, type Incident, type IncidentChange } from './report.t
 export interface TrackedIncident {
   /** As of its latest message, or else of its start. It has all of its jobs that have not left, failing or not. */
   readonly incident: Incident;
-  /** The change that the recipient still lacks. Most updates are found anew in each round. `escalated` is one that must not wait. */
+  /** The unsent change. Most updates are computed in each round instead. `escalated` is one that must not wait. */
   readonly unsent: IncidentChange['change'] | 'escalated' | null;
   readonly changedMs: number;
   /** Absent if it was opened below level 17. */

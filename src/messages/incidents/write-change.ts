@@ -17,7 +17,7 @@ export interface Writing extends Pick<Knowledge, 'nowMs' | 'readers' | 'destinat
 export interface Written {
   /** Undefined if nothing remains that the recipient may see. */
   readonly change: IncidentChange | undefined;
-  /** What to remember once the change is queued. */
+  /** The state to store once the change is queued. */
   readonly tracked: TrackedIncident;
   readonly members: Members;
 }
