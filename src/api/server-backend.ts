@@ -66,7 +66,7 @@ export type ServerBackend = ReturnType<typeof serverBackend>;
 export function serverBackend(options: ServerBackendOptions) {
   const { reader, changes, progressNow, clock, calls, schedules } = options;
   const readable = new ReadableState(options);
-  const jobIndex = new JobIndex({ reader, changes, notifiedIndex: () => progressNow().storedIndex });
+  const jobIndex = new JobIndex({ reader, changes, clock, notifiedIndex: () => progressNow().storedIndex });
   const state = storedState(reader, readable, jobIndex);
   const { stored, meta, records } = state;
   const waiting = new WaitingRuns(reader, clock);

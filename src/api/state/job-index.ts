@@ -4,8 +4,9 @@
  *
  *   query ──► entries(index) ──► wait for the change feed to reach the index ──► re-read changed jobs
  */
+import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { pause, pauseFor } from '../../base/system-clock.ts';
+import { pause } from '../../base/system-clock.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { afterPrefix, keys, prefixOf, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
@@ -19,6 +20,7 @@ import { type BacklogScope, JobEntries, type JobEntry } from './job-entry.ts';
 interface JobIndexOptions {
   readonly reader: DiskReader;
   readonly changes: ChangeFeed;
+  readonly clock: Clock;
   /** The Raft log index up to which the change feed has reported changes. */
   readonly notifiedIndex: () => number;
 }
@@ -86,12 +88,12 @@ export class JobIndex {
   }
 
   async #awaitFeed(index: number): Promise<void> {
-    const { changes, notifiedIndex } = this.#options;
+    const { changes, clock, notifiedIndex } = this.#options;
     this.#stopListening ??= changes.listen((change) => this.#onChanges(change));
     for (let waitedMs = 0; !this.#isNotified || notifiedIndex() < index; waitedMs += 1) {
       if (waitedMs >= FEED_WAIT_MS_MAX)
         throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
-      await pauseFor(1);
+      await pauseOn(clock, 1);
     }
   }
 
@@ -141,14 +143,14 @@ export class JobIndex {
 
   /** After a snapshot, changes may be reported just before the reader sees the new state. */
   async #awaitReader(): Promise<void> {
-    const { reader, notifiedIndex } = this.#options;
+    const { reader, clock, notifiedIndex } = this.#options;
     const index = notifiedIndex();
     for (let waitedMs = 0; ; waitedMs += 1) {
       this.#assertOpen();
       if ((reader.get(keys.meta)?.appliedIndex ?? 0) >= index) return;
       if (waitedMs >= FEED_WAIT_MS_MAX)
         throw new CodedError('deadline', 'the new state is not readable yet: try again');
-      await pauseFor(1);
+      await pauseOn(clock, 1);
     }
   }
 

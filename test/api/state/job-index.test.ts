@@ -3,15 +3,17 @@ import { test } from 'node:test';
 import { ChangeFeed, NO_PROGRESS } from '../../../src/api/state/change-feed.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobIndex } from '../../../src/api/state/job-index.ts';
-import { pause } from '../../../src/base/system-clock.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import { pause, SystemClock } from '../../../src/base/system-clock.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { SchedulesRow } from '../../../src/scheduler/state/model/schedule-rows.ts';
 import { ALL_CHANGED, type Changes, NOTHING_CHANGED } from '../../../src/scheduler/storage/changes.ts';
+import { VirtualClock } from '../../base/virtual-clock.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { storageOf } from '../machine-disk.ts';
 
 /** `notify` simulates the state actor's notification after a flush. */
-function setup(names: readonly string[], isFeedDelayed = false) {
+function setup(names: readonly string[], isFeedDelayed = false, clock: Clock = new SystemClock()) {
   const machine = new Machine();
   for (const name of names) machine.put({ name });
   let storage = storageOf(machine);
@@ -31,7 +33,7 @@ function setup(names: readonly string[], isFeedDelayed = false) {
     notifiedIndex = index;
     changes.onProgress({ ...NO_PROGRESS, storedIndex: index, changes: changed });
   };
-  const index = new JobIndex({ reader, changes, notifiedIndex: () => notifiedIndex });
+  const index = new JobIndex({ reader, changes, clock, notifiedIndex: () => notifiedIndex });
   return {
     machine,
     index,
@@ -188,4 +190,16 @@ test("the backlog within a token's scope is counted once, and then updated from 
 
   assert.equal(await index.backlog(2, scope), 4);
   assert.deepEqual(new Set(checkedNames), new Set(['a']));
+});
+
+test("a query waits for the change feed on the node's clock, so that no real time passes in a simulation", async () => {
+  const clock = new VirtualClock();
+  const { notify, namesAt } = setup(['a'], true, clock);
+
+  const names = namesAt(1);
+  const timers = clock.pending;
+  notify(ALL_CHANGED);
+  clock.advance(1);
+
+  assert.deepEqual([timers, await names], [1, 'a']);
 });
