@@ -2,7 +2,7 @@
 export const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
   'how do I retry a failed job with backoff': ['jobs#retries', 'first-job#add-retries', 'reference/job-fields#retry'],
   'can a job run twice': ['guarantees#can-a-job-run-twice', 'guarantees#delivery-semantics'],
-  'send a slack message when a job fails': ['notifications#your-first-alert', 'reference/notifications#receiver-slack'],
+  'send a slack message when a job fails': ['notifications#slack', 'reference/notifications#receiver-slack'],
   'cron syntax': ['schedules#syntax', 'reference/schedules#cron-extensions'],
   'what happens on daylight savings': ['schedules#daylight-saving-time', 'reference/job-fields#clock_change'],
   "why didn't my job run": ['troubleshooting#a-job-did-not-run', 'on-call#a-job-did-not-run'],
