@@ -130,6 +130,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   ],
   'docs/backup.md': [
     { prefix: 'carillon backup .', before: 'begin_archived_queue' },
+    { prefix: 'carillon queue delete', before: 'rm -r backups; begin_archived_queue' },
     {
       prefix: 'carillon restore prod.jsonl.gz --job',
       skipped: 'needs another deletion: restore-job.test.ts covers it',
@@ -146,10 +147,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'token=$(carillon token create', before: 'carillon dev; until_up' },
     { prefix: 'carillon job versions', skipped: 'needs a specific version number: audit-command.test.ts restores one' },
   ],
-  'docs/networking.md': [
-    { prefix: 'carillon cluster key', skipped: 'needs several machines: threats/network.test.ts covers it' },
-    { prefix: 'carillon cluster ca', before: 'carillon cluster key carillon.key' },
-  ],
+  'docs/networking.md': [{ prefix: 'carillon cluster ca', before: 'carillon cluster key carillon.key' }],
   'docs/operations.md': [
     { prefix: 'carillon join-token create', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
     { prefix: 'carillon node identities', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
