@@ -79,3 +79,19 @@ for (const [name, job, findCommand] of [
     assert.deepEqual(await once(worker, 'close'), [0, null]);
   });
 }
+
+test('typed-work.ts lets a run expire, and resumes a retried run from its checkpoint', async () => {
+  const program = join(projectRoot(), 'dist/examples/workers/typed-work.js');
+  const environment = { CARILLON_URL: cluster.anyServer.url, CARILLON_TOKEN: '' };
+
+  const { out } = await runProgram([process.execPath, program], { cwd: folder, environment });
+
+  assert.deepEqual(out.trimEnd().split('\n'), [
+    'the reminder is missed: expired',
+    'attempt 1 imports page 1',
+    'attempt 1 imports page 2',
+    'attempt 2 imports page 3',
+    'attempt 2 imports page 4',
+    'imported 4 pages',
+  ]);
+});
