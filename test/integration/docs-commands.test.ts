@@ -99,6 +99,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   ],
   'docs/queue.md': [
     { prefix: 'carillon queue create remind --command', before: 'carillon dev --defaults 2027; until_up' },
+    { prefix: 'curl http://127.0.0.1:8080/v1/queues', varies: /pending|running|succeeded/g },
     { prefix: 'carillon job add summary', varies: /batch \w+/g },
   ],
   'docs/recipes.md': [
