@@ -12,7 +12,7 @@ import { trackNativeWork } from '../base/process/system-native-work.ts';
 import type { Log } from '../base/telemetry.ts';
 import { bytesText } from '../base/text/disk-text.ts';
 import { openIterator } from './level-iterators.ts';
-import { Pager } from './level-pager.ts';
+import { type Entry, Pager } from './level-pager.ts';
 import { endOfPrefix, type Write } from './storage.ts';
 import { hasOpenSnapshots } from './system-level-handles.ts';
 import {
@@ -237,7 +237,12 @@ export class Reclaimer {
       lte: last,
       highWaterMarkBytes: SAMPLED_BYTES,
     });
-    const rows = await trackNativeWork(iterator.nextv(SAMPLED_ROWS).finally(() => iterator.close()));
+    // A closed iterator keeps its last chunk in native memory until a full garbage collection, which may be minutes away.
+    const sample = async (): Promise<Entry[]> => [
+      ...(await iterator.nextv(SAMPLED_ROWS - 1)),
+      ...(await iterator.nextv(1)),
+    ];
+    const rows = await trackNativeWork(sample().finally(() => iterator.close()));
     const liveBytes = rows.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
     const storedBytes = await trackNativeWork(this.#store.level().approximateSize(first, rows.at(-1)?.[0] ?? first));
     return storedBytes > 1.25 * liveBytes + BLOCK_SLACK_BYTES;

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { ClassicLevel } from 'classic-level';
 import { Reclaimer } from '../../src/store/level-reclaimer.ts';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
 import type { Write } from '../../src/store/storage.ts';
@@ -66,6 +67,26 @@ test('an idle store frees the space of rows deleted before a restart, once a ste
 
   await untilFreed();
   assert.deepEqual(await scan(storage, ALL), ['a=1', 'z=2']);
+});
+
+test('the samples of table files leave at most one row in the native memory of each iterator', async (context) => {
+  const { storage } = await setup(context, []);
+  const lastChunks: number[] = [];
+  const { iterator: open } = ClassicLevel.prototype;
+  context.mock.method(ClassicLevel.prototype, 'iterator', function (this: ClassicLevel, options: object) {
+    const iterator = open.call(this, options);
+    const [reads, close] = [context.mock.method(iterator, 'nextv').mock, iterator.close.bind(iterator)];
+    iterator.close = async () => {
+      lastChunks.push((await reads.calls.at(-1)?.result)?.length ?? 0);
+      await close();
+    };
+    return iterator;
+  });
+
+  storage.startReclaiming?.();
+
+  await until('a file is sampled', async () => lastChunks.length > 0 || undefined);
+  assert.equal(Math.max(...lastChunks), 1);
 });
 
 test('a store frees the space of rows that were replaced with small ones', { slow: true }, async (context) => {
