@@ -19,7 +19,7 @@ import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
 import { type JsonOut, RawJson, shorten } from './json.ts';
 import { writeOptions } from './raw-options.ts';
-import { lastLine, writeException } from './runs/output-text.ts';
+import { writeErrorLines } from './runs/output-text.ts';
 
 /** An execution's output for a response: all of it, or only its last bytes if `isTruncated`. */
 export interface OutputText {
@@ -147,7 +147,6 @@ export function writeListedRun(
   extraFields: Readonly<Record<string, JsonOut | undefined>>,
   redact: (payload: string) => string,
 ): JsonOut {
-  const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
   const payload = run.change && shownPayload(run.change);
   return {
     ...writeRun(run),
@@ -156,7 +155,7 @@ export function writeListedRun(
     started_at: writeInstantOrNull(startedMs),
     took_ms: tookMs,
     ...(nextTryMs === undefined ? {} : { next_try_at: writeInstant(nextTryMs) }),
-    ...(line === '' ? {} : { last_line: line, ...writeException(telling) }),
+    ...(isFinished(run.state) && writeErrorLines(telling)),
     ...(payload === undefined ? {} : { payload_preview: shorten(redact(payload), PREVIEW_LENGTH) }),
   };
 }

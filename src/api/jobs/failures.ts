@@ -26,7 +26,7 @@ import {
   warningHeader,
   withWarnings,
 } from '../request.ts';
-import { lastLine, writeException } from '../runs/output-text.ts';
+import { writeErrorLines } from '../runs/output-text.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { unrecordedWarnings } from './deletion-gap.ts';
@@ -99,8 +99,8 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
     is_lasting: isLasting,
     last_at: writeInstant(lastMs),
     reason,
-    last_line: execution === null ? '' : lastLine(execution.outputTail),
-    ...writeException(execution),
+    last_line: '',
+    ...writeErrorLines(execution),
     run: run?.id ?? null,
     node_name: execution?.nodeName ?? null,
     outcome: missReason === '' ? (run?.phase ?? 'failed') : 'missed',

@@ -1,3 +1,4 @@
+import { pause } from '../../base/system-clock.ts';
 import type { ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import { maySeeSecrets, redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
@@ -6,12 +7,15 @@ import { writeListedRun, writePayload } from '../view-json.ts';
 import { runAsSupplied } from './payload-policy.ts';
 import { RunExplainer } from './run-explainer.ts';
 
+/** Finding a run's `error_line` can take a fifth of a millisecond. */
+const RUNS_PER_TURN = 50;
+
 /**
  * Serialises the runs of a list, each with its explanation and a preview of its payload. With `isWhole`, adds
  * payloads and headers, which `dispatch.ts` masks as it does for a single run. Stored payloads require the operator
  * role, and have no preview: masking megabytes would stall the main thread.
  */
-export function writeListedRuns(
+export async function writeListedRuns(
   context: ApiContext,
   { rights }: ApiRequest,
   items: readonly ListedRun[],
@@ -19,14 +23,18 @@ export function writeListedRuns(
 ): Promise<JsonOut[]> {
   const explainer = new RunExplainer(context);
   const redact = (payload: string): string => redactPayload(rights, payload);
-  return Promise.all(
-    items.map(async (item) => {
-      const run = runAsSupplied(context, item.run);
-      const fields = await explainer.fields(item);
-      const whole = isWhole && { headers: run.options?.headers, ...writeWholePayload(context, rights, item.run) };
-      return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
-    }),
-  );
+  const write = async (item: ListedRun): Promise<JsonOut> => {
+    const run = runAsSupplied(context, item.run);
+    const fields = await explainer.fields(item);
+    const whole = isWhole && { headers: run.options?.headers, ...writeWholePayload(context, rights, item.run) };
+    return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
+  };
+  const written: JsonOut[] = [];
+  for (let at = 0; at < items.length; at += RUNS_PER_TURN) {
+    if (at > 0) await pause();
+    written.push(...(await Promise.all(items.slice(at, at + RUNS_PER_TURN).map(write))));
+  }
+  return written;
 }
 
 function writeWholePayload(

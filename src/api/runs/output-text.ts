@@ -5,6 +5,7 @@ import { continuationBytes, unfinishedBytes } from '../../base/text/decode.ts';
 import { readableText } from '../../base/text/readable-text.ts';
 import type { StreamName } from '../../executors/streams.ts';
 import { exceptionMessage } from '../../jobs/runs/exception-message.ts';
+import { type FailedAttempt, failureCause } from '../../jobs/runs/failure-cause.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { shorten } from '../json.ts';
 
@@ -124,13 +125,22 @@ export function endingLine({ outcome, reason }: Ended): string {
   return outcome === 'failed' ? `${why}\n` : `${outcome}: ${why}\n`;
 }
 
-/** The response field `exception`, if a stack trace ends the output of a failed attempt. */
-export function writeException(attempt?: { readonly state: string; readonly outputTail: string } | null): {
+/** The response fields that quote the output of an attempt that did not succeed. There are none without output. */
+export function writeErrorLines(attempt?: FailedAttempt | null): {
+  last_line?: string;
   exception?: string;
+  error_line?: string;
 } {
-  const message =
-    attempt?.state === 'failed' ? exceptionMessage(stripVTControlCharacters(attempt.outputTail), true) : undefined;
-  return message === undefined ? {} : { exception: lastLine(message) };
+  const last = lastLine(attempt?.outputTail ?? '');
+  if (!attempt || last === '') return {};
+  const thrown =
+    attempt.state === 'failed' ? exceptionMessage(stripVTControlCharacters(attempt.outputTail), true) : undefined;
+  const line = failureCause(attempt, attempt).line ?? thrown;
+  return {
+    last_line: last,
+    ...(thrown !== undefined && { exception: lastLine(thrown) }),
+    error_line: lastLine(line ?? '') || last,
+  };
 }
 
 /** Returns the last non-empty line without colour codes. A redrawn line (a progress bar) yields its final state. */

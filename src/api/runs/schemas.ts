@@ -171,6 +171,8 @@ export const WHOLE_RUN = object(
 );
 export type WholeRun = ValueOf<typeof WHOLE_RUN>;
 
+const ERROR_LINE = optional(text('the line of output that explains the failure, or else the last line'));
+
 export const LISTED_RUN = object(
   {
     ...RUN_FIELDS,
@@ -185,6 +187,7 @@ export const LISTED_RUN = object(
     next_try_at: optional(time('when the next attempt starts, if the run is waiting to retry')),
     last_line: optional(text('if it failed: the last line of output')),
     exception: optional(text('the message of the stack trace that ends the output')),
+    error_line: ERROR_LINE,
     payload_preview: optional(text('its payload as JSON text, cut after 200 characters')),
     headers: optional(mapOf(text(), 'with `payloads`: its headers')),
     payload: optional(anything('with `payloads`: its whole payload, unless that has been deleted or is withheld')),
@@ -290,6 +293,7 @@ export const FAILURES = object(
           reason: text('a human-readable reason'),
           last_line: text('the last line of output'),
           exception: optional(text('the message of the stack trace that ends the output')),
+          error_line: ERROR_LINE,
           run: orNull(text('the latest failed run')),
           node_name: orNull(text('where it ran')),
           outcome: word(RUN_STATES, 'how it ended'),

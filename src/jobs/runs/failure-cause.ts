@@ -23,6 +23,8 @@ export interface FailureCause {
   readonly ending: string;
   /** The ending, followed by a line of output if the ending is only an exit status. */
   readonly error: string;
+  /** That line of output, at full length. */
+  readonly line?: string;
   /** The error at full length, if it was read from JSON, logfmt or make's output, or replaces a summary. */
   readonly message?: string;
 }
@@ -65,7 +67,7 @@ export function failureCause(
   const plain = plainErrorLine(outputTail, readsTraces);
   const line = readsLogs ? (notFoundLine(attempt) ?? structuredErrorLine(outputTail, skipsSummaries)) : plain;
   const message = line === '' ? ending : `${ending}: ${line}`;
-  return { ending, error: message.slice(0, LENGTH_MAX), ...(line !== plain && { message }) };
+  return { ending, error: message.slice(0, LENGTH_MAX), ...(line && { line }), ...(line !== plain && { message }) };
 }
 
 /** The node's own diagnosis of an existing script is more exact than the shell's "not found". */

@@ -17,7 +17,7 @@ export interface ExportOptions {
 const COLUMNS = [
   ...['id', 'job', 'type', 'cause', 'state', 'phase', 'scheduled_at', 'created_at', 'started_at', 'finished_at'],
   ...['took_ms', 'nodes', 'key', 'concurrency_key', 'schedule', 'priority', 'by', 'workflow', 'retried_as', 'why'],
-  'last_line',
+  'error_line',
 ];
 const JSON_COLUMNS = ['headers', 'payload'];
 /** Without it, Excel reads the file in a legacy encoding. */
@@ -91,7 +91,10 @@ export class RunExport {
   }
 
   #row(run: Readonly<Record<string, unknown>>, members: ReadonlyMap<string, string> | undefined): string {
-    const texts = COLUMNS.map((column) => [run[column] ?? ''].flat().join(' '));
+    // A server of an earlier version has no `error_line`.
+    const cellOf = (column: string): unknown =>
+      run[column] ?? (column === 'error_line' ? (run['exception'] ?? run['last_line']) : undefined);
+    const texts = COLUMNS.map((column) => [cellOf(column) ?? ''].flat().join(' '));
     const values = members === undefined ? [] : JSON_COLUMNS.map((column) => members.get(column) ?? '');
     this.#hasLongCell ||= [...texts, ...values].some(({ length }) => length > SPREADSHEET_MAX.cellLength);
     return `${[...texts.map(csvCell), ...values.map(csvJsonCell)].join()}\r\n`;

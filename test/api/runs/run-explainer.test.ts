@@ -125,6 +125,22 @@ test('a run that ends with a stack trace is listed with its last line and the ex
   assert.equal(at(json, 'items.0.exception'), 'Error: disk is full');
 });
 
+test('a failed run is listed with the line that explains its failure, or else its last line', async () => {
+  const { call, backend } = setup();
+  const outputTail = 'tar: a.tar: Cannot write: No space left on device\ntar: Error is not recoverable: exiting now\n';
+  const items = (['failed', 'timed-out'] as const).map((state) => ({
+    ...{ run: runView('r1', { state: 'failed' }), nodes: ['n1'], startedMs: NOW_MS, tookMs: 5 },
+    telling: executionView('r1-0-1', { state, exitCode: 2, outputTail }),
+  }));
+  backend.listed = { items, next: null };
+
+  const { json } = await call('GET', '/v1/runs');
+
+  const [explanation, summary] = outputTail.split('\n');
+  assert.deepEqual([at(json, 'items.0.error_line'), at(json, 'items.0.last_line')], [explanation, summary]);
+  assert.equal(at(json, 'items.1.error_line'), summary);
+});
+
 test('`job why` reports that a run is waiting for its parent jobs, not for a free slot', async () => {
   const { call, backend } = setup();
   const view = jobView('a');

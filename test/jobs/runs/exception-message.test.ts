@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lastLine, writeException } from '../../../src/api/runs/output-text.ts';
+import { writeErrorLines } from '../../../src/api/runs/output-text.ts';
 import { failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 
 /** What precedes the message, the message, and what follows it. */
@@ -44,12 +44,14 @@ for (const [language, parts] of Object.entries(TRACES))
   test(`the exception message is extracted from a stack trace: ${language}`, () => {
     const attempt = attemptWith(`starting\n${parts.join('')}`);
 
-    assert.equal(writeException(attempt).exception ?? lastLine(attempt.outputTail), parts[1]);
+    const { exception, last_line } = writeErrorLines(attempt);
+
+    assert.equal(exception ?? last_line, parts[1]);
     assert.equal(failureCause(RUN, attempt).error, `exit code 1: ${parts[1]}`);
   });
 
 test('an exception followed by further output is not reported as the cause of the failure', () => {
-  assert.deepEqual(writeException(attemptWith('Error: slow\n    at a.js:1:1\ndisk is full\n')), {});
+  assert.equal(writeErrorLines(attemptWith('Error: slow\n    at a.js:1:1\ndisk is full\n')).exception, undefined);
 });
 
 test('below feature level 12, failures are grouped by the same error text as in earlier releases', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { writeException } from '../../../src/api/runs/output-text.ts';
+import { writeErrorLines } from '../../../src/api/runs/output-text.ts';
 import { type FailureCause, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 import { projectRoot } from '../../helpers/project-root.ts';
 
@@ -92,5 +92,7 @@ test('a summary gives way to the message of an error record, but not to other re
 test("a run's `exception` is the error of an unhandled event", () => {
   const outputTail = RECORDINGS.find(({ output }) => output.includes("Emitted 'error'"))?.output ?? '';
 
-  assert.match(writeException({ state: 'failed', outputTail }).exception ?? '', /^Error: connect ECONNREFUSED/);
+  const { exception = '' } = writeErrorLines({ state: 'failed', reason: '', exitCode: 1, signal: null, outputTail });
+
+  assert.match(exception, /^Error: connect ECONNREFUSED/);
 });

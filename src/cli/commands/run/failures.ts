@@ -17,7 +17,7 @@ interface FailuresFlags extends ClientFlags {
   readonly limit: string;
 }
 
-/** Maximum length of the LAST LINE column. `--json` shows a longer excerpt. */
+/** Maximum length of the ERROR column. `--json` shows a longer excerpt. */
 const LINE_MAX = 100;
 /** The API orders problems by kind, so the largest may be its last. */
 const RANKED_MAX = '1000';
@@ -76,9 +76,9 @@ function failuresTable(items: readonly Failure[], nowMs: number, where: string):
     relativeTime(item.last_at, nowMs),
     cellText(item.reason),
     cellText(item.run),
-    shorten(cellText(item.exception ?? item.last_line), LINE_MAX),
+    shorten(cellText(item.error_line ?? item.exception ?? item.last_line), LINE_MAX),
   ]);
-  const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'LAST LINE'];
+  const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'ERROR'];
   const hints = items
     .filter((item) => item.quarantine !== undefined)
     .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item.job)}${where}\n`);

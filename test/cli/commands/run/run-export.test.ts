@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { RunExport } from '../../../../src/jobs/runs/run-export.ts';
 import { makeRuns } from '../../../api/repairs/failing-queue.ts';
 import { test } from '../../../helpers/slow.ts';
 import { virtualCli } from '../../virtual-cli.ts';
@@ -22,6 +23,26 @@ test('a CSV export has all matching runs, under a byte order mark and a header r
   );
   assert.match(rows[0] ?? '', /,mail,,hand,failed,failed,.*,"'=Müller, 24",,5,/);
   assert.equal(await ok('run list --type none --format csv'), `${header}\r\n`);
+});
+
+test('a CSV export has the line that explains a failure, not the summary after it', async () => {
+  const { cluster, ok, enqueue } = await virtualCli();
+  const output = 'tar: a.tar: Cannot write: No space left on device\ntar: Error is not recoverable: exiting now\n';
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', output, outputBytes: output.length });
+  await enqueue({});
+
+  const [header = '', row = ''] = linesOf(await ok('run list --job mail --format csv'));
+
+  assert.match(header, /,why,error_line$/);
+  assert.match(row, /,exit code 1,tar: a\.tar: Cannot write: No space left on device$/);
+});
+
+test('a CSV export from a server of an earlier version has the exception or the last line', () => {
+  const items = [{ last_line: 'at main', exception: 'Error: no disk' }, { last_line: 'exiting now' }];
+
+  const csv = new RunExport({ format: 'csv', hasPayloads: false }).write(JSON.stringify({ items }));
+
+  assert.match(csv, /,Error: no disk\r\n,+exiting now\r\n$/);
 });
 
 test('on request, exports and JSON lists have whole payloads and headers, with exact numbers', async () => {

@@ -1,6 +1,6 @@
 /** In the fixtures, `isLasting` means that the job is still failing, and `isCut` that the list is truncated. */
 import assert from 'node:assert/strict';
-import { jobView, NOW_MS } from '../../../api/fake-backend.ts';
+import { executionView, jobView, NOW_MS, runView } from '../../../api/fake-backend.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 
@@ -25,6 +25,19 @@ test('`run failures` prints a line for each job, with a human-readable failure r
     [withoutFailures.error, truncated.error],
     ['', 'warning: the list ends after 1 job: there may be more with failures\n'],
   );
+});
+
+test('`run failures` shows the line that explains a failure, not the summary after it', async () => {
+  const { cli, backend } = await serve();
+  const outputTail = 'tar: a.tar: Cannot write: No space left on device\ntar: Error is not recoverable: exiting now\n';
+  const counts = { failed: 1, missed: 0, isLasting: true, lastMs: NOW_MS, countedFromMs: null, intervalMs: 1 };
+  const execution = executionView('r1-0-1', { state: 'failed', exitCode: 2, outputTail });
+  const item = { ...counts, run: runView('r1', { state: 'failed' }), execution, missReason: '' };
+  backend.failuresPage = { items: [{ ...item, job: 'backup', view: jobView('backup') }], isCut: false };
+
+  const { out } = await cli(['run', 'failures']);
+
+  assert.match(out, / ERROR\nbackup .* exit code 2 +r1 +tar: a\.tar: Cannot write: No space left on device\n/);
 });
 
 test('`run failures` shows who has acknowledged a failing job', async () => {
