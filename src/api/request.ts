@@ -66,6 +66,8 @@ export interface ApiContext {
   readonly archiveLocation?: string;
   /** Present with `backup-dir`. */
   readonly backupStatus?: () => Promise<BackupStatus>;
+  /** Set for a scoped token. */
+  readonly hidesBackupLocation?: true;
   /** Present with `await-restore`. */
   readonly restoreGate?: RestoreGate;
   /** If so, the cluster refuses a full restore. */

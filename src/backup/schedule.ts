@@ -39,6 +39,9 @@ export interface ScheduleOptions {
   readonly onLoss?: (files: string) => void;
 }
 
+/** A backup that is later than this is overdue. The alert `CarillonBackupLate` has the same threshold. */
+export const BACKUP_LATE_MS_MAX = 3_600_000;
+
 const POLL_MS = 5_000;
 const DELETION_CHECK_MS = 60_000;
 /** A script that moves each backup elsewhere must not cause a backup at every check. */
@@ -50,6 +53,11 @@ const BACKUP_TIMEOUT_MS = 6 * 3_600_000;
 const SEARCHED_MAX = 3;
 /** Another cluster can choose the same file name. That is a failure only after this many attempts in a row. */
 const COLLISIONS_MAX = 3;
+
+/** When the backup after the one taken at `atMs` is due. */
+export function dueAfter(atMs: number, everyMs: number): number {
+  return (Math.floor(atMs / everyMs) + 1) * everyMs;
+}
 
 /** Starts the schedule. Returns a function that stops it and aborts any running backup. */
 export function startBackupSchedule(options: ScheduleOptions): () => void {
@@ -150,7 +158,7 @@ export class BackupSchedule {
   #isDue(): boolean {
     const { clock, everyMs } = this.#options;
     const { atMs = null } = this.#newest ?? {};
-    this.#dueMs = atMs === null ? (this.#dueMs ?? clock.now()) : (Math.floor(atMs / everyMs) + 1) * everyMs;
+    this.#dueMs = atMs === null ? (this.#dueMs ?? clock.now()) : dueAfter(atMs, everyMs);
     return clock.now() >= this.#dueMs;
   }
 

@@ -1,5 +1,5 @@
 /** A server's use of `backup-dir`: the schedule, the watch for other clusters' backups, and the report for `doctor`. */
-import { backupStatusReader } from '../api/backup/backup-status.ts';
+import { backupStatusReader, SKEW_MS_MAX } from '../api/backup/backup-status.ts';
 import type { BackupStatus } from '../api/backup/schemas.ts';
 import type { BackupReport } from '../api/doctor/node-report.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
@@ -31,8 +31,6 @@ interface NodeBackupsOptions extends Pick<ScheduleOptions, 'isLeader' | 'clock' 
 export type BackupFindings = Pick<BackupReport, 'ageMs' | 'foreign' | 'readError' | 'failure'>;
 
 const WATCH_MS_MAX = 5 * 60_000;
-/** The leader's clock may be slightly ahead. */
-const SKEW_MS_MAX = 60_000;
 
 export class NodeBackups {
   readonly store: TreeStore;
@@ -44,6 +42,7 @@ export class NodeBackups {
   readonly #options: NodeBackupsOptions;
   readonly #startedMs: number;
   #startedEmpty: boolean;
+  #firstJobSeenMs: number | null = null;
 
   /** Call before the API is up, which lets clients create jobs. */
   constructor(options: NodeBackupsOptions) {
@@ -60,7 +59,10 @@ export class NodeBackups {
     this.store = settings.backupContinuous && !isS3(settings.backupDir) ? limitedStore(store) : store;
     this.catalog = new BackupCatalog(this.store, { cluster: settings.cluster, uuid, formerClusters });
     const archive = settings.backupContinuous ? this.store : null;
-    this.status = backupStatusReader({ ...options, catalog: this.catalog, archive });
+    this.status = backupStatusReader({
+      ...{ ...options, catalog: this.catalog, archive, location: store.place, everyMs: settings.backupEveryMs },
+      firstDueMs: () => this.#noteFirstJob(),
+    });
     this.#startedMs = clock.now();
     this.#startedEmpty = !this.#hadJobs();
   }
@@ -82,6 +84,7 @@ export class NodeBackups {
     let timer: Timer | undefined;
     let isStopped = false;
     const watch = async (): Promise<void> => {
+      this.#noteFirstJob();
       // The schedule and `doctor` report an unreadable location.
       await this.inspect().catch(() => {});
       if (!isStopped) timer = clock.after(Math.min(everyMs / 4, WATCH_MS_MAX), () => void watch());
@@ -154,6 +157,12 @@ export class NodeBackups {
     if (span !== undefined && span.lastMs >= (file?.head?.loggedMs ?? 0))
       return [place, '--timeline', span.timeline.id];
     return file && [`${place.replace(/\/$/, '')}/${file.name}`];
+  }
+
+  /** Returns when this server first saw that the cluster has had a job, which makes the first backup due. */
+  #noteFirstJob(): number | null {
+    if (this.#hadJobs()) this.#firstJobSeenMs ??= this.#options.clock.now();
+    return this.#firstJobSeenMs;
   }
 
   #hadJobs(): boolean {

@@ -144,7 +144,8 @@ test('a scoped token finds, restores and imports only jobs in its scope', async 
   assert.equal((await call('GET', 'jobs/stock'))['paused'], null);
 
   await tab.goto(`${node.url}/ui/cluster`);
-  await tab.getByText('Last scheduled backup:').waitFor();
+  await tab.getByRole('row', { name: /^Last backup/ }).waitFor();
+  assert.equal(await tab.getByRole('row', { name: /^Location/ }).isVisible(), false);
   assert.equal(await button(tab, 'Download a backup').isVisible(), false);
 });
 
@@ -152,7 +153,7 @@ test('a viewer sees backups, deleted jobs and a preview, but is offered no actio
   await saveJob('invoices');
   await call('DELETE', 'jobs/invoices');
   const tab = await open('cluster', (await call('POST', 'tokens/guest', { role: 'viewer' }))['token']);
-  await tab.getByText('Last scheduled backup:').waitFor();
+  await tab.getByRole('row', { name: /^Location .*backups$/ }).waitFor();
   assert.equal(await button(tab, 'Download a backup').isVisible(), false);
 
   await tab.getByLabel('Find a job, run or node').fill('invoi');
@@ -191,8 +192,10 @@ test('deleted jobs are listed once each in pages, and the command that `job dele
 test('an admin sees the last backup and the archive, and downloads a valid backup', async () => {
   await saveJob('kept');
   const tab = await open('cluster');
-  await tab.getByText(/Last scheduled backup: .*\d\d:\d\d/).waitFor({ timeout: 90_000 });
-  await tab.getByText(/Archive: from .*\d to .*\d/).waitFor({ timeout: 90_000 });
+  await tab.getByRole('row', { name: /^Last backup .*\d\d:\d\d/ }).waitFor({ timeout: 90_000 });
+  await tab.getByRole('row', { name: /^Restorable .*\d to .*\d/ }).waitFor({ timeout: 90_000 });
+  await tab.getByRole('row', { name: /^Next backup .*00:00 \(in / }).waitFor();
+  await tab.getByText('Backups are healthy.').waitFor();
 
   const [download] = await Promise.all([tab.waitForEvent('download'), press(tab, 'Download a backup')]);
 

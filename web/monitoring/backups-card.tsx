@@ -1,4 +1,4 @@
-/** The last scheduled backup, the periods in the archive, and the download of a new backup. */
+/** Whether backups are healthy, where they go and when the next is due, and the download of a new backup. */
 import { useMutation } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type { BackupStatus } from '../../src/api/backup/schemas.ts';
@@ -10,28 +10,39 @@ import { useApi } from '../api/queries.ts';
 import { recordWarning } from '../api/write-warnings.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { ManualLink } from '../components/manual-link.tsx';
-import { capitalize } from '../format/text.ts';
-import { formatTimeWithZone, fromNow, useNow, useZone } from '../format/time.ts';
+import { StatusLabel } from '../components/status-icon.tsx';
+import { capitalize, withLocalTimes } from '../format/text.ts';
+import { formatTimeWithZone, useNow, useZone } from '../format/time.ts';
+import { backupFacts, backupVerdict, isBackupProblem } from './backup-text.ts';
 
-const PERIODS_MAX = 3;
-
-export function BackupsCard({ problems = [] }: { readonly problems: Cluster['problems'] }): ReactNode {
+export function BackupsCard({ cluster }: { readonly cluster: Cluster | undefined }): ReactNode {
   const found = useApi<BackupStatus>('/v1/cluster/backups');
   const status = found.data?.body;
   const zone = useZone();
-  const { may, isLimited } = usePermissions();
+  const { caller, may, isLimited } = usePermissions();
   const download = useMutation({ mutationFn: downloadBackup });
+  const problems = cluster?.problems?.filter(isBackupProblem) ?? [];
+  // Only a leader finds problems, and scoped tokens cannot see them.
+  const seesProblems = caller !== undefined && !isLimited && Boolean(cluster?.leader);
+  const verdict = status && backupVerdict(status, seesProblems ? problems : undefined);
   return (
     <Card title="Backups" note={status?.checked_at && `as of ${formatTimeWithZone(status.checked_at, zone)}`}>
       <div className="paragraphs">
-        {status !== undefined && <StoredBackups status={status} zone={zone} />}
-        {problems
-          .filter(({ kind }) => /backup|archive/.test(kind))
-          .map(({ kind, subject, text }) => (
-            <p key={`${kind} ${subject}`} className="fault">
-              {capitalize(text)}. <ManualLink problem={kind} />
-            </p>
-          ))}
+        {verdict !== undefined && (
+          <p>
+            <StatusLabel kind={verdict.kind}>
+              <b>{verdict.title}</b>
+            </StatusLabel>{' '}
+            {verdict.detail}{' '}
+            {status?.state === 'off' && <ManualLink section="backup#scheduled-backups">Set up backups</ManualLink>}
+          </p>
+        )}
+        {problems.map(({ kind, subject, text }) => (
+          <p key={`${kind} ${subject}`} className="fault">
+            {capitalize(withLocalTimes(text, zone))}. <ManualLink problem={kind} />
+          </p>
+        ))}
+        {status !== undefined && status.state !== 'off' && <Facts status={status} zone={zone} />}
         {may('backup') && !isLimited && (
           <button type="button" onClick={() => download.isPending || download.mutate()}>
             {download.isPending ? 'Downloading …' : 'Download a backup'}
@@ -48,37 +59,35 @@ export function BackupsCard({ problems = [] }: { readonly problems: Cluster['pro
   );
 }
 
-function StoredBackups({ status, zone }: { readonly status: BackupStatus; readonly zone: string }): ReactNode {
+function Facts({ status, zone }: { readonly status: BackupStatus; readonly zone: string }): ReactNode {
   const nowMs = useNow();
-  const { state, last_backup_at: last, archive } = status;
-  if (state === 'pending') return <p>Reading the backup directory …</p>;
-  if (state === 'off')
-    return (
-      <p>
-        This server takes no scheduled backups.{' '}
-        <ManualLink section="backup#scheduled-backups">Set up backups</ManualLink>
-      </p>
-    );
-  if (state !== 'ok')
-    return <p className="fault">This server cannot read the backup directory. Its log has the cause.</p>;
-  const periods = archive
-    ?.slice(-PERIODS_MAX)
-    .map(({ from, to }) => `from ${formatTimeWithZone(from, zone)} to ${formatTimeWithZone(to, zone)}`);
   return (
-    <>
-      <p>
-        <b>Last scheduled backup:</b>{' '}
-        {last ? `${formatTimeWithZone(last, zone)} (${fromNow(last, nowMs)})` : 'none yet'}
-      </p>
-      <p>
-        <b>Archive:</b>{' '}
-        {periods === undefined ? (
-          <ManualLink section="backup#continuous-backup">continuous backup is off</ManualLink>
-        ) : (
-          periods.join(', and after a gap ') || 'nothing can be restored yet'
+    <table className="facts backups">
+      <tbody>
+        {status.location !== undefined && (
+          <tr>
+            <th scope="row">Location</th>
+            <td>
+              <code>{status.location}</code>
+            </td>
+          </tr>
         )}
-      </p>
-    </>
+        {backupFacts(status, zone, nowMs).map(([name, text]) => (
+          <tr key={name}>
+            <th scope="row">{name}</th>
+            <td>{text}</td>
+          </tr>
+        ))}
+        {status.continuous === false && (
+          <tr>
+            <th scope="row">Continuous backup</th>
+            <td>
+              Off. <ManualLink section="backup#continuous-backup">Turn it on</ManualLink>
+            </td>
+          </tr>
+        )}
+      </tbody>
+    </table>
   );
 }
 

@@ -103,7 +103,7 @@ export function ClusterPage() {
         {cluster?.links !== undefined && <LinksCard links={cluster.links} />}
         {/* Metrics cover all jobs, so scoped tokens cannot read them. */}
         {!isLimited && <ThisServer />}
-        <BackupsCard problems={cluster?.problems} />
+        <BackupsCard cluster={cluster} />
         {!isLimited && <DiskCard />}
       </div>
       <UndeliveredCard />

@@ -71,6 +71,7 @@ export async function authorizeRequest(
     context: {
       ...watched,
       clusterProblems: () => [],
+      hidesBackupLocation: true,
       backend,
       ...(isPutting ? { mayPut: (wanted) => authorizeIntent(judging, { type: 'put-job', ...wanted }) } : {}),
       mayRun: (job, change) => authorizeRun(judging, job, change),

@@ -43,7 +43,7 @@ export const BACKUP_OPERATIONS = {
     file: 'application/gzip',
   },
   'backup-status': {
-    does: "shows the last scheduled backup and how far the archive reaches, according to this server's `backup-dir`",
+    does: "shows where backups go, the last and the next scheduled backup, and how far the archive reaches, according to this server's `backup-dir`",
     role: 'viewer',
     http: ['GET /v1/cluster/backups'],
     nats: 'cluster.backups',

@@ -24,8 +24,9 @@ const HELD_BACK_MS = 1_000;
 const HELD_BACK_BYTES = 1024 * 1024;
 const STALE_WARNING = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
 
-async function getBackupStatus({ backupStatus }: ApiContext): Promise<ApiResponse> {
-  return { status: 200, headers: {}, body: (await backupStatus?.()) ?? { state: 'off' } };
+async function getBackupStatus({ backupStatus, hidesBackupLocation }: ApiContext): Promise<ApiResponse> {
+  const status = (await backupStatus?.()) ?? { state: 'off' };
+  return { status: 200, headers: {}, body: hidesBackupLocation ? { ...status, location: undefined } : status };
 }
 
 async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -1,5 +1,6 @@
 /** The rules for the items of the go-live checklist that a server can verify. */
 
+import { BACKUP_LATE_MS_MAX } from '../../backup/schedule.ts';
 import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -40,9 +41,8 @@ export const GO_LIVE_RULES = {
 
 /** NTP keeps clocks far closer than this. */
 const SKEW_MS_MAX = 1_000;
-/** The thresholds of the alerts `CarillonDiskSlow` and `CarillonBackupLate`. */
+/** The threshold of the alert `CarillonDiskSlow`. */
 const SYNC_MS_MAX = 50;
-const BACKUP_LATE_MS_MAX = 3_600_000;
 const ARCHIVE_PROBLEMS: readonly string[] = ['archive-lag', 'unshared-archive', 'archive-ahead', 'damaged-archive'];
 
 /** Compares with the median server, so that a wrong clock on the responding server is blamed on that server. */
