@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { Queue } from '../../src/api/queues/schemas.ts';
+import type { Queue, Queues } from '../../src/api/queues/schemas.ts';
 import { type Connection, connect, type Worker } from '../../src/client/connect.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { accessibilityViolations } from './accessibility.ts';
@@ -121,6 +121,37 @@ test('the queue list shows the backlog size, the queue page shows its cause, and
 
   await tab.locator('.head').filter({ hasText: 'No runs are waiting.' }).waitFor();
   await untilQueue('backlog', { waiting: 0, delayed: 1 });
+});
+
+test('the headline, the marks, the order, the queue page and the overview agree on what needs attention', async () => {
+  await createQueueWithRuns('a-fresh', [{ payload: 1 }]);
+  await failRuns('z-broken', ['down']);
+  await call('POST', '/v1/jobs', { name: 'nightly', schedule: '@yearly', command: 'true', tags: { gpu: 'none' } });
+  await call('POST', '/v1/jobs/nightly/run?wait=false', { delay: '1h' });
+  const tab = await openTab('queues');
+  const names = (rows: string) =>
+    tab.evaluate(`[...document.querySelectorAll('${rows} a')].map((link) => link.textContent)`);
+
+  await tab.getByRole('heading', { name: 'z-broken needs attention.' }).waitFor();
+  await tab.getByRole('row', { name: /^a-fresh no workers 1 .* – 0$/ }).waitFor();
+  assert.deepEqual(await names('.needs-attention'), ['z-broken']);
+  assert.deepEqual(await names('.queues tr:nth-child(-n+2)'), ['z-broken', 'a-fresh']);
+  assert.equal(await tab.getByRole('link', { name: 'nightly' }).isVisible(), false);
+  const firstPage = await call<Queues>('GET', '/v1/queues?_sort=attention&_end=1');
+  assert.equal(firstPage.items[0]?.name, 'z-broken');
+  await tab.getByRole('link', { name: 'z-broken' }).click();
+  await tab.getByText('Needs attention: has failures.').waitFor();
+  await tab.getByRole('link', { name: 'Overview' }).click();
+  await tab.locator('.glance .needs-attention').waitFor();
+  assert.deepEqual(await names('.glance .needs-attention'), ['z-broken']);
+
+  await tab.getByRole('button', { name: 'Acknowledge: z-broken' }).click();
+  await tab.getByRole('link', { name: 'All queues' }).click();
+
+  await tab.getByRole('heading', { name: 'No queue needs attention.' }).waitFor();
+  await tab.getByRole('row', { name: /^z-broken has failures \(acknowledged\)/ }).waitFor();
+  assert.deepEqual(await names('.needs-attention'), []);
+  for (const name of ['a-fresh', 'z-broken', 'nightly']) await call('DELETE', `/v1/jobs/${name}`);
 });
 
 test("a run's page shows its checkpoint as text, without rounding its numbers", async () => {

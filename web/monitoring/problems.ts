@@ -1,6 +1,5 @@
 /** Presents the problems that the server reports. The UI has no rule of its own for what needs attention. */
 import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
-import type { Queue } from '../../src/api/queues/schemas.ts';
 import { byImpact } from '../../src/jobs/attention.ts';
 import type { JobProblemDefinition } from '../../src/jobs/problems/definition.ts';
 import { JOB_PROBLEM_KINDS } from '../../src/jobs/problems/job-kinds.ts';
@@ -23,26 +22,6 @@ export function groupByJob(items: readonly AttentionItem[]): readonly JobProblem
     jobs.set(item.job, known === undefined ? [item] : [...known, item]);
   }
   return [...jobs.values()];
-}
-
-const QUEUES_SHOWN = 5;
-const BACKLOGS_SHOWN = 3;
-
-/** The largest backlogs, paused queues and problems each have rows of their own, so that none crowds out the others. */
-export function notableQueues<Shown extends Pick<Queue, 'name' | 'waiting' | 'paused'>>(
-  queues: readonly Shown[],
-  problems: readonly AttentionItem[],
-): readonly Shown[] {
-  const byName = new Map(queues.map((queue) => [queue.name, queue]));
-  const backlogs = queues.filter(({ waiting }) => waiting > 0).sort((left, right) => right.waiting - left.waiting);
-  const notable = new Set([
-    ...backlogs.slice(0, BACKLOGS_SHOWN),
-    ...queues.filter(({ paused }) => paused !== null).slice(0, QUEUES_SHOWN),
-    ...groupByJob(problems)
-      .flatMap(([{ job }]) => byName.get(job) ?? [])
-      .slice(0, QUEUES_SHOWN),
-  ]);
-  return [...new Set([...notable, ...queues])].slice(0, Math.max(QUEUES_SHOWN, notable.size));
 }
 
 export function jobPath(job: string): string {

@@ -7,12 +7,11 @@ import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { StatusLabel } from '../components/status-icon.tsx';
-import type { Status } from '../format/status.ts';
 import { endOfPause } from '../format/text.ts';
 import { useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
+import { notableQueues, QUEUES_SHOWN, type QueueState, stateOf } from '../queues/queue-state.ts';
 import { figure, queuePath, queueReasonOf } from '../queues/queue-text.ts';
-import { appearanceOf, notableQueues } from './problems.ts';
 
 const LOADED_MAX = 50;
 const COLUMNS = [
@@ -23,19 +22,16 @@ const COLUMNS = [
 ] as const;
 
 export function QueuesCard({ problems }: { readonly problems: readonly AttentionItem[] }): ReactNode {
-  const { data, error } = useApi<Queues>(
-    `/v1/queues?_sort=backlog&idle_scheduled=false&_end=${LOADED_MAX}`,
-    QUEUE_POLL_MS,
-  );
+  const { data, error } = useApi<Queues>(`/v1/queues?_sort=backlog&scheduled=false&_end=${LOADED_MAX}`, QUEUE_POLL_MS);
   const { items = [], total } = data?.body ?? {};
-  // A failed step is listed as a queue while its failure is kept, but belongs to its workflow.
-  const queues = items.filter(
-    ({ name, waiting, paused }) => waiting > 0 || paused !== null || !problems.some(({ step }) => step === name),
-  );
-  const rows = notableQueues(queues, problems).map((queue) => ({
-    queue,
-    problem: problems.find(({ job }) => job === queue.name),
-  }));
+  // A queue can need attention without being among the largest backlogs.
+  const urgent = useApi<Queues>(
+    (total ?? 0) > LOADED_MAX ? `/v1/queues?_sort=attention&scheduled=false&_end=${QUEUES_SHOWN}` : null,
+    QUEUE_POLL_MS,
+  ).data?.body.items;
+  const others = urgent?.filter(({ name }) => (total ?? 0) > LOADED_MAX && !items.some((item) => item.name === name));
+  const queues = notableQueues([...items, ...(others ?? [])], problems);
+  const rows = queues.map((queue) => ({ queue, state: stateOf(queue, problems) }));
   const [shown, hold] = useFrozenOnHover(rows, String(total));
   return (
     <Card title="Queues" note={total ? <Link href="/queues">All queues</Link> : undefined} hold={hold}>
@@ -68,21 +64,20 @@ export function QueuesCard({ problems }: { readonly problems: readonly Attention
   );
 }
 
-/** What the queue is doing. Whether that is a problem is for the server to say. */
-function activityOf(queue: Queue, zone: string): readonly [Status, string] {
-  if (queue.disabled) return ['skip', 'disabled'];
-  if (queue.paused !== null) return ['skip', `paused ${endOfPause(queue.paused, zone)}`];
-  if (queue.waiting > 0) return ['run', `waiting ${queueReasonOf(queue, zone)}`];
-  if (queue.running > 0 || queue.out_per_minute) return ['run', 'active'];
-  return queue.retrying > 0 ? ['run', 'waiting to retry'] : ['next', 'idle'];
+/** The state as on the queue list, with the end of a pause or the reason for a wait. */
+function detailOf(queue: Queue, { text }: QueueState, zone: string): string {
+  if (queue.paused !== null && text === 'paused') return `paused ${endOfPause(queue.paused, zone)}`;
+  if (queue.waiting === 0 || queue.paused !== null || queue.disabled) return text;
+  const wait = `waiting ${queueReasonOf(queue, zone)}`;
+  return text === 'active' || text === 'no workers' ? wait : `${text}, ${wait}`;
 }
 
-function Row({ queue, problem }: { readonly queue: Queue; readonly problem: AttentionItem | undefined }): ReactNode {
-  const [kind, detail] = activityOf(queue, useZone());
+function Row({ queue, state }: { readonly queue: Queue; readonly state: QueueState }): ReactNode {
+  const detail = detailOf(queue, state, useZone());
   return (
-    <tr>
+    <tr className={state.needsAttention ? 'needs-attention' : undefined}>
       <td className="key">
-        <StatusLabel kind={problem === undefined ? kind : appearanceOf(problem).status}>
+        <StatusLabel kind={state.kind}>
           <Link href={queuePath(queue.name)}>{displayNameOf(queue.name)}</Link>
         </StatusLabel>
         <small title={detail}>{detail}</small>
@@ -90,7 +85,7 @@ function Row({ queue, problem }: { readonly queue: Queue; readonly problem: Atte
       {COLUMNS.map(([field]) => (
         <td
           key={field}
-          className={`num ${field} figure-${!queue[field] ? 'zero' : field === 'failed' ? 'bad' : 'plain'}`}
+          className={`num ${field} figure-${!queue[field] ? 'zero' : (field === 'failed' && state.alerts.failed) || 'plain'}`}
         >
           {figure(queue[field])}
         </td>

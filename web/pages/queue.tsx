@@ -15,7 +15,8 @@ import { HistoryCharts } from '../queues/history-charts.tsx';
 import { LimitsCard } from '../queues/limits-card.tsx';
 import { QueueActions } from '../queues/queue-actions.tsx';
 import { QueueSearch } from '../queues/queue-search.tsx';
-import { ageText, drainText, figure, isBehind, NO_FIGURE, queueReasonOf, stateOf } from '../queues/queue-text.ts';
+import { type QueueState, stateOf } from '../queues/queue-state.ts';
+import { ageText, drainText, figure, NO_FIGURE, queueReasonOf } from '../queues/queue-text.ts';
 import { RetryingCard } from '../queues/retrying-card.tsx';
 import { RunsCard } from '../queues/runs-card.tsx';
 import { SchedulesCard } from '../queues/schedules-card.tsx';
@@ -25,6 +26,7 @@ import { useProblems } from '../queues/use-problems.ts';
 export function QueuePage({ name }: { readonly name: string }): ReactNode {
   const found = useApi<WholeQueue>(`/v1/queues/${encodeSegment(name)}`, QUEUE_POLL_MS);
   const job = useApi<Job>(`/v1/jobs/${encodeSegment(name)}`).data?.body;
+  const problems = useProblems(name);
   const queue = found.data?.body;
   if (found.error instanceof ApiError && found.error.status === 404)
     return (
@@ -38,15 +40,16 @@ export function QueuePage({ name }: { readonly name: string }): ReactNode {
         <ErrorMessage error={found.error} />
       </PageHeader>
     );
+  const state = stateOf(queue, problems ?? []);
   return (
     <>
       <PageHeader title={queue.displayname || name} tab={name} actions={<QueueActions queue={queue} job={job} />}>
         {queue.displayname !== '' && <p className="mono soft">{name}</p>}
-        <Summary queue={queue} />
+        <Summary queue={queue} state={state} />
         <ErrorMessage error={found.error} />
       </PageHeader>
       <QueueSearch job={name} />
-      <Figures queue={queue} />
+      <Figures queue={queue} state={state} />
       <TypesCard key={`types of ${name}`} queue={queue} />
       {queue.retrying > 0 && <RetryingCard queue={queue} />}
       <FailuresCard queue={queue} />
@@ -67,40 +70,45 @@ interface QueueProps {
   readonly queue: WholeQueue;
 }
 
+interface StateProps extends QueueProps {
+  readonly state: QueueState;
+}
+
 /** The queue's state, and why its oldest run is waiting. */
-function Summary({ queue }: QueueProps): ReactNode {
+function Summary({ queue, state: { needsAttention, kind, text } }: StateProps): ReactNode {
   const zone = useZone();
-  const { kind, text } = stateOf(queue, useNow(), useProblems(queue.name).get(queue.name)?.kind);
   const { paused, waiting, why } = queue;
-  const pause = paused === null ? '' : `${paused.by ? ` by ${paused.by}` : ''} ${endOfPause(paused, zone)}`;
+  const label = needsAttention ? `Needs attention: ${text}` : capitalize(text);
+  const pause = paused && `Paused${paused.by ? ` by ${paused.by}` : ''} ${endOfPause(paused, zone)}`;
   return (
     <p>
       <StatusLabel kind={kind}>
-        <b>{`${capitalize(text)}${text === 'paused' ? pause : ''}.`}</b>
+        <b>{`${text === 'paused' ? pause : label}.`}</b>
       </StatusLabel>{' '}
+      {pause !== null && text !== 'paused' && `${pause}. `}
       {waiting === 0
         ? queue.retrying === 0
           ? 'No runs are waiting.'
           : `${count(queue.retrying, 'run is', 'runs are')} waiting to retry.`
-        : why === undefined || text === 'paused'
+        : why === undefined || paused !== null
           ? `${count(waiting, 'run is', 'runs are')} waiting.`
           : `The oldest run is waiting ${queueReasonOf(queue, zone)}.`}
     </p>
   );
 }
 
-function Figures({ queue }: QueueProps): ReactNode {
+function Figures({ queue, state: { alerts } }: StateProps): ReactNode {
   const nowMs = useNow();
-  const figures: readonly (readonly [title: string, text: string, alert?: string | false])[] = [
+  const figures: readonly (readonly [title: string, text: string, alert?: string | undefined])[] = [
     ['Waiting', figure(queue.waiting)],
     ['Running', figure(queue.running)],
     ['Retrying', figure(queue.retrying)],
     ['Delayed', figure(queue.delayed)],
-    ['Failed', figure(queue.failed), 'bad'],
-    ['Oldest', ageText(queue, nowMs), isBehind(queue, nowMs) && 'late'],
+    ['Failed', figure(queue.failed), alerts.failed],
+    ['Oldest', ageText(queue, nowMs), alerts.oldest],
     ['In/min', figure(queue.in_per_minute)],
     ['Out/min', figure(queue.out_per_minute)],
-    ['Time to drain', drainText(queue)],
+    ['Time to drain', drainText(queue, nowMs)],
   ];
   return (
     <dl className="card figures">

@@ -2,7 +2,6 @@
 import { type ReactNode, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Queue, Queues } from '../../src/api/queues/schemas.ts';
-import type { AttentionKind } from '../../src/jobs/attention.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { QUEUE_POLL_MS, useApi, useWrites } from '../api/queries.ts';
@@ -12,17 +11,8 @@ import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
 import { useDebounced, useNow } from '../format/time.ts';
-import {
-  ageText,
-  backlogText,
-  drainText,
-  figure,
-  isBehind,
-  NO_FIGURE,
-  queuePath,
-  queuesHeadline,
-  stateOf,
-} from '../queues/queue-text.ts';
+import { attentionFirst, type QueueState, queuesHeadline, stateOf } from '../queues/queue-state.ts';
+import { ageText, backlogText, drainText, figure, NO_FIGURE, queuePath } from '../queues/queue-text.ts';
 import { useProblems } from '../queues/use-problems.ts';
 
 const PER_PAGE = 100;
@@ -30,8 +20,7 @@ const PER_PAGE = 100;
 interface Column {
   readonly title: string;
   readonly text: (queue: Queue, nowMs: number) => string;
-  /** The class that highlights a figure that needs attention. */
-  readonly alert?: (queue: Queue, nowMs: number) => 'late' | 'bad' | false;
+  readonly alert?: keyof QueueState['alerts'];
 }
 
 const COLUMNS: readonly Column[] = [
@@ -39,8 +28,8 @@ const COLUMNS: readonly Column[] = [
   { title: 'Running', text: ({ running }) => figure(running) },
   { title: 'Retrying', text: ({ retrying }) => figure(retrying) },
   { title: 'Delayed', text: ({ delayed }) => figure(delayed) },
-  { title: 'Failed', text: ({ failed }) => figure(failed), alert: ({ failed }) => failed > 0 && 'bad' },
-  { title: 'Oldest', text: ageText, alert: (queue, nowMs) => isBehind(queue, nowMs) && 'late' },
+  { title: 'Failed', text: ({ failed }) => figure(failed), alert: 'failed' },
+  { title: 'Oldest', text: ageText, alert: 'oldest' },
   { title: 'In/min', text: (queue) => figure(queue.in_per_minute) },
   { title: 'Out/min', text: (queue) => figure(queue.out_per_minute) },
   { title: 'Time to drain', text: drainText },
@@ -55,25 +44,28 @@ export function QueuesPage(): ReactNode {
   const page = Math.max(1, Math.floor(Number(read('page'))) || 1);
   const range = { _start: (page - 1) * PER_PAGE, _end: page * PER_PAGE };
   const found = useApi<Queues>(
-    `/v1/queues${query({ q, _sort: read('sort'), idle_scheduled: 'false', ...range })}`,
+    `/v1/queues${query({ q, _sort: read('sort') || 'attention', scheduled: 'false', ...range })}`,
     QUEUE_POLL_MS,
   );
   const { items = [], total } = found.data?.body ?? {};
+  // The problems are polled separately, so the page is sorted again to match its marks.
+  const rows = read('sort') === '' ? attentionFirst(items, problems ?? []) : items;
   const isFiltered = read('q') !== '' || found.data?.path?.includes('?q=') === true;
   if (total === 0 && !isFiltered) return <NoQueues />;
   // A summary of some queues would be mistaken for a summary of all.
   const isWhole = total === items.length && !isFiltered;
-  const failed = items.reduce((sum, queue) => sum + queue.failed, 0);
-  const review = failed === 0 ? '' : ` ${count(failed, 'failed run')} to review.`;
   const counted = total === undefined ? 'Queues' : `${count(total, 'queue')}${isFiltered ? ' found' : ''}`;
   return (
     <>
       <PageHeader
-        title={isWhole ? queuesHeadline(items, nowMs, problems) : counted}
+        title={isFiltered || problems === undefined ? counted : queuesHeadline(problems)}
         tab="Queues"
         actions={<NewQueue />}
       >
-        <p>{isWhole ? `${counted} with ${backlogText(items) ?? 'no backlog'}.${review}` : '\u00a0'}</p>
+        <p>
+          {isWhole ? `${counted} with ${backlogText(items) ?? 'no backlog'}. ` : !isFiltered && total && `${counted}. `}
+          Scheduled jobs are under <Link href="/jobs">Jobs</Link>.
+        </p>
       </PageHeader>
       <ErrorMessage error={found.error} />
       <div className="filters">
@@ -85,7 +77,8 @@ export function QueuesPage(): ReactNode {
           onChange={({ target }) => write('q', target.value)}
         />
         <select aria-label="Sort order" value={read('sort')} onChange={({ target }) => write('sort', target.value)}>
-          <option value="">Sort by name</option>
+          <option value="">Needs attention first</option>
+          <option value="name">Sort by name</option>
           <option value="backlog">Sort by backlog</option>
           <option value="oldest">Sort by oldest run</option>
         </select>
@@ -106,8 +99,8 @@ export function QueuesPage(): ReactNode {
               </tr>
             </thead>
             <tbody>
-              {items.map((queue) => (
-                <Row key={queue.name} queue={queue} nowMs={nowMs} problem={problems.get(queue.name)?.kind} />
+              {rows.map((queue) => (
+                <Row key={queue.name} queue={queue} nowMs={nowMs} state={stateOf(queue, problems ?? [])} />
               ))}
             </tbody>
           </table>
@@ -133,25 +126,25 @@ export function QueuesPage(): ReactNode {
 interface RowProps {
   readonly queue: Queue;
   readonly nowMs: number;
-  readonly problem: AttentionKind | undefined;
+  readonly state: QueueState;
 }
 
-function Row({ queue, nowMs, problem }: RowProps): ReactNode {
-  const { kind, text: state } = stateOf(queue, nowMs, problem);
+function Row({ queue, nowMs, state }: RowProps): ReactNode {
+  const blocker = state.text === 'behind' ? queue.blocked_by?.replace('_', ' ') : undefined;
   return (
-    <tr>
+    <tr className={state.needsAttention ? 'needs-attention' : undefined}>
       <td className="key">
         <Link href={queuePath(queue.name)}>{queue.name}</Link>
         <small>
-          <StatusLabel kind={kind}>
-            {state}
-            {kind === 'late' && queue.blocked_by !== undefined && `, blocked by ${queue.blocked_by.replace('_', ' ')}`}
+          <StatusLabel kind={state.kind}>
+            {state.text}
+            {blocker !== undefined && `, blocked by ${blocker}`}
           </StatusLabel>
         </small>
       </td>
       {COLUMNS.map(({ title, text, alert }) => {
         const shown = text(queue, nowMs);
-        const tone = shown === '0' || shown === NO_FIGURE ? 'zero' : alert?.(queue, nowMs) || '';
+        const tone = shown === '0' || shown === NO_FIGURE ? 'zero' : alert && state.alerts[alert];
         return (
           <td key={title} className={`num figure-${tone || 'plain'}`} data-title={title}>
             {shown}
@@ -165,8 +158,8 @@ function Row({ queue, nowMs, problem }: RowProps): ReactNode {
 function NoQueues(): ReactNode {
   return (
     <EmptyState title="No queues yet" action={<NewQueue text="Create your first queue" />}>
-      A queue holds the runs that your applications enqueue until workers process them. Any job with a backlog also
-      appears here. To create a queue with the CLI: <code>carillon queue create mail</code>
+      A queue holds the runs that your applications enqueue until workers process them. Scheduled jobs are under{' '}
+      <Link href="/jobs">Jobs</Link>. To create a queue with the CLI: <code>carillon queue create mail</code>
     </EmptyState>
   );
 }

@@ -18,9 +18,10 @@ export const QUEUE_OPERATIONS = {
       metadata: LABELS,
       q: param(plain, 'a case-insensitive substring of the name or display name'),
       idle_scheduled: param(yesOrNo, '`false`: omit scheduled jobs that are listed only for their `on_pause: hold`'),
+      scheduled: param(yesOrNo, '`false`: omit all scheduled jobs and workflow steps that workers do not run'),
       _sort: param(
-        oneOf('name', 'backlog', 'oldest'),
-        '`backlog`: the most unfinished runs first; `oldest`: the longest wait first; default: `name`',
+        oneOf('name', 'backlog', 'oldest', 'attention'),
+        '`backlog`: the most unfinished runs first; `oldest`: the longest wait first; `attention`: queues with unacknowledged problems first, then by name; default: `name`',
       ),
       _start: PAGE._start,
       _end: { ...PAGE._end, meaning: 'index after the last item; a page has at most 1000' },

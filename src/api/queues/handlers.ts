@@ -1,6 +1,7 @@
 /** Handlers that create queues and report their depth, throughput and workers. */
 
 import { levelOf } from '../../base/features.ts';
+import { byImpact } from '../../jobs/attention.ts';
 import { hasPauseEnded, isHoldingAt } from '../../jobs/pause.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -37,15 +38,25 @@ async function listQueues(context: ApiContext, { query }: ApiRequest): Promise<A
   const fields = readFields(QUEUE_OPERATIONS.queues.query, query);
   const { q: text = '', _sort: sort = 'name', _start: start = 0, _end: wantedEnd } = fields;
   const end = Math.min(wantedEnd || Number.POSITIVE_INFINITY, start + QUEUES_MAX);
-  const filter = { metadata: readMetadata(query), text, sort, start, end };
-  const page = await context.backend.queues.list(
-    fields.idle_scheduled === 'false' ? { ...filter, omitsIdleScheduled: true } : filter,
-  );
+  const metadata = readMetadata(query);
+  const page = await context.backend.queues.list({
+    ...{ metadata, text, start, end },
+    ...(sort === 'attention' ? { sort: 'name', leading: await jobsNeedingAttention(context) } : { sort }),
+    ...(fields.idle_scheduled === 'false' && { omitsIdleScheduled: true }),
+    ...(fields.scheduled === 'false' && { omitsScheduled: true }),
+  });
   const jobs = page.items.map(({ job }) => job);
   const explainer = new RunExplainer(context, jobs);
   const items: JsonOut[] = [];
   for (const queue of page.items) items.push(await writeQueue(queue, explainer, clusterNow(context)));
   return { status: 200, headers: pageHeaders(page), body: { items, total: page.total } };
+}
+
+/** The uids of the jobs with an unacknowledged problem, most urgent first. */
+async function jobsNeedingAttention({ backend }: ApiContext): Promise<readonly string[]> {
+  const { all } = await backend.attention.list({ job: undefined, metadata: {}, limit: 0 });
+  const open = all.filter(({ taken }) => taken === undefined).sort(byImpact);
+  return [...new Set(open.map(({ job }) => job.uid))];
 }
 
 async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {

@@ -36,6 +36,9 @@ export interface QueueFilter extends JobScope, Pick<JobFilter, 'metadata' | 'tex
   /** Omits scheduled jobs that are listed only for as long as they have waiting runs or failures. */
   readonly isLasting?: boolean;
   readonly omitsIdleScheduled?: boolean;
+  readonly omitsScheduled?: boolean;
+  /** The uids of jobs that come before all others, in this order. */
+  readonly leading?: readonly string[];
   readonly uids?: ReadonlySet<string>;
 }
 
@@ -155,6 +158,7 @@ export class QueueReader {
       job.queue !== undefined &&
       (job.queue.isLasting || !isLasting) &&
       !(filter.omitsIdleScheduled && job.queue.isScheduled && job.queue.isIdle) &&
+      !(filter.omitsScheduled && job.queue.isScheduled) &&
       filter.uids?.has(job.uid) !== false &&
       hasText(job, text) &&
       hasMetadata(job, metadata) &&
@@ -163,8 +167,10 @@ export class QueueReader {
     const since = sort === 'oldest' ? await this.#waitingSince(all) : undefined;
     const rankOf = ({ uid, queue }: JobEntry): number =>
       sort === 'backlog' ? -(queue?.unfinished ?? 0) : (since?.get(uid) ?? Number.MAX_SAFE_INTEGER);
+    const places = new Map(filter.leading?.map((uid, place) => [uid, place]));
+    const placeOf = ({ uid }: JobEntry): number => places.get(uid) ?? places.size;
     const compare = (left: JobEntry, right: JobEntry): number =>
-      rankOf(left) - rankOf(right) || (left.name < right.name ? -1 : 1);
+      placeOf(left) - placeOf(right) || rankOf(left) - rankOf(right) || (left.name < right.name ? -1 : 1);
     return selectPage(all, { fits: isWanted, compare, start, end });
   }
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AttentionItem } from '../../../src/api/problems/schemas.ts';
-import type { Queue } from '../../../src/api/queues/schemas.ts';
-import { groupByJob, notableQueues, repairPath, summarizeProblems } from '../../../web/monitoring/problems.ts';
+import { groupByJob, repairPath, summarizeProblems } from '../../../web/monitoring/problems.ts';
 
 test('each problem links to the page where it can be fixed', () => {
   const problem = { job: 'mail', run: 'r1' };
@@ -38,18 +37,5 @@ test('outages rank first, and then many failures above one', () => {
   assert.deepEqual(
     groupByJob(items).map(([{ job }]) => job),
     ['mail', 'charge', 'backup', 'deploy'],
-  );
-});
-
-test('queues with problems do not crowd a backlog or a paused queue out of the overview', () => {
-  const failing = [...'abcdef'].map((name) => ({ name, waiting: 0, paused: null }));
-  const paused = { name: 'paused', waiting: 0, paused: { reason: 'outage' } as Queue['paused'] };
-  const problems = failing.map(({ name }, index) => problemOf(name, 'unretried-failures', index + 1));
-
-  const shown = notableQueues([{ name: 'behind', waiting: 7_700, paused: null }, ...failing, paused], problems);
-
-  assert.deepEqual(
-    shown.map(({ name }) => name),
-    ['behind', 'paused', ...'fedcb'],
   );
 });

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Queue } from '../../../api/queues/schemas.ts';
+import { estimateDrain } from '../../../jobs/runs/drain-estimate.ts';
 import { duration, table } from '../common/output.ts';
 import { answerOf, type ClientFlags, definedFields, requestAction } from '../common/session.ts';
 
@@ -35,7 +36,7 @@ function rowOf(queue: Queue, nowMs: number): readonly string[] {
     ageText(queue, nowMs),
     rateText(queue.in_per_minute),
     rateText(queue.out_per_minute),
-    drainText(queue),
+    drainText(queue, nowMs),
     queue.executor === 'worker' ? String(queue.workers) : '-',
     blockerText(queue),
   ];
@@ -55,7 +56,7 @@ export function rateText(perMinute: number | null): string {
   return perMinute === null ? '-' : String(perMinute < 10 ? perMinute : Math.round(perMinute));
 }
 
-export function drainText({ waiting, drain_ms: drainMs, out_per_minute: out }: Queue): string {
-  if (waiting === 0 || out === null) return '-';
-  return drainMs === null ? 'never' : duration(drainMs);
+export function drainText(queue: Queue, nowMs: number): string {
+  const estimate = estimateDrain(queue, nowMs);
+  return typeof estimate === 'number' ? duration(estimate) : (estimate ?? '-');
 }

@@ -44,7 +44,7 @@ function queueText(queue: WholeQueue, retention: string, nowMs: number, where: s
     'no worker for': queue.types_without_worker && typesText(queue.types_without_worker),
     'in per minute': rateText(queue.in_per_minute),
     'out per minute': rateText(queue.out_per_minute),
-    'time to drain': drainText(queue),
+    'time to drain': drainText(queue, nowMs),
     workers: queue.executor === 'worker' ? `${queue.workers}, with ${pluralize(queue.slots, 'slot')}` : undefined,
     stalled: stalled.length === 0 ? undefined : `${stalled.join(', ')} (blocked by a handler)`,
     retention,

@@ -1,0 +1,19 @@
+/** What the command line and the web UI may say about the time to drain a queue. */
+import { MINUTE_MS } from '../../base/time-units.ts';
+
+interface QueueFlow {
+  readonly waiting: number;
+  readonly waiting_since: string | null;
+  readonly out_per_minute: number | null;
+  readonly drain_ms: number | null;
+}
+
+/**
+ * Returns the time in ms, `never` if the backlog is not shrinking, or null if there is nothing to estimate yet. Rates
+ * cover the last minute, so they cannot show that a younger backlog is stuck.
+ */
+export function estimateDrain(queue: QueueFlow, nowMs: number): number | 'never' | null {
+  const { waiting, waiting_since: since, out_per_minute: outgoing, drain_ms: drainMs } = queue;
+  if (waiting === 0 || outgoing === null) return null;
+  return drainMs ?? (since !== null && nowMs - Date.parse(since) >= MINUTE_MS ? 'never' : null);
+}
