@@ -151,6 +151,7 @@ test('the headline, the marks, the order, the queue page and the overview agree 
   await tab.getByRole('heading', { name: 'No queue needs attention.' }).waitFor();
   await tab.getByRole('row', { name: /^z-broken has failures \(acknowledged\)/ }).waitFor();
   assert.deepEqual(await names('.needs-attention'), []);
+  await workers.pop()?.close();
   for (const name of ['a-fresh', 'z-broken', 'nightly']) await call('DELETE', `/v1/jobs/${name}`);
 });
 

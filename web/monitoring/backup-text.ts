@@ -51,7 +51,7 @@ export function backupFacts(status: BackupStatus, zone: string, nowMs: number): 
   const facts: readonly (Fact | false)[] = [
     everyMs !== undefined && [
       'Schedule',
-      `A full backup every ${duration(everyMs)}${status.continuous ? ', and changes every few seconds' : ''}`,
+      `A full backup every ${duration(everyMs).replace(/^1 d$/, 'day')}${status.continuous ? ', and changes every few seconds' : ''}`,
     ],
     last !== undefined && ['Last backup', last === null ? 'None yet' : timeAndAge(last)],
     next !== undefined && ['Next backup', next === null ? 'As soon as there is a job' : due(next)],

@@ -77,7 +77,7 @@ export function QueuesPage(): ReactNode {
           onChange={({ target }) => write('q', target.value)}
         />
         <select aria-label="Sort order" value={read('sort')} onChange={({ target }) => write('sort', target.value)}>
-          <option value="">Needs attention first</option>
+          <option value="">Sort by urgency</option>
           <option value="name">Sort by name</option>
           <option value="backlog">Sort by backlog</option>
           <option value="oldest">Sort by oldest run</option>

@@ -24,7 +24,9 @@ export function stateOf(queue: Queue, problems: readonly AttentionItem[]): Queue
   const open = own.filter(isOpen).map(({ kind }) => kind);
   const [first] = own;
   if (first === undefined) return { needsAttention: false, ...activityOf(queue), alerts: {} };
-  const problem = PROBLEM_TEXTS[first.kind] ?? 'has a problem';
+  const isDeserted = first.kind === 'unattended-backlog' && lacksWorkers(queue);
+  // During an upgrade, a newer server may report an unknown kind.
+  const problem = isDeserted ? 'no workers' : (PROBLEM_TEXTS[first.kind] ?? 'has a problem');
   const text = queue.paused === null || first.kind === 'paused-backlog' ? problem : `paused, ${problem}`;
   if (!isOpen(first)) return { needsAttention: false, kind: 'skip', text: `${text} (acknowledged)`, alerts: {} };
   const alerts = {
@@ -81,10 +83,14 @@ function isOpen({ taken }: AttentionItem): boolean {
   return taken === undefined;
 }
 
+function lacksWorkers({ executor, workers }: Queue): boolean {
+  return executor === 'worker' && workers === 0;
+}
+
 function activityOf(queue: Queue): Pick<QueueState, 'kind' | 'text'> {
   if (queue.disabled) return { kind: 'skip', text: 'disabled' };
   if (queue.paused !== null) return { kind: 'skip', text: 'paused' };
-  if (queue.executor === 'worker' && queue.workers === 0) return { kind: 'next', text: 'no workers' };
+  if (lacksWorkers(queue)) return { kind: 'next', text: 'no workers' };
   const isActive = queue.waiting + queue.running + queue.retrying + (queue.out_per_minute ?? 0) > 0;
   return isActive ? { kind: 'run', text: 'active' } : { kind: 'ok', text: 'idle' };
 }
@@ -93,7 +99,7 @@ const PROBLEM_TEXTS: Readonly<Record<AttentionKind, string>> = {
   quarantined: 'quarantined',
   'broken-source': 'not receiving',
   'failing-attempts': 'failing',
-  'unattended-backlog': 'no worker or node',
+  'unattended-backlog': 'unattended',
   'full-queue': 'full',
   'snoozed-runs': 'snoozing',
   'slow-run': 'slow run',
