@@ -11,6 +11,7 @@ import { FAST_POLL_MS, needsSignIn, PROBE_PATH, useApi, useStaleness } from '../
 import { dismissWarnings, useWriteWarnings } from '../api/write-warnings.ts';
 import { EmptyState } from '../components/card.tsx';
 import { ManualLink } from '../components/manual-link.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { useToast } from '../components/toast.ts';
 import { BulkDialogHost } from '../finder/bulk-dialog.tsx';
 import { capitalize } from '../format/text.ts';
@@ -110,7 +111,7 @@ export function Layout({ children }: { readonly children: ReactNode }) {
         </ErrorBoundary>
       </main>
       <p className="notice" role="status">
-        {toast.text}
+        <ServerText>{toast.text}</ServerText>
         {toast.href !== undefined && <Link href={toast.href}>View</Link>}
       </p>
     </ZoneContext>
@@ -127,7 +128,7 @@ function WarningsBanner(): ReactNode {
             {warnings.map(({ route, subject, text }) => (
               <p key={route}>
                 <b>Warning:</b> {subject}
-                {text} <ManualLink warning={text} />
+                <ServerText>{text}</ServerText> <ManualLink warning={text} />
               </p>
             ))}
           </div>

@@ -2,6 +2,7 @@
 import { type ReactNode, useEffect } from 'react';
 import { ApiError } from '../api/client.ts';
 import type { useFrozenOnHover } from './freeze-on-hover.ts';
+import { ServerText } from './server-text.tsx';
 
 export function Card(props: {
   readonly title: string;
@@ -64,7 +65,7 @@ export function ErrorMessage({ error }: { readonly error: unknown }) {
   const text = error instanceof ApiError ? error.message : 'The server did not respond. Try again in a moment.';
   return (
     <p className="fault" role="alert">
-      {text}
+      <ServerText>{text}</ServerText>
     </p>
   );
 }

@@ -2,6 +2,7 @@
 import type { ReactNode } from 'react';
 import { surprisesIn } from '../../src/jobs/runs/repair-surprises.ts';
 import { ManualLink } from './manual-link.tsx';
+import { ServerText } from './server-text.tsx';
 
 interface SurprisesProps {
   readonly warnings: readonly string[];
@@ -15,7 +16,7 @@ export function Surprises({ warnings, isAvoided, isDisabled, onChange }: Surpris
     <>
       {warnings.map((warning) => (
         <p key={warning} role="note">
-          Warning: {surprisesIn(warning)[0] ?? warning}. <ManualLink warning={warning} />
+          Warning: <ServerText>{surprisesIn(warning)[0] ?? warning}</ServerText>. <ManualLink warning={warning} />
         </p>
       ))}
       {(isAvoided || warnings.flatMap(surprisesIn).length > 0) && (

@@ -1,6 +1,7 @@
 /** Binds inputs to the fields of the job document, and shows their validation errors. */
 import { createContext, type HTMLAttributes, type ReactNode, useContext, useId, useState } from 'react';
 import type { FieldError } from '../api/client.ts';
+import { ServerText } from '../components/server-text.tsx';
 import { type Format, LINE } from '../format/field-formats.ts';
 import { type Document, isSame, isWithin, valueAt } from '../format/job-document.ts';
 
@@ -56,7 +57,7 @@ export function Field({ label, path, hint, tools, explained, children }: FieldPr
       <div id={`${id}-messages`}>
         {[...errors].map((error) => (
           <p key={error} className="fault">
-            {error}
+            <ServerText>{error}</ServerText>
           </p>
         ))}
         {errors.size === 0 && hint && <small>{hint}</small>}

@@ -1,6 +1,7 @@
 /** Lists the draft's warnings and corrections, and the errors that the form has no field for. */
 import { type ReactNode, useContext } from 'react';
 import { ManualLink } from '../components/manual-link.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { isWithin } from '../format/job-document.ts';
 import { correctionsOf } from './corrections.ts';
 import { errorText, FormContext } from './fields.tsx';
@@ -30,12 +31,13 @@ export function Problems({ check, hasNameField, isReadOnly }: ProblemsProps): Re
         .filter(({ field }) => !inForm.some((path) => isWithin(field, path)))
         .map((fault) => (
           <p key={fault.field + fault.message} className="fault">
-            <code>{fault.field}</code> {errorText(fault)}
+            <code>{fault.field}</code> <ServerText>{errorText(fault)}</ServerText>
           </p>
         ))}
       {answer?.warnings.map((warning) => (
         <p key={warning} className="warning">
-          {warning === advice?.warning ? advice.problems.join('; ') : warning} <ManualLink warning={warning} />
+          <ServerText>{warning === advice?.warning ? advice.problems.join('; ') : warning}</ServerText>{' '}
+          <ManualLink warning={warning} />
         </p>
       ))}
       {corrections.map(({ action, preview, path, value }) => (

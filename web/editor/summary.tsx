@@ -4,7 +4,7 @@ import type { Check, Effects } from '../../src/api/job-schemas.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { LINE } from '../format/field-formats.ts';
 import { type Document, valueAt } from '../format/job-document.ts';
-import { skippedTimes, triggersText } from '../format/text.ts';
+import { skippedTimes, triggersText, withLocalTimes } from '../format/text.ts';
 import { formatTime, fromNow, precisionOf, useNow } from '../format/time.ts';
 import { ReceiversLink } from './controls/picker-link.tsx';
 import { executorOf } from './definition.ts';
@@ -56,7 +56,7 @@ function NextTimes({ timing, document }: { readonly timing: Check; readonly docu
   const nowMs = useNow();
   const times = timing.times.filter(({ utc }) => Date.parse(utc) > nowMs).slice(0, TIMES_MAX);
   const precision = precisionOf(times.map(({ utc }) => utc));
-  const meaning = timing.meaning.replace(/\d{4}-\S+Z/, (at) => formatTime(at, zone)).slice(0, 200);
+  const meaning = withLocalTimes(timing.meaning, zone, formatTime).slice(0, 200);
   const startsOnSave =
     /^\s*@every(?!.*\sfrom\s)/i.test(schedule) && !exists && !SHIFTING_FIELDS.some((field) => document[field]);
   return (

@@ -43,12 +43,19 @@ export function pairsOf(map: Readonly<Record<string, string>> | null | undefined
   return Object.entries(map ?? {}).map(([name, value]) => `${name}=${value}`);
 }
 
-/** Replaces the RFC 3339 timestamps in a server message with local times. */
-export function withLocalTimes(text: string, zone: string): string {
-  return text.replace(INSTANTS, (at) => formatTimeWithZone(at, zone, 'second'));
+/**
+ * Replaces the RFC 3339 timestamps in a sentence of the server with local times. Components use it through `ServerText`.
+ * Quoted input, examples, and times that are meant to be copied into a command, a schedule or a field, stay as they are.
+ */
+export function withLocalTimes(text: string, zone: string, format = formatTimeWithZone): string {
+  return text.replace(QUOTES_AND_INSTANTS, (found: string, offset: number) => {
+    const isTime = /^\d/.test(found) && !Number.isNaN(Date.parse(found));
+    return isTime && !BEFORE_LITERAL.test(text.slice(0, offset)) ? format(found, zone) : found;
+  });
 }
 
-const INSTANTS = /\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)/g;
+const QUOTES_AND_INSTANTS = /"[^"]*"|\B'[^']*'\B|\b\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)/g;
+const BEFORE_LITERAL = /(?:[=/]|(?:--[a-z-]+|@at|@every \S+ from|write|with starts_at) |such as [^;]*)$/;
 
 /** Completes the server's description of a schedule with the events that also start the job. */
 export function triggersText(meaning: string, job: Readonly<Record<string, unknown>>): string {

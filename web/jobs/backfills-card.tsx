@@ -7,6 +7,7 @@ import { encodeSegment, query } from '../api/client.ts';
 import { Allowed } from '../api/permissions.ts';
 import { FAST_POLL_MS, type Page, useApi, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import type { Status } from '../format/status.ts';
 import { count } from '../format/text.ts';
@@ -61,7 +62,7 @@ function Progress({ backfill }: { readonly backfill: Backfill }): ReactNode {
         >{`Backfill of ${job} ${verb} (${count(total, 'run')}).`}</StatusLabel>
         <p className="soft">
           {period.join(' to ')} · {describeProgress(counts, incomplete, skipped)}
-          {problem !== undefined && ` · ${problem.detail}`}
+          {problem !== undefined && <ServerText>{` · ${problem.detail}`}</ServerText>}
         </p>
         <ErrorMessage error={writes.error} />
       </div>

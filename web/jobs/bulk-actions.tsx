@@ -6,6 +6,7 @@ import { encodeSegment } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import type { UiOperation } from '../api/required-roles.ts';
 import { Dialog } from '../components/dialog.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { showToast } from '../components/toast.ts';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { count } from '../format/text.ts';
@@ -166,7 +167,7 @@ function Outcomes(props: {
                   <Link href={`/jobs/${encodeSegment(job)}`}>{job}</Link>
                 </span>
               ))}
-              {`: ${text}.`}
+              <ServerText>{`: ${text}.`}</ServerText>
             </li>
           );
         })}

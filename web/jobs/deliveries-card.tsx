@@ -4,6 +4,7 @@ import type { Why } from '../../src/api/job-schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { capitalize, count } from '../format/text.ts';
 import { formatTimeWithZone } from '../format/time.ts';
 
@@ -21,7 +22,9 @@ export function DeliveriesCard({ job, zone }: { readonly job: string; readonly z
               {deliveries > 1 && ', the last'} at {formatTimeWithZone(last, zone, 'second')}
               {address !== undefined && ` from ${address}`}
             </p>
-            <p className="soft">{capitalize(message)}</p>
+            <p className="soft">
+              <ServerText>{capitalize(message)}</ServerText>
+            </p>
           </li>
         ))}
       </ol>

@@ -9,6 +9,7 @@ import { encodeSegment, query } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import { Dialog } from '../components/dialog.tsx';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { showToast } from '../components/toast.ts';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { EnqueueButton } from '../runs/enqueue-button.tsx';
@@ -99,7 +100,7 @@ export function JobActions({ job }: { readonly job: Job }) {
       <EnqueueButton job={job} onStarted={(run) => navigate(run)} />
       {refused !== undefined && !actions.isPending && (
         <p className="fault" role="alert">
-          {refused.job} {refused.text}
+          {refused.job} <ServerText>{refused.text}</ServerText>
         </p>
       )}
       {dialog === 'make-up' && <BackfillDialog job={job} onClose={() => setDialog(undefined)} />}

@@ -6,6 +6,7 @@ import { encodeSegment } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { showToast } from '../components/toast.ts';
 import { capitalize } from '../format/text.ts';
 
@@ -45,7 +46,9 @@ export function RangesCard({ job }: { readonly job: string }): ReactNode {
               {range.state === 'open' && button('run', describeSequences(range))}{' '}
               {button('dismiss', describeSequences(range))}
             </p>
-            <p className="soft">{capitalize(range.explanation)}</p>
+            <p className="soft">
+              <ServerText>{capitalize(range.explanation)}</ServerText>
+            </p>
           </li>
         ))}
       </ol>

@@ -11,6 +11,7 @@ import { useWrites } from '../api/queries.ts';
 import { Choice } from '../components/choice.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { ManualLink } from '../components/manual-link.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { StatusIcon } from '../components/status-icon.tsx';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
@@ -21,7 +22,7 @@ import { queuePath } from '../queues/queue-text.ts';
 import { gridPath } from '../workflows/workflow-text.ts';
 import { CauseRow } from './cause-row.tsx';
 import { clusterProblems } from './health.ts';
-import { appearanceOf, groupByJob, type JobProblems, jobPath, repairPath } from './problems.ts';
+import { appearanceOf, causeText, groupByJob, type JobProblems, jobPath, repairPath } from './problems.ts';
 import { UndeliveredRow } from './undelivered-row.tsx';
 
 const SHOWN_FIRST = 6;
@@ -73,9 +74,11 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
           <StatusIcon kind="bad" />
           <b className="need-job">Cluster</b>
           <div className="need-problems">
-            <Link href="/cluster">{title}</Link>
+            <Link href="/cluster">
+              <ServerText>{title}</ServerText>
+            </Link>
             <p>
-              {why} <ManualLink problem={kind} />
+              <ServerText>{why}</ServerText> <ManualLink problem={kind} />
             </p>
           </div>
         </div>
@@ -143,9 +146,11 @@ function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
         {problems.map((problem) => (
           <div key={problem.kind} className="need-problem">
             <div>
-              <Link href={repairPath(problem)}>{capitalize(problem.summary)}</Link>{' '}
-              <code className="last-line" title={problem.cause}>
-                {problem.cause}
+              <Link href={repairPath(problem)}>
+                <ServerText>{capitalize(problem.summary)}</ServerText>
+              </Link>{' '}
+              <code className="last-line" title={causeText(problem, zone)}>
+                {causeText(problem, zone)}
               </code>
               {problem.taken !== undefined && <p>{acknowledgementText(problem.taken, zone)}</p>}
             </div>

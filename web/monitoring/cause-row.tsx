@@ -6,7 +6,7 @@ import { ManualLink } from '../components/manual-link.tsx';
 import { StatusIcon } from '../components/status-icon.tsx';
 import { capitalize, count } from '../format/text.ts';
 import { formatTimeWithZone, useZone } from '../format/time.ts';
-import { appearanceOf } from './problems.ts';
+import { appearanceOf, causeText } from './problems.ts';
 
 const NAMES_SHOWN = 3;
 
@@ -19,7 +19,8 @@ interface CauseRowProps {
 
 export function CauseRow({ shared, isSelected, onToggle }: CauseRowProps): ReactNode {
   const zone = useZone();
-  const { kind, cause, jobs, since } = shared;
+  const { kind, jobs, since } = shared;
+  const cause = causeText(shared, zone);
   const { title, remedy } = definitionOf(kind);
   const names = isSelected ? shared.names : shared.names.slice(0, NAMES_SHOWN);
   const sinceMs = Date.parse(since);

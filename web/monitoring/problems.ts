@@ -3,6 +3,7 @@ import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts
 import { byImpact } from '../../src/jobs/attention.ts';
 import type { JobProblemDefinition } from '../../src/jobs/problems/definition.ts';
 import { JOB_PROBLEM_KINDS } from '../../src/jobs/problems/job-kinds.ts';
+import { withLocalTimes } from '../format/text.ts';
 import { queuePath } from '../queues/queue-text.ts';
 import { runPath, workflowPath } from '../workflows/workflow-text.ts';
 
@@ -10,6 +11,13 @@ import { runPath, workflowPath } from '../workflows/workflow-text.ts';
 export function appearanceOf({ kind }: { readonly kind: string }): Pick<JobProblemDefinition, 'status' | 'category'> {
   const { status = 'bad', category = 'Other' } = JOB_PROBLEM_KINDS[kind as AttentionItem['kind']] ?? {};
   return { status, category };
+}
+
+/** The cause of these kinds is the job's own error text. */
+const WITH_OWN_ERROR: readonly string[] = ['failing-attempts', 'failed-run', 'failed-workflow', 'unretried-failures'];
+
+export function causeText({ kind, cause }: Readonly<Record<'kind' | 'cause', string>>, zone: string): string {
+  return WITH_OWN_ERROR.includes(kind) ? cause : withLocalTimes(cause, zone);
 }
 
 /** One job's problems, most urgent first. */

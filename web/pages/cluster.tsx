@@ -10,6 +10,7 @@ import { encodeSegment, fetchResponse, selection } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import { FAST_POLL_MS, SLOW_POLL_MS, useApi, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { showToast } from '../components/toast.ts';
 import type { Status } from '../format/status.ts';
@@ -39,7 +40,7 @@ export function ClusterPage() {
   return (
     <>
       <PageHeader title={cluster === undefined ? 'Cluster' : headlineOf(cluster)} tab="Cluster">
-        <p>{cluster !== undefined && describe(cluster)}</p>
+        <p>{cluster !== undefined && <ServerText>{describe(cluster)}</ServerText>}</p>
         <ErrorMessage error={orders.error ?? found.error} />
       </PageHeader>
       <div className="cols">
@@ -117,7 +118,9 @@ function LinksCard({ links: { problems, omitted, unknown } }: { readonly links: 
   return (
     <Card title="Links" note={problems.length === 0 ? '' : `${problems.length + omitted} broken`}>
       {problems.map(({ from, to, detail }) => (
-        <p key={`${from} ${to}`}>{detail}.</p>
+        <p key={`${from} ${to}`}>
+          <ServerText>{detail}</ServerText>.
+        </p>
       ))}
       {omitted > 0 && <p className="soft">And {omitted} more.</p>}
       {unknown.length > 0 && (

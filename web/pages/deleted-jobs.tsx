@@ -9,6 +9,7 @@ import { Allowed } from '../api/permissions.ts';
 import { pagedLoader, SLOW_POLL_MS, useApi } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { formatTimeWithZone, useDebounced, useZone } from '../format/time.ts';
@@ -107,7 +108,7 @@ function RestoreDialog({ job, onClose }: { readonly job: DeletedJob; readonly on
       <RestoreLimits action="Restoring" jobs={[job.name]} />
       {refusal !== undefined && (
         <p className="fault" role="alert">
-          {job.name} {refusal.text}
+          {job.name} <ServerText>{refusal.text}</ServerText>
         </p>
       )}
     </Dialog>

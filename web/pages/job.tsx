@@ -16,7 +16,7 @@ import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
 import { ROOT } from '../api/root.ts';
 import { Card, PageHeader } from '../components/card.tsx';
 import { definitionOf, writeDraft } from '../format/job-document.ts';
-import { count, endOfPause, pairsOf, skippedTimes, triggersText } from '../format/text.ts';
+import { count, endOfPause, pairsOf, skippedTimes, triggersText, withLocalTimes } from '../format/text.ts';
 import { formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { BackfillsCard } from '../jobs/backfills-card.tsx';
 import { CommandWarning } from '../jobs/command-warning.tsx';
@@ -143,7 +143,7 @@ function ScheduleSummary({ job, preview, delayed }: ScheduleSummaryProps) {
   const meaning = preview.meaning.length > MEANING_MAX ? `Schedule: ${preview.schedule}` : preview.meaning;
   return (
     <p>
-      {triggersText(`${meaning}, ${preview.zone}`, job)}.{' '}
+      {triggersText(`${withLocalTimes(meaning, preview.zone, formatTime)}, ${preview.zone}`, job)}.{' '}
       {job.quarantine !== undefined ? null : job.disabled ? (
         <b>This job is disabled.</b>
       ) : isPaused(job) && job.paused !== null ? (

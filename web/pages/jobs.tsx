@@ -15,7 +15,7 @@ import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { Pagination, PER_PAGE, usePage } from '../components/pagination.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import type { Status } from '../format/status.ts';
-import { count, queuedText } from '../format/text.ts';
+import { count, queuedText, withLocalTimes } from '../format/text.ts';
 import { formatTime, formatTimeWithZone, fromNow, untilNext, useDebounced, useNow, useZone } from '../format/time.ts';
 import { BulkActions } from '../jobs/bulk-actions.tsx';
 import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
@@ -226,7 +226,7 @@ function Row(props: {
         {job.displayname !== '' && <small>{job.displayname}</small>}
       </td>
       <td className="when" title={job.schedule}>
-        {describeTriggers({ ...job, schedule: scheduleInWords(job) || job.schedule })}
+        {describeTriggers({ ...job, schedule: withLocalTimes(scheduleInWords(job), zone) || job.schedule })}
       </td>
       <td className="outcomes">{line !== undefined && <Strip line={line} zone={zone} />}</td>
       <td className="last soft">

@@ -13,6 +13,7 @@ import { ErrorMessage } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { showToast } from '../components/toast.ts';
 import { SAMPLE_MAX } from '../finder/bulk-write.ts';
 import { RunSample } from '../finder/run-sample.tsx';
@@ -81,7 +82,7 @@ export function QueueActions({ queue, job }: { readonly queue: Queue; readonly j
       <ErrorMessage error={purging.error} />
       {refused !== undefined && (
         <p className="fault" role="alert">
-          {name} {refused.text}
+          {name} <ServerText>{refused.text}</ServerText>
         </p>
       )}
       {dialog === 'pause' && (
