@@ -32,7 +32,7 @@ export function ageText(queue: Queue, nowMs: number): string {
 }
 
 export function drainText(queue: Queue, nowMs: number): string {
-  const estimate = estimateDrain(queue, nowMs);
+  const estimate = estimateDrain(queue, oldestMs(queue, nowMs) ?? 0);
   if (estimate === null) return NO_FIGURE;
   if (estimate !== 'never') return duration(Math.ceil(estimate / 1_000) * 1_000);
   return (queue.in_per_minute ?? 0) > (queue.out_per_minute ?? 0) ? 'growing' : 'not draining';

@@ -3,7 +3,6 @@ import { MINUTE_MS } from '../../base/time-units.ts';
 
 interface QueueFlow {
   readonly waiting: number;
-  readonly waiting_since: string | null;
   readonly out_per_minute: number | null;
   readonly drain_ms: number | null;
 }
@@ -12,8 +11,8 @@ interface QueueFlow {
  * Returns the time in ms, `never` if the backlog is not shrinking, or null if there is nothing to estimate yet. Rates
  * cover the last minute, so they cannot show that a younger backlog is stuck.
  */
-export function estimateDrain(queue: QueueFlow, nowMs: number): number | 'never' | null {
-  const { waiting, waiting_since: since, out_per_minute: outgoing, drain_ms: drainMs } = queue;
+export function estimateDrain(queue: QueueFlow, oldestWaitMs: number): number | 'never' | null {
+  const { waiting, out_per_minute: outgoing, drain_ms: drainMs } = queue;
   if (waiting === 0 || outgoing === null) return null;
-  return drainMs ?? (since !== null && nowMs - Date.parse(since) >= MINUTE_MS ? 'never' : null);
+  return drainMs ?? (oldestWaitMs >= MINUTE_MS ? 'never' : null);
 }

@@ -57,6 +57,7 @@ export function rateText(perMinute: number | null): string {
 }
 
 export function drainText(queue: Queue, nowMs: number): string {
-  const estimate = estimateDrain(queue, nowMs);
+  const { waiting_since: since } = queue;
+  const estimate = estimateDrain(queue, since === null ? 0 : nowMs - Date.parse(since));
   return typeof estimate === 'number' ? duration(estimate) : (estimate ?? '-');
 }
