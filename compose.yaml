@@ -172,7 +172,10 @@ services:
         exec setpriv $$(stat --format '--reuid=%u --regid=%g' /backups) --keep-groups \
           --inh-caps=+dac_override --ambient-caps=+dac_override carillon "$$@"
       - cli
-    environment: *client-environment
+    environment:
+      <<: *client-environment
+      # For links to the manual: a browser cannot reach the servers by their names.
+      CARILLON_LINK_URL: http://127.0.0.1:${CARILLON_UI_PORT:-8080}
     # Its output can contain new tokens.
     logging: { driver: none }
     volumes: ["server-secrets:/run/secrets/server:ro", "ca:/run/ca:ro"]

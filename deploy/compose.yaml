@@ -54,7 +54,7 @@ x-server-environment: &server-environment
   CARILLON_DEFAULTS:
   CARILLON_LITERAL_PAYLOADS:
   CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
-  # For links in notifications. Set CARILLON_UI_PORT in .env to publish the balancer on another port.
+  # For links in notifications and from the CLI. Set CARILLON_UI_PORT in .env to publish the balancer on another port.
   CARILLON_LINK_URL: http://127.0.0.1:${CARILLON_UI_PORT:-8080}
 
 services:

@@ -20,6 +20,8 @@ export const NOTIFICATION_SETTINGS = {
     ...text('linkUrl', 'URL', forServers(''), {
       allowed: 'an address that begins with http:// or https://',
       help: "base URL for links in notifications if public-url is not set; defaults to the server's address",
+      meaning:
+        "base URL for links in notifications if `public-url` is not set; defaults to the server's address. The CLI reads the environment variables of both settings for its links to the manual",
     }),
     read: readWebAddress,
   },

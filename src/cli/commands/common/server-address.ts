@@ -42,8 +42,17 @@ export function withScheme(url: string): string {
   return port === undefined ? url : `${port === '4222' ? 'nats' : 'http'}://${url}`;
 }
 
+/**
+ * The web UI's address for links. A browser may not reach `servers`, such as the names of containers, so the
+ * environment variables that set the links in notifications take precedence.
+ */
+export function webUiRoot(servers: string): string | undefined {
+  const { CARILLON_PUBLIC_URL = '', CARILLON_LINK_URL = '' } = process.env;
+  return firstWebUi(CARILLON_PUBLIC_URL) ?? firstWebUi(CARILLON_LINK_URL) ?? firstWebUi(servers);
+}
+
 /** The web UI of the first HTTP server in a list, without credentials. */
-export function webUiRoot(urls: string): string | undefined {
+function firstWebUi(urls: string): string | undefined {
   const first = withScheme(urls)
     .split(/,\s*(?=\w+:\/\/)/)
     .find((url) => /^https?:/.test(url) && URL.canParse(url));
