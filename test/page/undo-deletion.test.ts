@@ -56,3 +56,28 @@ test('a recently deleted job returns with its pause', async (t) => {
   await tab.getByText('bill was restored.').waitFor();
   assert.match((await node.call('GET', '/v1/jobs/bill')).text, /"reason":"outage"/);
 });
+
+test('after Undo or a restore, nothing says that the job was deleted', async (t) => {
+  const node = await nodeWithPausedJob(t, 17, { schedule: '@yearly' });
+  await node.call('POST', '/v1/jobs/bill/resume');
+  const tab = await open(node, 'jobs');
+  const click = (name: string): Promise<void> => tab.getByRole('button', { name, exact: true }).click();
+  const restoreFromList = async (): Promise<void> => {
+    await tab.getByRole('link', { name: 'Recently deleted' }).click();
+    await click('Restore bill');
+    await click('Restore');
+  };
+  for (const restore of [() => click('Undo'), restoreFromList]) {
+    await node.call('POST', '/v1/jobs/bill/run', { body: { delay: '1h' } });
+    await tab.reload();
+    await tab.locator('tbody input').first().click();
+    await click('Delete …');
+    await click('Delete');
+    await tab.getByText(/deleting job bill has cancelled/).waitFor();
+
+    await restore();
+
+    await tab.getByText('bill was restored.').waitFor();
+    assert.doesNotMatch(String(await tab.evaluate('document.body.innerText')), /deleting job|was deleted/);
+  }
+});

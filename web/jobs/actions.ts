@@ -120,7 +120,6 @@ export function undoDeletion(deleted: readonly Job[]): JobAction {
     // Only an existing job can be paused. Until then, a disabled copy starts no run that the pause would prevent.
     const body = { ...job, paused: null, disabled: true, ...(paused.hold && { on_pause: 'hold' }) };
     const copy = await recreate(name, '', { method: 'PUT', body });
-    recordWarning(path, null);
     try {
       await post(
         name,

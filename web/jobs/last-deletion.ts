@@ -1,7 +1,9 @@
 /** The jobs that the user deleted last, in the order of their deletion. They outlast the page that deleted them. */
 import { useSyncExternalStore } from 'react';
 import type { Job } from '../../src/api/job-schemas.ts';
+import { encodeSegment } from '../api/client.ts';
 import { authEvents } from '../api/token-store.ts';
+import { recordWarning } from '../api/write-warnings.ts';
 
 let deleted: readonly Job[] = [];
 const listeners = new Set<() => void>();
@@ -14,7 +16,9 @@ export function noteDeleted(job: Job): void {
   publish([...deleted, job]);
 }
 
+/** Also removes the server's warning about the deletion, which is out of date. */
 export function noteRestored(name: string): void {
+  recordWarning(`/v1/jobs/${encodeSegment(name)}`, null);
   publish(deleted.filter((job) => job.name !== name));
 }
 

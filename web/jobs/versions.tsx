@@ -10,6 +10,7 @@ import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
 import { isDocument } from '../format/job-document.ts';
 import { formatTimeWithZone } from '../format/time.ts';
+import { noteRestored } from './last-deletion.ts';
 import { RestoreLimits } from './undo-deletion.tsx';
 
 const SHOWN = 5;
@@ -33,7 +34,10 @@ export function Versions({ job, zone }: VersionsProps) {
     // The server rejects the restore if the job has changed since the diff was shown.
     const headers = current === undefined ? { 'If-None-Match': '*' } : { 'If-Match': `"${current.version}"` };
     writes.mutate([{ method: 'POST', path: `${path}/${version}/restore`, headers }], {
-      onSuccess: () => showToast(`${job} was restored to the version of ${formatTimeWithZone(at, zone)}.`),
+      onSuccess: () => {
+        noteRestored(job);
+        showToast(`${job} was restored to the version of ${formatTimeWithZone(at, zone)}.`);
+      },
     });
   };
   if (versions.length === 0 || (versions.length === 1 && current !== undefined)) return null;
