@@ -41,7 +41,7 @@ test('one form adds and tests a receiver, and the overview shows its undelivered
   await tab.getByText('This is missing, and the servers have no default.').waitFor();
   await tab.getByLabel('Type').selectOption('slack');
   await tab.getByLabel('URL').fill(`${hook.url}/s3cret`);
-  await tab.getByLabel('Events').fill('all-problems');
+  await tab.getByLabel('Events', { exact: true }).selectOption('all-problems');
   await click('Save and test');
 
   await tab.getByText('The test notification to ops was delivered.').waitFor();

@@ -3,6 +3,7 @@ import { type ReactNode, useState } from 'react';
 import type { ListedReceiver } from '../../src/api/notifications/schemas.ts';
 import { showToast } from '../components/toast.ts';
 import { Field, FormDialog, nameFault, pairsIn } from './dialogs.tsx';
+import { EventCheckboxes, EventChoiceField } from './receiver-events.tsx';
 import {
   formOf,
   isPassword,
@@ -14,9 +15,7 @@ import {
   type Type,
 } from './receiver-form.ts';
 
-const EVENTS: Option = ['on', 'Events', 'Such as incident or failed. Empty: problems and their end.'];
 const LABELS: Option = ['labels', 'Job labels', 'Such as env=prod. Empty: all jobs.'];
-const REQUIRED_EVENTS: Option = ['on', 'Events', 'Such as incident, failed or all-problems.'];
 
 interface ReceiverDialogProps {
   readonly known: readonly ListedReceiver[];
@@ -84,7 +83,13 @@ export function ReceiverDialog({ known, edited, isEmailSetup, onTest, onClose }:
             {type === 'email' && checkbox('mailsOwners', 'Also email job owners and the people in each job’s Notify')}
             {type !== 'heartbeat' && checkbox('isOptIn', 'Only for jobs that choose this receiver')}
             {type !== 'heartbeat' && !isOptIn && (
-              <div className="pair">{[hasDestination ? EVENTS : REQUIRED_EVENTS, LABELS].map(input)}</div>
+              <>
+                <div className="pair">
+                  {input(LABELS)}
+                  <EventChoiceField form={form} isNew={stored === undefined} fault={faultOf('on')} onChange={setForm} />
+                </div>
+                {form.choice === 'selected' && <EventCheckboxes form={form} onChange={setForm} />}
+              </>
             )}
           </>
         );
