@@ -1,14 +1,40 @@
 /** The jobs and warnings of a crontab, and the button that creates the jobs. */
+import { useMutation } from '@tanstack/react-query';
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { Link } from 'wouter';
-import { encodeSegment } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
+import { ErrorMessage } from '../components/card.tsx';
 import { count } from '../format/text.ts';
-import { formatTimeWithZone, useZone } from '../format/time.ts';
-import { type ActionResult, useJobActions } from '../jobs/actions.ts';
-import { type CrontabPreview, createImported, type PreviewedJob } from './crontab-requests.ts';
+import { useJobActions } from '../jobs/actions.ts';
+import { Entry } from './crontab-entry.tsx';
+import {
+  type Corrections,
+  type CrontabPreview,
+  createImported,
+  type PreviewedJob,
+  previewCorrected,
+} from './crontab-requests.ts';
+import { sharedNotes, suggestionOf } from './crontab-warnings.ts';
 
-export function PreviewCard({ jobs, notes }: CrontabPreview): ReactNode {
+interface PreviewCardProps {
+  readonly initial: CrontabPreview;
+  readonly onCorrected: (corrections: Corrections) => void;
+}
+
+export function PreviewCard({ initial, onCorrected }: PreviewCardProps): ReactNode {
+  const [preview, setPreview] = useState(initial);
+  const { jobs, notes } = preview;
+  const latestInput = useRef(initial.input);
+  const correction = useMutation({
+    // Quick clicks are applied in order, each to the result of the previous one.
+    scope: { id: 'crontab-correction' },
+    mutationFn: async ([chosen, isAccepted]: readonly [readonly PreviewedJob[], boolean]) => {
+      const next = await previewCorrected(latestInput.current, chosen, isAccepted);
+      latestInput.current = next.input;
+      setPreview(next);
+      onCorrected(next.input.corrections);
+    },
+  });
   const actions = useJobActions();
   const { may } = usePermissions();
   const [shouldPause, setShouldPause] = useState(true);
@@ -17,6 +43,11 @@ export function PreviewCard({ jobs, notes }: CrontabPreview): ReactNode {
   const names = jobs.filter(({ refusal }) => refusal === undefined).map(({ document }) => document.name);
   const skipped = jobs.length - names.length + notes.filter(({ isLeftOut }) => isLeftOut).length;
   const created = actions.data?.filter(({ hasFailed }) => !hasFailed).length;
+  const shared = sharedNotes(preview);
+  const sharedTexts = new Set(shared.map(({ text }) => text));
+  const mayCorrect = may('put') && actions.isIdle;
+  const correctable = jobs.filter((job) => suggestionOf(job) !== undefined);
+  const correctAll = (): void => correction.mutate([correctable, true], { onSuccess: () => heading.current?.focus() });
   const create = (): void =>
     actions.mutate(
       { jobs: names, order: createImported(jobs, shouldPause) },
@@ -43,17 +74,25 @@ export function PreviewCard({ jobs, notes }: CrontabPreview): ReactNode {
       {created !== undefined && created < names.length && (
         <p>To try the failed jobs again, preview the crontab again.</p>
       )}
-      {notes.map(({ place, text, isLeftOut }) => (
-        <p key={`${place} ${text}`} className={isLeftOut ? 'fault' : 'warning'}>
-          {place !== '' && `Line ${place}${isLeftOut ? ' is skipped' : ''}: `}
+      {shared.map(({ subject, text, isLeftOut }) => (
+        <p key={text} className={isLeftOut ? 'fault' : 'warning'}>
+          {subject !== '' && <b>{subject}: </b>}
           {text}
         </p>
       ))}
+      {mayCorrect && correctable.length > 1 && (
+        <button type="button" disabled={correction.isPending} onClick={correctAll}>
+          Use all {correctable.length} suggested commands
+        </button>
+      )}
+      <ErrorMessage error={correction.error} />
       <ol className="changes job-entries">
         {jobs.map((job) => (
           <Entry
             key={job.document.name}
             job={job}
+            shared={sharedTexts}
+            onCorrect={mayCorrect ? (isAccepted) => correction.mutate([[job], isAccepted]) : undefined}
             result={actions.data?.find((one) => one.job === job.document.name)}
           />
         ))}
@@ -70,40 +109,11 @@ export function PreviewCard({ jobs, notes }: CrontabPreview): ReactNode {
             />
             Create the jobs paused
           </label>
-          <button type="button" className="main" disabled={actions.isDisabled} onClick={create}>
+          <button type="button" className="main" disabled={actions.isDisabled || correction.isPending} onClick={create}>
             {actions.isPending ? `${actions.done} of ${names.length} done` : `Create ${count(names.length, 'job')}`}
           </button>
         </>
       )}
     </section>
-  );
-}
-
-function Entry({ job, result }: { readonly job: PreviewedJob; readonly result: ActionResult | undefined }): ReactNode {
-  const { document, place, notes, plan, refusal } = job;
-  const zone = useZone(plan?.zone);
-  const next = refusal === undefined && result === undefined ? plan?.next_after?.[0] : undefined;
-  return (
-    <li className="paragraphs">
-      <p>
-        <b>{document.name}</b>{' '}
-        <span className="soft">
-          line {place}, <code>{String(document['schedule'])}</code> {plan?.zone}
-          {next !== undefined && `, next due ${formatTimeWithZone(next, zone)}`}
-        </span>
-      </p>
-      <pre>{String(document['command'])}</pre>
-      {[...new Set([...notes, ...(plan?.warnings ?? [])])].map((text) => (
-        <p key={text} className="warning">
-          {text}
-        </p>
-      ))}
-      {refusal !== undefined && <p className="fault">Skipped: {refusal}</p>}
-      {result !== undefined && (
-        <p className={result.hasFailed ? 'fault' : ''}>
-          <Link href={`/jobs/${encodeSegment(result.job)}`}>{result.job}</Link> {result.text}.
-        </p>
-      )}
-    </li>
   );
 }
