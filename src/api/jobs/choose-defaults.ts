@@ -24,9 +24,10 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
   const fields = isJsonMap(given) ? withFieldNames(given) : undefined;
   const name = fields?.['name'] ?? request.name;
   if (fields === undefined || typeof name !== 'string') return { document: given, warnings: [] };
-  const { job: stored, cluster, mayBeStale } = await lookupOf(context, request)(name);
+  const { job: stored, cluster } = await lookupOf(context, request)(name);
   const own = ownDefaults(fields);
-  const assumed = mayBeStale && own === null ? { assumesDefaults: true as const } : {};
+  // Any lookup may be outdated, even that of a server that believes it leads, so the leader checks the choice.
+  const assumed = own === null ? { assumesDefaults: true as const } : {};
   // A request can arrive while the cluster is being formed from this server's settings.
   const { settings, featureLevel } = cluster ?? {
     settings: context.firstSettings,

@@ -9,9 +9,7 @@ import type { JobAnswer } from '../../scheduler/storage/flusher.ts';
 import type { ReadableState } from '../state/readable-state.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
 
-export type JobLookup = (
-  name: string,
-) => Promise<{ readonly job: Job | null; readonly cluster: FormedCluster | null; readonly mayBeStale?: boolean }>;
+export type JobLookup = (name: string) => Promise<{ readonly job: Job | null; readonly cluster: FormedCluster | null }>;
 
 export interface LookupOptions {
   readonly clock: Clock;
@@ -28,7 +26,6 @@ export function jobLookup(
   { clock, isLeading }: LookupOptions,
 ): JobLookup {
   let source: 'leader' | 'memory' | 'disk' = isLeading() ? 'memory' : 'leader';
-  let mayBeStale = false;
   const ask = (name: string): Promise<JobAnswer | undefined> =>
     new Promise((resolve) => {
       const timer = clock.after(WAIT_MS, () => resolve(undefined));
@@ -41,10 +38,9 @@ export function jobLookup(
     let answer: JobAnswer | undefined;
     while (answer === undefined && source !== 'disk') {
       answer = await ask(name);
-      mayBeStale ||= answer === undefined;
       source = answer !== undefined || source === 'leader' ? 'memory' : 'disk';
     }
     const { job: row, cluster } = answer ?? { job: jobNamed(reader, name), cluster: formedCluster(meta()) };
-    return { job: row ? fullJob(row.job) : null, cluster, mayBeStale };
+    return { job: row ? fullJob(row.job) : null, cluster };
   };
 }

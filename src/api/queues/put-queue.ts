@@ -88,7 +88,9 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   }
   // Repeating this operation is harmless. Under the caller's request ID, a second try would get the first one's refusal.
   const own = { ...request, requestId: undefined };
-  const { job } = await putSingle(context, own, { ...prepared, expectedIndex: stored?.modifiedIndex ?? null }, body);
+  // The expected version covers the defaults too, and its refusal makes `putQueue` start over.
+  const { assumesDefaults: _covered, ...wanted } = prepared;
+  const { job } = await putSingle(context, own, { ...wanted, expectedIndex: stored?.modifiedIndex ?? null }, body);
   // Workers connect only after this request.
   const warnings = warningsOf(context, prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
   return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);

@@ -17,11 +17,11 @@ function follower(hasLeader: boolean) {
   return { linearizable, lookup: jobLookup({} as never, readable as never, options) };
 }
 
-test('a follower asks the leader once for a list of jobs, and reports when that failed', async () => {
+test('a follower asks the leader once for a list of jobs, even if that fails', async () => {
   for (const hasLeader of [true, false]) {
     const { lookup, linearizable } = follower(hasLeader);
 
-    for (const name of ['a', 'b']) assert.equal((await lookup(name)).mayBeStale, !hasLeader);
+    for (const name of ['a', 'b']) assert.equal((await lookup(name)).job, null);
     assert.equal(linearizable.filter(Boolean).length, 1);
   }
 });

@@ -41,11 +41,8 @@ test('validating a job without saving it takes existing jobs into account', asyn
   assert.deepEqual([orphan.status, at(orphan.json, 'errors.0.field')], [400, 'parent_job']);
 });
 
-test('a server that may be stale asks the leader to check the defaults of a job that specifies none', async (t) => {
+test('a server asks the leader to check the defaults of a job that specifies none', async () => {
   const { call, backend } = setup();
-  const lookup = backend.jobs.lookup();
-  await call('POST', '/v1/jobs', JOB);
-  t.mock.method(backend.jobs, 'lookup', () => async (name: string) => ({ ...(await lookup(name)), mayBeStale: true }));
 
   await call('POST', '/v1/jobs', JOB);
   await call('PUT', '/v1/jobs', [
@@ -58,6 +55,6 @@ test('a server that may be stale asks the leader to check the defaults of a job 
   );
   assert.deepEqual(
     saved.map((desired) => at(desired, 'assumesDefaults')),
-    [undefined, true, true, undefined],
+    [true, true, undefined],
   );
 });
