@@ -1,6 +1,7 @@
 /** HTTP servers with only health probes and metrics, for agents and unready nodes. They load no API handlers. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { EVENT_BYTES_MAX } from '../../jobs/runs/stored-payload.ts';
+import { LARGE_BODY_BYTES_MAX } from '../json.ts';
 import { notReadyYet, problem } from '../problem.ts';
 import type { ApiResponse } from '../request.ts';
 import {
@@ -45,6 +46,7 @@ function createRejectingServer(options: ProbeOptions, refusal: () => ApiResponse
   return createBaseServer(options, options.context, (instance) => {
     addProbes(instance, options.context.backend);
     const refuse = (request: FastifyRequest, reply: FastifyReply) => sendResponse(reply, refusal(), queryOf(request));
-    for (const path of ['/health', '/v1', '/v1/*']) instance.all(path, refuse);
+    // With a lower limit, a valid request would get a 413, which clients do not retry.
+    for (const path of ['/health', '/v1', '/v1/*']) instance.all(path, { bodyLimit: LARGE_BODY_BYTES_MAX }, refuse);
   });
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { LARGE_BODY_BYTES_MAX } from '../../../src/api/json.ts';
 import { createHttpTransport } from '../../../src/api/transports/fastify-http.ts';
 import { createNotReadyServer } from '../../../src/api/transports/fastify-probes.ts';
 import { FakeBackend, fakeContext } from '../fake-backend.ts';
@@ -29,4 +30,14 @@ test('requests are answered while the full server takes over the port from the s
   assert.match(beforeTakeOver, /^HTTP\/1\.1 503 [\s\S]*it waits for s2/);
   for (const { response } of duringTakeOver) assert.match(await response, /^HTTP\/1\.1 (503|200) /);
   assert.match(afterTakeOver, /^HTTP\/1\.1 200 /);
+});
+
+test('the start-up server asks for a retry of the largest valid request, and does not refuse it as too large', async () => {
+  const context = fakeContext(new FakeBackend());
+  const { instance } = createNotReadyServer({ context, nodeName: 'alpha', reason: () => 'it waits for s2' });
+  const payload = Buffer.alloc(LARGE_BODY_BYTES_MAX, ' ');
+
+  const reply = await instance.inject({ method: 'POST', url: '/v1/queues/mail/runs', payload });
+
+  assert.equal(reply.statusCode, 503, reply.body);
 });
