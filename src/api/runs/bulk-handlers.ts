@@ -164,6 +164,8 @@ async function readList(
       if (kind.isUnbatched === true) context.mayRun?.(found.job, run.change);
       runs.set(index, run);
     } catch (error) {
+      // The check of the feature level may find no leader, and clients retry only a whole request.
+      if (!isRefusal(error)) throw error;
       answers[index] = refusal(error);
     }
   }
