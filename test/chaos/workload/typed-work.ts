@@ -185,8 +185,10 @@ export class TypedLoad {
         .call('run-many', { name: TYPED_JOB, body: body as never })
         .then((runs) => ({ ...answerOf(undefined), body: runs }), answerOf);
     const response = await this.#api.send<Required<Answer>['body']>(`POST /v1/jobs/${TYPED_JOB}/runs`, body);
-    const isRefused = response.isCertain && response.body.runs?.every(({ id }) => id === undefined);
-    return { outcome: isRefused ? 'refused' : response.outcome, detail: response.text, body: response.body };
+    // The status is 202 even if every run is refused.
+    const hasNoRun = response.body.runs?.every(({ id }) => id === undefined);
+    const refusal = response.isCertain ? 'refused' : 'unknown';
+    return { outcome: hasNoRun ? refusal : response.outcome, detail: response.text, body: response.body };
   }
 
   /** Waits until all work has succeeded. It skips long retry delays, and retries kept failures. */
