@@ -26,10 +26,10 @@ export function* checkEffects(ledger: Ledger): Iterable<Finding> {
     const write = writes.find((one) => isBetween(one, firstMs, lastMs) && one.targets.some(removes));
     if (write !== undefined) yield { rule: 'effect', text: `${name} outlasted ${describe(write)}`, circumstances: [] };
   }
-  for (const { rule, subject, actual, expected } of comparisons) {
+  for (const { rule, subject, actual, expected, circumstances = [] } of comparisons) {
     if (isDeepStrictEqual(actual, expected)) continue;
     const text = `${subject}: ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`;
-    yield { rule, text, circumstances: [] };
+    yield { rule, text, circumstances };
   }
 }
 

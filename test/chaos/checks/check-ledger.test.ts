@@ -131,12 +131,15 @@ for (const [name, [fields, ...rules]] of Object.entries(CASES)) {
   });
 }
 
-test('an expected failure excuses only its own rule, in its own circumstance', () => {
-  const finding = { rule: 'order', text: '', circumstances: ['previous-release'] } as const;
-  const known = { 'previous-release': { rules: ['order'], behaviour: 'reorders' } } as const;
+test('an expected failure excuses only its own rule and symptom, in its own circumstance', () => {
+  const finding = { rule: 'order', text: 'b overtook a', circumstances: ['previous-release'] } as const;
+  const known = [
+    { circumstance: 'previous-release', rule: 'order', symptom: /overtook/, behaviour: 'reorders' },
+  ] as const;
 
   assert.equal(expectedFailureOf(finding, known), 'reorders');
   assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }, known), undefined);
+  assert.equal(expectedFailureOf({ ...finding, text: 'a and b overlapped' }, known), undefined);
   assert.equal(expectedFailureOf({ ...finding, circumstances: [] }, known), undefined);
 });
 

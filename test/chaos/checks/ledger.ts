@@ -97,6 +97,7 @@ export interface Comparison {
   readonly subject: string;
   readonly actual: unknown;
   readonly expected: unknown;
+  readonly circumstances?: readonly Circumstance[];
 }
 
 /** A resource that differed between two reads. */

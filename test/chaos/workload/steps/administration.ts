@@ -90,14 +90,16 @@ export const ADMINISTRATION_STEPS: Steps = {
       const save = (fields: object) =>
         team.write<{ defaults?: number; targets?: number }>('POST /v1/jobs', edit(job.name), { ...job, ...fields });
       const created = await save({ defaults: 2027 });
+      const hadOldNodes = team.world.hasOldNodes;
       const { outcome, body } = await save({ displayname: 'saved again' });
       if (outcome === 'accepted' && created.outcome === 'accepted')
-        team.compare(
-          'effect',
-          `the defaults of ${job.name}`,
-          [body.defaults, body.targets],
-          [2027, created.body.targets],
-        );
+        team.world.ledger.comparisons.push({
+          rule: 'effect',
+          subject: `the defaults of ${job.name}`,
+          actual: [body.defaults, body.targets],
+          expected: [2027, created.body.targets],
+          circumstances: hadOldNodes ? ['previous-release'] : [],
+        });
       await team.write(`DELETE /v1/jobs/${job.name}`, edit(job.name));
     },
   },
