@@ -50,7 +50,7 @@ export interface CheckedVersion {
 export interface DesiredJob extends VersionCondition, WithRemains {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
-  /** The job must keep its `defaults`, but the server could not confirm them with the leader. */
+  /** The request omits `defaults`, so the job must keep them. The server has chosen them from a read that may be outdated. */
   readonly assumesDefaults?: true;
   /** Replaces the origin of `@every`. From feature level 14. */
   readonly anchorMs?: number;
