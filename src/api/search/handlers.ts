@@ -1,7 +1,7 @@
 /** A search is a scan by selector that also shows where the text matched. Its period includes every overlapping run. */
 
 import { stateOf } from '../../scheduler/state/model/run-row.ts';
-import type { JsonOut } from '../json.ts';
+import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import { invalidField, readFields } from '../query.ts';
 import {
   type ApiContext,
@@ -11,12 +11,13 @@ import {
   jobWallClock,
   withWarnings,
 } from '../request.ts';
-import { withRepair } from '../runs/repair-view.ts';
+import { writeListedRuns } from '../runs/listed-json.ts';
 import { writeScanCursor } from '../selection/cursor.ts';
 import { droppedNote } from '../selection/dropped-note.ts';
+import { listedMatch } from '../selection/handlers.ts';
 import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
+import type { TextHit } from '../selection/text-search.ts';
 import { visibilityFor } from '../selection/visibility.ts';
-import { writeRun } from '../view-json.ts';
 import { SEARCH_OPERATIONS } from './definitions.ts';
 
 export const SEARCH_HANDLERS = { 'run-search': searchRuns };
@@ -30,7 +31,7 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
   const clock = await jobWallClock(context, job);
   const given = readSelector(request.query, clock);
   const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...selector } = given;
-  const items: JsonOut[] = [];
+  const found: { readonly run: ListedRun; readonly hit: TextHit | undefined }[] = [];
   const page = await scanRuns(context, {
     selector,
     visible: visibilityFor(context, request),
@@ -39,11 +40,16 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
     timeoutMs: STEP_MS,
     where: (row) =>
       row.createdMs <= untilMs && (row.finishedMs ?? sinceMs) >= sinceMs && states?.includes(stateOf(row)) !== false,
-    visit: ({ reader, row, hit }) => items.push({ run: writeRun(withRepair(reader, row)), ...hit }) < limit,
+    visit: (match) => found.push({ run: listedMatch(match, clock.nowMs), hit: match.hit }) < limit,
   });
   const dropped = await droppedNote(context, given, { cursor, states });
+  const runs = await writeListedRuns(
+    context,
+    request,
+    found.map(({ run }) => run),
+  );
   const body = {
-    items,
+    items: runs.map((run, at) => ({ run, ...found[at]?.hit })),
     next: page.next && writeScanCursor({ ...page.next, start: undefined }),
     scanned: page.scanned,
     total: page.total,

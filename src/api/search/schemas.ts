@@ -1,5 +1,5 @@
 import { integer, listOf, object, optional, orNull, text, type ValueOf, word } from '../../base/json/shape.ts';
-import { RUN } from '../runs/schemas.ts';
+import { LISTED_RUN } from '../runs/schemas.ts';
 import { TEXT_FIELDS } from '../selection/schemas.ts';
 import { DROPPED_FIELD } from '../statistics/schemas.ts';
 
@@ -14,7 +14,7 @@ const EXCERPT = object(
 
 const SEARCH_HIT = object(
   {
-    run: RUN,
+    run: LISTED_RUN,
     field: word(TEXT_FIELDS, 'the first field that matched'),
     attempt: optional(integer('for `error`, `result` and `output`: the number of the attempt')),
     excerpt: EXCERPT,
