@@ -178,17 +178,13 @@ test('the run finder suggests jobs for a case-insensitive part of the name, and 
   const tab = await openTab('runs?group=job');
   await tab.locator('.counts a').filter({ hasText: 'backup' }).waitFor();
 
-  await tab.getByLabel('Filter value').fill('MEND');
-  const suggested = await until('a job is suggested', () =>
-    tab.evaluate("document.querySelector('#job-names option')?.value"),
-  );
-  await tab.getByLabel('Filter value').fill(String(suggested));
-  await tab.getByLabel('Filter value').press('Enter');
+  await tab.getByLabel('Search, or add a filter').fill('MEND');
+  await tab.getByRole('option', { name: 'job: mended' }).click();
 
   const jobs = async () =>
     String(
       await tab.evaluate(
-        "[...new Set([...document.querySelectorAll('.history .key')].map((cell) => cell.textContent))].join()",
+        "[...new Set([...document.querySelectorAll('.run-rows td.key b')].map((cell) => cell.textContent))].join()",
       ),
     );
   await until('only that job is listed', async () => ((await jobs()) === 'mended' ? true : undefined));
@@ -216,8 +212,8 @@ test('a missing worker is shown on the overview, in the run list and on the job 
   await overview.getByRole('row', { name: new RegExp(`^resize waiting .*${reason}`) }).waitFor();
   for (const path of ['runs?job=resize', 'jobs/resize']) {
     const tab = await openTab(path);
-    await tab.locator('.history .why').filter({ hasText: reason }).waitFor();
-    const width = await tab.evaluate("document.querySelector('.history .why').getBoundingClientRect().width");
+    await tab.locator('td.why').filter({ hasText: reason }).waitFor();
+    const width = await tab.evaluate("document.querySelector('td.why').getBoundingClientRect().width");
     assert.ok(Number(width) > 100, `${path}: ${width} px`);
   }
 });
@@ -235,7 +231,10 @@ test("an unscheduled job's page shows its next delayed run", async () => {
     .filter({ hasText: /^Only on demand, .* Next: / })
     .getByRole('link', { name: 'delayed run' })
     .click();
-  await tab.locator('.history .time').getByRole('link', { name: /\d/ }).click();
+  await tab
+    .getByRole('row', { name: /delayed until .*\d/ })
+    .getByRole('link', { name: 'remind' })
+    .click();
   await tab.getByText(/^Waiting until [^Z]*\. Started (by |via API)/).waitFor();
 });
 

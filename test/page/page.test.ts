@@ -207,7 +207,7 @@ test('the page keeps updating without a reload when the leader dies', async () =
   const leader = await cluster.leader();
   await tab.getByRole('heading', { name: `${leader} is the leader, 1 server is unreachable` }).waitFor();
   await tab.getByRole('link', { name: 'Runs', exact: true }).click();
-  const newestRunTime = () => tab.locator('.history .time').first().textContent();
+  const newestRunTime = () => tab.locator('.run-rows td.time').first().textContent();
   const initialRunTime = await newestRunTime();
   await until('new runs are shown', async () => ((await newestRunTime()) === initialRunTime ? undefined : true));
   assert.equal(await tab.evaluate('globalThis.isSame'), true);

@@ -58,8 +58,8 @@ test("a queue's page counts its runs by type, and a count leads to those runs", 
   assert.deepEqual(await accessibilityViolations(tab), []);
   await tab.getByRole('link', { name: '2 waiting of type scan' }).click();
 
-  await untilTexts(tab, '.history .run-type', ['scan', 'scan']);
-  await tab.locator('.history .time a').first().click();
+  await untilTexts(tab, '.run-rows .run-type', ['scan', 'scan']);
+  await tab.locator('.run-rows .key a').first().click();
   await tab.getByText('Type: scan').waitFor();
 });
 

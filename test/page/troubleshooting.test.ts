@@ -65,10 +65,9 @@ test('a run blocked by a concurrency limit shows the limit and the run that hold
 
   const tab = await openTab(`jobs/short/runs/${await waitForPendingRun('short')}`);
 
-  await tab
-    .getByText(/for units of the limit db, held by run \S+ of job long\. /)
-    .first()
-    .waitFor();
+  await tab.getByText(/^Waiting for the limit db\. /).waitFor();
+  await tab.getByText('The limit db is held by 1 run of long.').getByRole('link').click();
+  await tab.getByRole('heading', { name: /^long, / }).waitFor();
 });
 
 test('a job whose parent keeps failing says why it never ran, and a display name does not hide the job name', async () => {
@@ -86,7 +85,7 @@ test('a job whose parent keeps failing says why it never ran, and a display name
 test('the run list shows the failure reason and the last output line', async () => {
   const tab = await openTab('runs?state=failed');
 
-  await tab.locator('.history .why').filter({ hasText: 'exit code 3: no such table' }).waitFor();
+  await tab.locator('.run-rows .why').filter({ hasText: 'exit code 3: no such table' }).waitFor();
 });
 
 test('a failure can be acknowledged, which also shows in the failure list', async () => {
@@ -173,9 +172,8 @@ test('the list of runs finds a delayed run by its key', async () => {
   const [matching, other] = [tab.getByText(/^long$/).first(), tab.getByText(/^short$/).first()];
   await other.waitFor();
 
-  await tab.getByLabel('Filter by').selectOption('key');
-  await tab.getByLabel('Filter value').fill('customer-7');
-  await tab.getByLabel('Filter value').press('Enter');
+  await tab.getByLabel('Search, or add a filter').fill('key: customer-7');
+  await tab.getByLabel('Search, or add a filter').press('Enter');
 
   await until('the other run has gone', async () => ((await other.isVisible()) ? undefined : true));
   await matching.waitFor();

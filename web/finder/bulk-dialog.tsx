@@ -10,11 +10,11 @@ import { Dialog } from '../components/dialog.tsx';
 import { Surprises } from '../components/surprises.tsx';
 import { showToast } from '../components/toast.ts';
 import { capitalize, count } from '../format/text.ts';
-import { formatTime, isInstant, useZone } from '../format/time.ts';
+import { useZone } from '../format/time.ts';
 import { figure } from '../queues/queue-text.ts';
 import { type BulkWrite, bulkSteps, NO_TOTALS, type Totals } from './bulk-write.ts';
 import { RunSample } from './run-sample.tsx';
-import { type Selector, titleOf } from './selector.ts';
+import { type Selector, titleOf, valueText } from './selector.ts';
 import { VERBS } from './verbs.ts';
 
 interface BulkRequest extends BulkWrite {
@@ -168,9 +168,6 @@ function skippedText({ skipped }: Totals): string {
 }
 
 function selectorText(selector: Selector, zone: string): string {
-  const lines = Object.entries(selector).map(([field, value]) => {
-    const isTime = /^(due_)?(since|until)$/.test(field) && isInstant(value);
-    return `${titleOf(field)}: ${isTime ? formatTime(Number(value), zone, 'second') : value}`;
-  });
+  const lines = Object.entries(selector).map(([field, value]) => `${titleOf(field)}: ${valueText(field, value, zone)}`);
   return lines.join('\n');
 }

@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { CountedRuns } from '../../src/api/selection/schemas.ts';
-import { Choice } from '../components/choice.tsx';
+import { DropdownMenu } from '../components/dropdown-menu.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
 import { formatTime, useDebounced, useZone } from '../format/time.ts';
@@ -11,7 +11,7 @@ import { ScanProgress } from './scan-progress.tsx';
 import { FIELDS, filterOf, finderPath, narrowed, replacesFilter, type Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
 
-const CHOICES: Readonly<Record<string, string>> = { ...FIELDS, phase: 'Phase', hour: 'Hour' };
+const CHOICES: Readonly<Record<string, string>> = { ...FIELDS, phase: 'State', hour: 'Hour' };
 const SHOWN = 10;
 const SHOWN_MAX = 500;
 /** Further values are left out, so the counts that are shown stay exact. */
@@ -19,19 +19,34 @@ const GROUPS_MAX = 100_000;
 
 type Counts = CountedRuns & { readonly isCut?: boolean };
 
+export function CountMenu(): ReactNode {
+  const [, write] = useUrlState();
+  return (
+    <DropdownMenu label="Count by">
+      {Object.entries(CHOICES).map(([field, title]) => (
+        <button
+          key={field}
+          type="button"
+          onClick={() => write('by', field === 'header' || field === 'label' ? `${field}:` : field)}
+        >
+          {title}
+        </button>
+      ))}
+    </DropdownMenu>
+  );
+}
+
 /** The selector must not change. */
 export function CountCard({ selector }: { readonly selector: Selector }): ReactNode {
   const [read, write] = useUrlState();
   const [field = '', name] = read('by').split(/:(.*)/s, 2);
   const typed = useDebounced(read('by'));
   const by = name === undefined ? field : typed;
-  const choose = (next: string): void =>
-    write('by', next === field ? '' : next === 'header' || next === 'label' ? `${next}:` : next);
+  if (field === '') return null;
   return (
     <section className="card counts">
       <div className="count-by">
-        <h2>Count by</h2>
-        <Choice label="Count by" values={Object.entries(CHOICES)} value={field} onChange={choose} />
+        <h2>Count by {(CHOICES[field] ?? field).toLowerCase()}</h2>
         {name !== undefined && (
           <input
             aria-label={`${CHOICES[field]} to count by`}
@@ -40,8 +55,11 @@ export function CountCard({ selector }: { readonly selector: Selector }): ReactN
             onChange={({ target }) => write('by', `${field}:${target.value.trim()}`)}
           />
         )}
+        <button type="button" className="small" aria-label="Close the count" onClick={() => write('by', '')}>
+          Close
+        </button>
       </div>
-      {field !== '' && name !== '' && by === read('by') && (
+      {name !== '' && by === read('by') && (
         <Groups key={by} selector={selector} by={by} title={name ?? CHOICES[field] ?? field} />
       )}
     </section>
@@ -50,7 +68,7 @@ export function CountCard({ selector }: { readonly selector: Selector }): ReactN
 
 function Groups({ selector, by, title }: Readonly<{ selector: Selector; by: string; title: string }>): ReactNode {
   const zone = useZone();
-  const scan = useScan('/v1/runs/count', { ...selector, by }, { join });
+  const scan = useScan('/v1/runs/count', { ...selector, by }, { join: joinCounts });
   const [shown, setShown] = useState(SHOWN);
   const [order, setOrder] = useState<'count' | 'failed_attempts'>(by === 'node' ? 'failed_attempts' : 'count');
   const { groups = [], count: total = 0, scanned = 0, isCut = false, next } = scan.found ?? {};
@@ -116,7 +134,7 @@ function Groups({ selector, by, title }: Readonly<{ selector: Selector; by: stri
   );
 }
 
-function join(earlier: Counts | undefined, step: Counts): Counts {
+export function joinCounts(earlier: Counts | undefined, step: Counts): Counts {
   if (earlier === undefined) return step;
   const groups = new Map(earlier.groups.map((group) => [group.value, group]));
   let { isCut = false } = earlier;

@@ -1,15 +1,11 @@
 /** The progress and matches of a run search. */
 import type { ReactNode } from 'react';
-import { Link } from 'wouter';
-import type { SearchHit, SearchPage } from '../../src/api/search/schemas.ts';
+import type { SearchPage } from '../../src/api/search/schemas.ts';
 import { joinPages, omissionsText, progressText } from '../../src/jobs/runs/search-progress.ts';
-import { encodeSegment, query } from '../api/client.ts';
+import { query } from '../api/client.ts';
 import { capitalize } from '../format/text.ts';
-import { formatTime, useZone } from '../format/time.ts';
-import { displayNameOf } from '../jobs/job-list.ts';
-import { phaseText, RepairLink, RunStatus } from '../runs/run-status.tsx';
-import { RunType } from '../runs/run-type.tsx';
 import { DroppedNote } from './dropped-note.tsx';
+import { RunRows } from './run-rows.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
@@ -39,35 +35,7 @@ function Results({ selector }: { readonly selector: Selector }): ReactNode {
           runs.
         </p>
       )}
-      <ul className="search-hits">
-        {found?.items.map((hit) => (
-          <Hit key={hit.run.id} {...hit} />
-        ))}
-      </ul>
+      <RunRows items={found?.items ?? []} />
     </>
-  );
-}
-
-function Hit({ run, field, attempt, excerpt }: SearchHit): ReactNode {
-  const zone = useZone();
-  const at = run.finished_at ?? run.created_at;
-  return (
-    <li>
-      <Link href={`/jobs/${encodeSegment(run.job)}/runs/${encodeSegment(run.id)}`}>
-        <b>{displayNameOf(run.job)}</b>
-        <RunStatus run={run} text={phaseText(run)} />
-        <time dateTime={at}>{formatTime(at, zone, 'second')}</time>
-        <span className="search-excerpt">
-          <RunType type={run.type} />
-          <small>{`${field.replace('_', ' ')}${attempt === undefined ? '' : ` of attempt ${attempt}`}`}</small>{' '}
-          <code>
-            {excerpt.before}
-            <mark>{excerpt.match}</mark>
-            {excerpt.after}
-          </code>
-        </span>
-      </Link>
-      <RepairLink run={run} />
-    </li>
   );
 }

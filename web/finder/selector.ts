@@ -1,6 +1,8 @@
 /** The API's run selector, as the run finder keeps it in its URL. */
 
 import { HOUR_MS } from '../../src/base/time-units.ts';
+import { withLocalTimes } from '../format/text.ts';
+import { formatTime, isInstant } from '../format/time.ts';
 
 /** Query fields of the API. */
 export type Selector = Readonly<Record<string, string>>;
@@ -21,7 +23,7 @@ export const FIELDS: Readonly<Record<string, string>> = {
 
 const TITLES: Readonly<Record<string, string>> = {
   ...FIELDS,
-  phase: 'Phase',
+  phase: 'State',
   text: 'Text',
   since: 'From',
   until: 'To',
@@ -30,9 +32,11 @@ const TITLES: Readonly<Record<string, string>> = {
 };
 const LABEL = /^metadata\[(.+)\]$/;
 export const FAILED = 'failed,partially-failed';
+export const SEARCH_HINT = 'Search keys, headers, payloads, errors, output';
 
 export function finderPath(fields: Selector): string {
-  return `/runs?${new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== ''))}`;
+  const params = new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== ''));
+  return `/runs?${params}`.replace(/\?$/, '');
 }
 
 export function selectorOf(params: URLSearchParams): Selector {
@@ -61,6 +65,12 @@ export function replacesFilter(selector: Selector, filter: Selector): boolean {
 
 export function titleOf(field: string): string {
   return TITLES[field] ?? field.replace(LABEL, 'Label $1');
+}
+
+export function valueText(field: string, value: string, zone: string): string {
+  if (field === 'phase') return value.replaceAll(',', ', ');
+  if (!/^(due_)?(since|until)$/.test(field)) return value;
+  return isInstant(value) ? formatTime(Number(value), zone) : withLocalTimes(value, zone);
 }
 
 /** The filter for one row of a count. */

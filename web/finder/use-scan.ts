@@ -22,20 +22,23 @@ interface ScanOptions<Found> {
   readonly join: (earlier: Found | undefined, step: Found) => Found;
   /** Stops after this many more items. Without it, the scan runs to its end. */
   readonly pageSize?: number;
+  /** Stops after this many requests, until the scan is resumed. */
+  readonly stepsMax?: number;
 }
 
 /** The fields must not change. This bypasses the query cache, whose refetches would repeat the whole scan. */
 export function useScan<Found extends Step>(
   route: string,
   fields: Selector,
-  { join, pageSize }: ScanOptions<Found>,
+  { join, pageSize, stepsMax = Number.POSITIVE_INFINITY }: ScanOptions<Found>,
 ): Scan<Found> {
   const [{ found, steps }, setState] = useState<{ readonly found?: Found; readonly steps: number }>({ steps: 0 });
   const [error, setError] = useState<unknown>(null);
   const more = pageSize ?? Number.POSITIVE_INFINITY;
   const [wanted, setWanted] = useState(more);
+  const [isResumed, setIsResumed] = useState(false);
   const items = found?.items?.length ?? 0;
-  const isRunning = error === null && found?.next !== null && items < wanted;
+  const isRunning = error === null && found?.next !== null && items < wanted && (isResumed || steps < stepsMax);
   const path = isRunning
     ? `${route}${query({ ...fields, limit: pageSize && wanted - items, cursor: found?.next })}`
     : null;
@@ -51,6 +54,7 @@ export function useScan<Found extends Step>(
   }, [path, join, steps]);
   const resume = (): void => {
     setError(null);
+    setIsResumed(true);
     setWanted(items + more);
   };
   return { found, error, isRunning, steps, stop: () => setWanted(0), resume };

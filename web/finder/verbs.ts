@@ -1,5 +1,6 @@
 /** The bulk writes on runs, with their texts, in which `#` is the number of runs. */
 import type { ChangedRuns } from '../../src/api/selection/actions/schemas.ts';
+import { phasesOf } from './phase-counts.ts';
 
 export const VERBS = {
   cancel: {
@@ -8,7 +9,7 @@ export const VERBS = {
     done: 'Cancelled #.',
     effect: 'Waiting runs never start, and running attempts are terminated.',
     none: 'No matching run is active.',
-    phases: ['active', 'waiting', 'running', 'retrying', 'delayed'],
+    phases: ['waiting', 'running', 'retrying', 'delayed'],
   },
   now: {
     button: 'Run now',
@@ -17,7 +18,7 @@ export const VERBS = {
     effect:
       'Delays and backoffs end now, and a retrying run uses its next retry. Pauses, limits and the order per key still apply.',
     none: 'No matching run is delayed or retrying.',
-    phases: ['active', 'retrying', 'delayed'],
+    phases: ['retrying', 'delayed'],
   },
   retry: {
     button: 'Retry',
@@ -25,7 +26,7 @@ export const VERBS = {
     done: 'Retried #.',
     effect: 'Each run is retried once, with its payload and keys.',
     none: 'No matching run is left to retry.',
-    phases: ['finished', 'failed', 'partially-failed', 'missed', 'cancelled', 'owed'],
+    phases: ['failed', 'partially-failed', 'missed', 'cancelled'],
   },
   discard: {
     button: 'Discard',
@@ -33,15 +34,19 @@ export const VERBS = {
     done: 'Discarded #.',
     effect: 'Discarded runs cannot be retried. This cannot be undone.',
     none: 'No matching run is a kept failure.',
-    phases: ['finished', 'failed', 'partially-failed', 'missed', 'owed'],
+    phases: ['failed', 'partially-failed', 'missed', 'cancelled'],
   },
 } as const;
 
 export type Verb = keyof typeof VERBS;
 
-export function verbsFor(phases: string | undefined): readonly Verb[] {
+/** Returns the writes that can change a run which a selector's `phase` matches. */
+export function verbsFor(filter: string, mayHave: (phase: string) => boolean): readonly Verb[] {
+  const phases = phasesOf(filter).filter(mayHave);
+  // Cancelled runs are changed only on request.
+  const takesCancelled = (verb: Verb): boolean => (verb === 'retry' ? /cancelled|owed/i : /owed/i).test(filter);
   return (Object.keys(VERBS) as Verb[]).filter((verb) =>
-    VERBS[verb].phases.some((phase) => phases?.split(',').includes(phase) ?? true),
+    VERBS[verb].phases.some((phase) => phases.includes(phase) && (phase !== 'cancelled' || takesCancelled(verb))),
   );
 }
 

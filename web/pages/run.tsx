@@ -18,7 +18,7 @@ import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.t
 import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { finderPath } from '../finder/selector.ts';
-import { labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../format/status.ts';
+import { labelOfRun, statusOfRun, timeOfRun } from '../format/status.ts';
 import { capitalize } from '../format/text.ts';
 import { formatTime, formatTimeWithZone, useNow, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
@@ -26,9 +26,10 @@ import { useLogs } from '../runs/logs.ts';
 import { Output } from '../runs/output.tsx';
 import { RepairButtons } from '../runs/repair-buttons.tsx';
 import { hasOwnInput, isFailure, runPath, useRunAgain } from '../runs/run-again.ts';
-import { errorOf, fetchRun, RunData } from '../runs/run-data.tsx';
+import { errorLineOf, errorOf, errorParts, fetchRun, RunData } from '../runs/run-data.tsx';
 import { RepairLink } from '../runs/run-status.tsx';
 import { stepsOf } from '../runs/run-steps.ts';
+import { LimitHolders, WaitText } from '../runs/wait-text.tsx';
 import { workflowPath } from '../workflows/workflow-text.ts';
 
 /** Limits the per-node remarks of a run on many nodes. */
@@ -62,20 +63,30 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
   if (run === undefined) return <PageHeader title={job} />;
   const [payload, result] = [run.payload, execution?.result ?? undefined];
   const time = formatTimeWithZone(timeOfRun(run), zone);
+  const isUnstarted = run.state === 'delayed' || run.state === 'pending';
+  const isWaiting = isUnstarted || isAwaitingRetry(run);
+  const hasData = [payload, run.stored_payload, run.checkpoint, result].some((value) => value !== undefined);
+  const errorLine = isFailure(run) && errorParts(run.why, errorLineOf(run))[1];
   return (
     <>
       <PageHeader title={`${displayNameOf(job)}, ${time}`} actions={<Actions run={run} />}>
         <p>
-          <StatusLabel kind={statusOfRun(run.state)}>
-            {run.state === 'delayed' || run.state === 'pending' || isAwaitingRetry(run)
-              ? 'Waiting'
-              : capitalize(labelOfRun(run.state))}
+          <StatusLabel kind={isWaiting ? 'next' : statusOfRun(run.state)}>
+            {isWaiting ? 'Waiting' : capitalize(labelOfRun(run.state))}
           </StatusLabel>{' '}
-          {describe(run, zone)} <Link href={`/jobs/${encodeSegment(job)}`}>All runs of {displayNameOf(job)}</Link>
+          {isUnstarted ? <WaitText run={run} zone={zone} /> : describe(run, zone)}. {starterOf(run)}{' '}
+          <Link href={`/jobs/${encodeSegment(job)}`}>All runs of {displayNameOf(job)}</Link>
         </p>
-        {run.blocked_by !== undefined && (
-          <p className="pills">
-            <span>blocked by {run.blocked_by.replace('_', ' ')}</span>
+        {errorLine && !hasData && <p className="fault mono">{errorLine}</p>}
+        <LimitHolders run={run} />
+        {!isUnstarted && run.blocked_by !== undefined && run.blocked_by !== 'backoff' && (
+          <p>
+            The next attempt is waiting <WaitText run={run} zone={zone} />.
+          </p>
+        )}
+        {run.key !== undefined && (
+          <p>
+            Key: <code>{run.key}</code>
           </p>
         )}
         {run.retried_as !== undefined && (
@@ -118,7 +129,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
         <Steps run={run} zone={zone} shown={execution?.id} onShow={show} />
         {run.scheduled_at !== null && <Explanation job={job} time={run.scheduled_at} zone={zone} />}
       </Card>
-      {[payload, run.stored_payload, run.checkpoint, result].some((value) => value !== undefined) && (
+      {hasData && (
         <section className="card">
           <RunData
             payload={payload}
@@ -176,22 +187,26 @@ function mainAttemptOf({ executions }: WholeRun): Execution | undefined {
   return decisiveAttempt(executions, ({ outcome }) => outcome) ?? executions.at(-1);
 }
 
+function starterOf({ cause, schedule, by }: WholeRun): string {
+  if (cause !== 'hand') return '';
+  if (schedule !== undefined) return `Started by the schedule ${schedule}.`;
+  return by === undefined ? 'Started via API.' : `Started by ${by}.`;
+}
+
+/** Follows the state of a run that has started or ended. */
 function describe(run: WholeRun, zone: string): string {
-  const { state, reason, why, cause, schedule } = run;
-  const by = schedule === undefined ? run.by : `the schedule ${schedule}`;
+  const { state, reason, why } = run;
   const last = mainAttemptOf(run);
-  const how = cause === 'hand' ? `Started ${by === undefined ? 'via API' : `by ${by}`}.` : '';
-  if (state === 'pending' || state === 'delayed') return `${waitReasonOf(run, zone)}. ${how}`;
   if (last === undefined)
-    return `${state === 'cancelled' ? 'before it started' : `because ${why ?? describeReason(reason)}`}. ${how}`;
+    return state === 'cancelled' ? 'before it started' : `because ${why ?? describeReason(reason)}`;
   const at =
     run.blocked_by === 'backoff' && run.next_try_at !== null
       ? ` at ${formatTimeWithZone(run.next_try_at, zone, 'second')}`
       : '';
   if (isAwaitingRetry(run))
-    return `to retry${at} (attempt ${last.attempt} on ${last.node_name}: ${describeEnding(last)}). ${how}`;
+    return `to retry${at} (attempt ${last.attempt} on ${last.node_name}: ${describeEnding(last)})`;
   const tries = last.attempt > 1 ? `, attempt ${last.attempt}` : '';
-  return `${state === 'succeeded' || last.outcome === null ? '' : `(${why ?? describeEnding(last)}) `}on ${last.node_name}${tries}. ${how}`;
+  return `${state === 'succeeded' || last.outcome === null ? '' : `(${why ?? describeEnding(last)}) `}on ${last.node_name}${tries}`;
 }
 
 /** Lists who updated or stopped the run, skipped nodes, notes on successes, progress, and processes that keep it open. */

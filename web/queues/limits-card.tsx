@@ -46,7 +46,7 @@ export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
         const limit = all?.find((one) => one.name === name);
         const needed = job.limits?.[name] ?? 1;
         return (
-          <div key={name} className="shared-limit">
+          <div key={name} id={`limit-${name}`} className="shared-limit" tabIndex={-1} ref={focusIfLinked}>
             <div>
               <b>{name}</b>
               <p className="soft">{limit === undefined ? all && 'This limit does not exist.' : usageOf(limit)}</p>
@@ -92,6 +92,11 @@ export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
       {typeof dialog === 'object' && <SharedLimitDialog limit={dialog} onClose={close} />}
     </Card>
   );
+}
+
+/** The browser looks for the anchor before the card exists. */
+function focusIfLinked(anchor: HTMLElement | null): void {
+  if (anchor !== null && location.hash === `#${encodeSegment(anchor.id)}`) anchor.focus();
 }
 
 function textOf(value: unknown): string {

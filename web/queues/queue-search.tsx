@@ -1,8 +1,7 @@
 /** Leads from a queue to the run finder. */
 import { type ReactNode, useState } from 'react';
 import { Link, useLocation } from 'wouter';
-import { finderPath } from '../finder/selector.ts';
-import { SEARCH_HINT } from '../finder/selector-form.tsx';
+import { finderPath, SEARCH_HINT } from '../finder/selector.ts';
 
 export function QueueSearch({ job }: { readonly job: string }): ReactNode {
   const [, navigate] = useLocation();

@@ -4,16 +4,16 @@ import { Link } from 'wouter';
 import type { ListedRun } from '../../src/api/runs/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { StatusLabel } from '../components/status-icon.tsx';
-import { labelOfRun, statusOfRun } from '../format/status.ts';
+import { labelOfRun, type Status, statusOfRun } from '../format/status.ts';
 
 interface RunStatusProps {
-  readonly run: Pick<ListedRun, 'state' | 'blocked_by' | 'repair'>;
+  readonly run: Pick<ListedRun, 'state' | 'phase' | 'blocked_by' | 'repair'>;
   readonly text?: string;
 }
 
 export function RunStatus({ run, text = labelOfRun(run.state) }: RunStatusProps): ReactNode {
   return (
-    <StatusLabel kind={statusOfRun(run.state)}>
+    <StatusLabel kind={phaseStatus(run)}>
       {text}
       {repairText(run.repair)}
       {/* The state of a delayed run already says that it waits for its time. */}
@@ -36,6 +36,16 @@ export function RepairLink({ run }: { readonly run: Pick<ListedRun, 'id' | 'job'
   // The repair of a workflow step may be a run of its root job.
   if (!run?.repair?.run?.startsWith(run.id.replace(/[^-]+$/, ''))) return null;
   return <Link href={`/jobs/${encodeSegment(run.job)}/runs/${encodeSegment(run.repair.run)}`}>View the repair</Link>;
+}
+
+/** Whether the run is active, but no attempt is running. */
+export function isWaiting({ phase, state }: Pick<ListedRun, 'phase' | 'state'>): boolean {
+  return state === 'pending' || state === 'delayed' || phase === 'waiting' || phase === 'retrying';
+}
+
+/** Unlike `statusOfRun`, tells a waiting run from a running one. */
+export function phaseStatus(run: Pick<ListedRun, 'phase' | 'state'>): Status {
+  return isWaiting(run) ? 'next' : statusOfRun(run.state);
 }
 
 /** Uses the names of the selector's phases and of a queue's counts. */

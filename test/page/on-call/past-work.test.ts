@@ -44,13 +44,11 @@ test('the web UI finds a run without a key by the customer ID in its payload', a
 test('the web UI searches the output of many runs for an error text', async () => {
   await tab.goto(`${node.url}/ui/runs`);
 
-  await tab.getByLabel('Text', { exact: true }).fill('connection refused');
+  await tab.getByLabel('Search, or add a filter').fill('connection refused');
+  await tab.getByLabel('Search, or add a filter').press('Enter');
 
   await tab.getByText('3 matches in 103 runs').waitFor();
-  assert.equal(
-    await tab.locator('.search-excerpt').first().textContent(),
-    'output of attempt 1 db-2: Connection refused',
-  );
+  assert.equal(await tab.locator('.search-excerpt').first().textContent(), 'output db-2: Connection refused');
   assert.deepEqual(await accessibilityViolations(tab), []);
 });
 

@@ -35,12 +35,12 @@ test('the web UI shows which customer floods a queue, and cancels only their run
 
   await tab.getByRole('link', { name: 'concurrency key', exact: true }).click();
   await tab.getByRole('row', { name: 'acme 2,500 0' }).getByRole('link').click();
-  await button('All').click();
+  await tab.getByRole('link', { name: 'All 2,500' }).click();
   await tab.reload();
   await tab.getByRole('row', { name: 'acme 2,500 0' }).waitFor();
   assert.deepEqual(await accessibilityViolations(tab), []);
   assert.equal(await tab.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
-  await button('Active').click();
+  await tab.getByRole('link', { name: 'Active 2,500' }).click();
   await button('Cancel runs …').click();
   await tab.getByRole('dialog', { name: 'Cancel 2,500 runs?' }).getByText('export waiting acme').first().waitFor();
   assert.equal(await waitingRuns('export'), 2_503);
@@ -125,12 +125,11 @@ test("the web UI finds a run by its request-ID header, from the first screen of 
   assert.equal(await tab.evaluate('scrollY'), 0);
   await button('Find runs').click();
   await tab.getByRole('link', { name: /header .*req-7f3a/ }).waitFor();
-  await tab.getByLabel('Filter by').selectOption('header');
-  await tab.getByLabel('Filter value').fill('x-request-id=req-7f3a');
-  await button('Add filter').click();
-  await tab.getByLabel('Text', { exact: true }).fill('');
+  await tab.getByLabel('Search, or add a filter').fill('header: x-request-id=req-7f3a');
+  await tab.getByLabel('Search, or add a filter').press('Enter');
+  await button('Remove the filter text: req-7f3a').click();
 
-  await tab.locator('.history tbody tr:only-child').filter({ hasText: 'wanted' }).waitFor();
+  await tab.locator('.run-rows tbody tr:only-child').filter({ hasText: 'wanted' }).waitFor();
 });
 
 test('runs that wait for their key are listed under Waiting, not Delayed', async () => {

@@ -6,6 +6,8 @@ export interface Suggestion {
   readonly value: string;
   readonly label?: string;
   readonly note?: string;
+  /** The user continues to type, so the list stays open. */
+  readonly isPrefix?: boolean;
 }
 
 interface ComboboxProps {
@@ -28,8 +30,8 @@ export function Combobox(props: ComboboxProps): ReactNode {
   /** The highlighted suggestion; undefined while the list is closed. */
   const [active, setActive] = useState<number>();
   const selected = active === undefined ? undefined : suggestions[active];
-  const pick = ({ value }: Suggestion): void => {
-    setActive(undefined);
+  const pick = ({ value, isPrefix }: Suggestion): void => {
+    setActive(isPrefix ? 0 : undefined);
     onPick(value);
   };
   const finish = (): void => {

@@ -1,0 +1,130 @@
+/** The search field, tabs and rows of the Runs page, in a real browser. */
+
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { startDevNode, until } from '../../helpers/dev-node.ts';
+import { accessibilityViolations } from '../accessibility.ts';
+import { startBrowser, type Tab } from '../browser.ts';
+
+const [browser, node] = await Promise.all([startBrowser(), startDevNode()]);
+const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, timezoneId: 'UTC' });
+after(() => browser.close().then(() => node.stop()));
+
+await node.call('PUT', '/v1/limits/crm-api?units=1');
+await node.call('PUT', '/v1/queues/sync', { body: { command: 'sleep 600', limits: { 'crm-api': 1 } } });
+await node.call('POST', '/v1/jobs/sync/runs', { body: { runs: [{ key: 'crm-1' }, { key: 'crm-2' }] } });
+await node.call('PUT', '/v1/queues/bill', { body: { command: 'echo card declined; exit 3', retries: 0 } });
+await node.call('POST', '/v1/jobs/bill/run', { body: { key: 'invoice-7' } });
+const failure = await until('one run has failed, and one is running', async () => {
+  const items = (await node.call('GET', '/v1/runs')).body['items'] as readonly { id: string; state: string }[];
+  return items.some(({ state }) => state === 'running') ? items.find(({ state }) => state === 'failed') : undefined;
+});
+
+const tab = await context.newPage();
+const field = tab.getByLabel('Search, or add a filter');
+
+function textsOf(page: Tab, selector: string): Promise<unknown> {
+  return page.evaluate(`[...document.querySelectorAll('${selector}')].map((one) => one.textContent.trim())`);
+}
+
+test('a row has one line, with the error or the awaited limit, and a waiting run has its own mark', async () => {
+  await tab.goto(`${node.url}/ui/runs`);
+  const waiting = tab.getByRole('row', { name: /^sync crm-2 waiting for the limit crm-api \d/ });
+
+  await waiting.waitFor();
+  await tab.getByRole('row', { name: /^bill invoice-7 failed exit code 3: card declined/ }).waitFor();
+  await tab.locator('tr:has(.mark .run)', { hasText: 'crm-1' }).waitFor();
+  await tab.locator('tr:has(.mark .next)', { hasText: 'crm-2' }).waitFor();
+  await tab.getByRole('link', { name: 'All 3' }).waitFor();
+  assert.deepEqual(await textsOf(tab, '.run-tabs a'), ['All 3', 'Active 2', 'Failed 1', 'Succeeded 0']);
+  assert.ok(await tab.evaluate("[...document.querySelectorAll('tbody tr')].every((row) => row.offsetHeight < 45)"));
+  assert.deepEqual(await accessibilityViolations(tab, true), []);
+
+  await waiting.getByRole('link', { name: 'crm-api' }).click();
+  await tab.locator('#limit-crm-api:focus').waitFor();
+});
+
+test("a search hit says why its run waits, and a failed run's page shows the error", async () => {
+  await tab.goto(`${node.url}/ui/runs?text=crm-2`);
+  await tab.getByRole('row', { name: /waiting for the limit crm-api key crm-2/ }).waitFor();
+  await tab.goto(`${node.url}/ui/runs`);
+
+  await field.fill(failure.id);
+  await tab.getByRole('option', { name: /^Open run/ }).click();
+
+  await tab.locator('.head').getByText('card declined').waitFor();
+});
+
+test('the keyboard adds a suggested filter and removes its chip, and bulk actions follow the runs', async () => {
+  await tab.goto(`${node.url}/ui/runs`);
+
+  await field.press('ArrowDown');
+  await field.press('Enter');
+  await tab.getByRole('option', { name: 'job: bill' }).waitFor();
+  assert.deepEqual(await accessibilityViolations(tab, true), []);
+  await field.press('Enter');
+
+  await tab.getByRole('link', { name: 'All 1' }).waitFor();
+  assert.deepEqual(await textsOf(tab, '.run-tabs button'), ['Retry …', 'Discard …']);
+  await field.press('Backspace');
+  await tab.getByRole('link', { name: 'All 3' }).waitFor();
+  assert.deepEqual(await textsOf(tab, '.run-tabs button'), []);
+});
+
+test("a link's filters are shown as chips, and the period menu replaces its period", async () => {
+  await tab.goto(`${node.url}/ui/runs?state=pending&from=1700000000000&metadata[team]=shop`);
+  await tab.getByRole('button', { name: 'Remove the filter state: waiting' }).waitFor();
+  await tab.getByRole('button', { name: /^Remove the filter from: Tue,? 14 Nov 2023, 22:13:20/ }).waitFor();
+  await tab.getByRole('button', { name: 'Remove the filter label team: shop' }).click();
+
+  await tab.getByRole('button', { name: 'Custom period' }).click();
+  await tab.getByRole('button', { name: 'Last hour' }).click();
+  assert.match(tab.url(), /runs\?phase=waiting&since=1h$/);
+  await tab.getByRole('button', { name: 'Last hour' }).click();
+  await tab.getByRole('button', { name: 'Custom period …' }).click();
+  await tab.getByLabel('To', { exact: true }).fill('2024-01-01T00:00');
+  await tab.getByRole('button', { name: 'Show runs' }).click();
+
+  await tab.getByText('No matching runs').waitFor();
+  assert.match(tab.url(), /runs\?phase=waiting&until=1704067200000$/);
+});
+
+test('a long history is counted only in part until the user asks for all', async () => {
+  const page = await context.newPage();
+  await page.route(/\/v1\/runs\/count\?by=phase(&cursor=\d+)?$/, (route) => {
+    const step = Number(new URL(route.request().url()).searchParams.get('cursor')) + 1;
+    const groups = [{ value: 'succeeded', count: 1_000, failed_attempts: 0 }];
+    return route.fulfill({ json: { count: 1_000, groups, scanned: 1_000, next: step < 9 ? String(step) : null } });
+  });
+  await page.goto(`${node.url}/ui/runs`);
+
+  await page.getByRole('link', { name: 'Failed 1', exact: true }).waitFor();
+  assert.deepEqual(await textsOf(page, '.run-tabs a'), ['All 4,000+', 'Active 2', 'Failed 1', 'Succeeded 4,000+']);
+  await page.getByRole('button', { name: 'Count all' }).click();
+
+  await page.getByRole('link', { name: 'Succeeded 9,000', exact: true }).waitFor();
+});
+
+test("a phone's first screen shows runs", async () => {
+  await tab.setViewportSize({ width: 390, height: 664 });
+
+  await tab.goto(`${node.url}/ui/runs?job=sync`);
+
+  await tab.getByRole('button', { name: 'Cancel runs …' }).waitFor();
+  await tab.getByRole('row', { name: /crm-1/ }).waitFor();
+  assert.ok(await tab.evaluate("document.querySelector('.run-rows').getBoundingClientRect().bottom < innerHeight"));
+  assert.equal(await tab.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
+});
+
+test("a search for a job's name leads to its runs, and a run behind its concurrency key links to that key", async () => {
+  await node.call('PUT', '/v1/queues/ordered', { body: {} });
+  const runs = ['first', 'second'].map((key) => ({ key, concurrency_key: 'acme' }));
+  await node.call('POST', '/v1/jobs/ordered/runs', { body: { runs } });
+  await tab.goto(`${node.url}/ui/runs?text=order`);
+
+  await tab.getByRole('link', { name: 'the runs of ordered' }).click();
+  const row = tab.getByRole('row', { name: /second waiting behind other runs with the concurrency key acme/ });
+  await row.getByRole('link', { name: 'acme' }).click();
+
+  await tab.getByRole('button', { name: 'Remove the filter concurrency key: acme' }).waitFor();
+});
