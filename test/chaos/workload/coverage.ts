@@ -82,7 +82,13 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
 };
 
 /** A release below this feature level lacks the route. */
-const READ_LEVELS: Readonly<Record<string, number>> = { 'job-restores': levelOf('job-restores'), 'deleted-jobs': 16 };
+const READ_LEVELS: Readonly<Record<string, number>> = {
+  'job-restores': levelOf('job-restores'),
+  'deleted-jobs': 16,
+  upcoming: 17,
+  'job-ranking': levelOf('job-statistics'),
+  'job-stats': levelOf('job-statistics'),
+};
 
 export class Coverage {
   /** By group and name. */
