@@ -6,6 +6,7 @@ import type { ExportFormat } from '../../src/jobs/runs/run-export.ts';
 import { ApiError } from '../api/client.ts';
 import { Choice } from '../components/choice.tsx';
 import { Dialog } from '../components/dialog.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { count } from '../format/text.ts';
 import { exportRuns } from './export-runs.ts';
 import type { Selector } from './selector.ts';
@@ -70,7 +71,7 @@ function ExportDialog({ selector, onClose }: Readonly<{ selector: Selector; onCl
       </p>
       {warnings?.map((warning) => (
         <p key={warning} role="alert">
-          Warning: {warning}.
+          Warning: <ServerText>{warning}</ServerText>.
         </p>
       ))}
       {error !== null && (

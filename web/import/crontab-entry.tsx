@@ -2,6 +2,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { encodeSegment } from '../api/client.ts';
+import { ServerText } from '../components/server-text.tsx';
 import { formatTimeWithZone, useZone } from '../format/time.ts';
 import type { ActionResult } from '../jobs/actions.ts';
 import type { PreviewedJob } from './crontab-requests.ts';
@@ -37,7 +38,7 @@ export function Entry({ job, shared, result, onCorrect }: EntryProps): ReactNode
         .filter((text) => !shared.has(text))
         .map((text) => (
           <p key={text} className="warning">
-            {text}
+            <ServerText>{text}</ServerText>
           </p>
         ))}
       {(suggestion !== undefined || isCorrected) && (

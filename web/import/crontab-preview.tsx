@@ -4,6 +4,7 @@ import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { Link } from 'wouter';
 import { usePermissions } from '../api/permissions.ts';
 import { ErrorMessage } from '../components/card.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { count } from '../format/text.ts';
 import { useJobActions } from '../jobs/actions.ts';
 import { Entry } from './crontab-entry.tsx';
@@ -77,7 +78,7 @@ export function PreviewCard({ initial, onCorrected }: PreviewCardProps): ReactNo
       {shared.map(({ subject, text, isLeftOut }) => (
         <p key={text} className={isLeftOut ? 'fault' : 'warning'}>
           {subject !== '' && <b>{subject}: </b>}
-          {text}
+          <ServerText>{text}</ServerText>
         </p>
       ))}
       {mayCorrect && correctable.length > 1 && (

@@ -7,6 +7,7 @@ import type { Cluster } from '../../src/api/cluster/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi, useApiEach } from '../api/queries.ts';
 import { ManualLink } from '../components/manual-link.tsx';
+import { ServerText } from '../components/server-text.tsx';
 import { showToast } from '../components/toast.ts';
 import { count } from '../format/text.ts';
 import { type ActionResult, undoDeletion, useJobActions } from './actions.ts';
@@ -57,7 +58,7 @@ export function UndoDeletion(): ReactNode {
         ?.filter(({ job, hasFailed }) => hasFailed && names.includes(job))
         .map(({ job, text }) => (
           <p key={job} className="fault" role="alert">
-            {job} {text}
+            {job} <ServerText>{text}</ServerText>
           </p>
         ))}
     </section>
@@ -87,7 +88,7 @@ export function RestoreLimits({ action, jobs }: RestoreLimitsProps): ReactNode {
           stream !== undefined && (
             <p key={name} className="fault" role="alert">
               {name} would run the messages in stream {stream} again from the oldest. To skip them, create the job with{' '}
-              <code>starts_at</code> {deletedAt} instead.
+              <code>starts_at</code> <code>{deletedAt}</code> instead.
             </p>
           )
         );

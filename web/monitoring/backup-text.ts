@@ -23,7 +23,8 @@ export function backupVerdict(status: BackupStatus, problems: readonly Problem[]
   const { state, last_backup_at: last, next_backup_at: next } = status;
   // With a subject, these kinds concern old files rather than new backups.
   const isFailing = (wanted: string) => problems?.some(({ kind, subject }) => kind === wanted && subject === '');
-  if (isFailing('failed-backup')) return { kind: 'bad', title: 'Backups are failing.' };
+  if (isFailing('failed-backup'))
+    return { kind: 'bad', title: 'Backups are failing.', detail: 'The leader tries again every 5 minutes.' };
   if (isFailing('archive-lag')) return { kind: 'bad', title: 'Continuous backup is behind.' };
   if (state === 'off') return { kind: 'late', title: 'No backups are configured on this server.' };
   if (state !== 'ok' && state !== 'pending')
