@@ -1,6 +1,7 @@
 /** A message is written from the state at the time at which it is sent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ServerBackend } from '../../src/api/server-backend.ts';
 import { MINUTE_MS, Scene, TEAM_AND_PAGER } from './scene.ts';
 
 const ERROR = 'db1: connection refused';
@@ -86,7 +87,7 @@ test('an update does not ask for an agent to be started that is back', async () 
   const earlier = scene.texts().length;
 
   await scene.cluster.start();
-  scene.cluster.context.backend.clusterProblems.setEnding([problem]);
+  (scene.cluster.context.backend as ServerBackend).clusterProblems.setEnding([problem]);
   await scene.pass(2);
 
   const later = scene.texts().slice(earlier).join();

@@ -7,6 +7,7 @@ import { createRequire } from 'node:module';
 
 export interface Locator {
   first(): Locator;
+  count(): Promise<number>;
   getByText(text: string | RegExp): Locator;
   filter(options: { readonly hasText: string | RegExp }): Locator;
   getByRole(role: string, options?: { readonly name?: string | RegExp; readonly exact?: boolean }): Locator;
@@ -38,7 +39,7 @@ type Action =
   | 'isChecked'
   | 'isVisible';
 
-export interface Tab extends Omit<Locator, 'first' | 'filter' | 'waitFor' | 'textContent' | Action> {
+export interface Tab extends Omit<Locator, 'first' | 'count' | 'filter' | 'waitFor' | 'textContent' | Action> {
   readonly keyboard: {
     press(key: string): Promise<void>;
     type(text: string): Promise<void>;
@@ -74,6 +75,7 @@ interface FailedRequest {
 
 interface Route {
   request(): { url(): string };
+  continue(): Promise<void>;
   /** Fetches the real response. */
   fetch(options?: { readonly timeout: number }): Promise<{ json(): Promise<object> }>;
   fulfill(response: { readonly status?: number; readonly headers?: object; readonly json: object }): Promise<void>;

@@ -131,6 +131,7 @@ async function startQueue(fields: object = {}) {
   const runs: string[] = [];
   const describe = (outcome: EventOutcome): string => {
     if (outcome.type === 'failed') return (outcome.error as CodedError).code;
+    assert.ok(outcome.type === 'run');
     if (outcome.isRepeated !== true) runs.push(outcome.run.id);
     return `${outcome.isRepeated ? 'repeats' : 'run'} ${runs.indexOf(outcome.run.id)}`;
   };

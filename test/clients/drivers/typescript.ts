@@ -7,6 +7,7 @@ import {
   type KeyedSchedule,
   type Middleware,
   type RunSelector,
+  type RunTypes,
   type WorkContext,
   type Worker,
 } from '../../../src/client/connect.ts';
@@ -137,7 +138,7 @@ async function execute(command: Command): Promise<unknown> {
   const queue = carillon.getQueue(command.queue);
   const deadline = command.deadline_ms === undefined ? {} : { signal: AbortSignal.timeout(command.deadline_ms) };
   const { type, defaults = {} } = command;
-  const target = type === undefined ? queue : queue.types({ [type]: optionsOf(defaults) }).type(type);
+  const target = type === undefined ? queue : queue.types<RunTypes>({ [type]: optionsOf(defaults) }).type(type);
   const enqueue = (run: Run) =>
     target.enqueue(run.payload, { ...optionsOf(run), ...deadline, requestId: run.request_id });
   switch (command.op) {

@@ -134,7 +134,15 @@ test('eviction spares a payload that a retry in the same log entry is about to s
   end([oldest, second, ...others.slice(0, -1)], 'succeeded');
   const { state, nowMs: loggedMs } = machine;
   const work = { children: 0, steps: 0, dropped: 0, linedUp: 0 };
-  const applying = { state, events: [], index: state.meta.appliedIndex, loggedMs, signature: {}, work };
+  const applying = {
+    state,
+    command: 'stop-run' as const,
+    events: [],
+    index: state.meta.appliedIndex,
+    loggedMs,
+    signature: {},
+    work,
+  };
 
   admitPayload(applying, machine.job(uid), machine.run(oldest)?.change);
   cancelActiveRun(applying, machine.storedRun(others.at(-1) ?? ''));

@@ -1,6 +1,7 @@
 /** In the fixtures, `isLasting` means that the job is still failing, and `isCut` that the list is truncated. */
 import assert from 'node:assert/strict';
-import { executionView, jobView, NOW_MS, runView } from '../../../api/fake-backend.ts';
+import { CAUSE } from '../../../../src/jobs/run.ts';
+import { executionView, jobView, NOW_MS } from '../../../api/fake-backend.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 
@@ -32,7 +33,16 @@ test('`run failures` shows the line that explains a failure, not the summary aft
   const outputTail = 'tar: a.tar: Cannot write: No space left on device\ntar: Error is not recoverable: exiting now\n';
   const counts = { failed: 1, missed: 0, isLasting: true, lastMs: NOW_MS, countedFromMs: null, intervalMs: 1 };
   const execution = executionView('r1-0-1', { state: 'failed', exitCode: 2, outputTail });
-  const item = { ...counts, run: runView('r1', { state: 'failed' }), execution, missReason: '' };
+  const request = {
+    job: 'backup',
+    cause: CAUSE.hand,
+    createdMs: NOW_MS,
+    scheduledAtMs: null,
+    targets: 1,
+  } as const;
+  const ending = { phase: 'failed', reason: '', finishedMs: NOW_MS, attempts: 1 } as const;
+  const run = { type: 'run', id: 'r1', group: '1', ...request, ...ending } as const;
+  const item = { ...counts, run, execution, missReason: '' };
   backend.failuresPage = { items: [{ ...item, job: 'backup', view: jobView('backup') }], isCut: false };
 
   const { out } = await cli(['run', 'failures']);

@@ -99,7 +99,7 @@ test('a successful retry does not start a follow-up that only_if has skipped', (
   advance();
 
   const retried = machine.submit({ type: 'settle-failures', name: 'job', action: 'retry', runs: ids });
-  assert.ok('outcomes' in retried && retried.outcomes[0]?.type === 'retried');
+  assert.ok(retried.type === 'settled' && retried.outcomes[0]?.type === 'retried');
   end(retried.outcomes[0].run);
   advance();
 
