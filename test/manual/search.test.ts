@@ -1,25 +1,26 @@
 import assert from 'node:assert/strict';
 import { createIndex, loadIndex } from '../../web/manual/search.ts';
 import { test } from '../helpers/slow.ts';
-import { QUESTIONS } from './questions.ts';
+import { MORE_QUESTIONS, QUESTIONS } from './questions.ts';
 import { FILES, isDead, read } from './site.ts';
 
-test('for 18 of 20 questions, an answer is among the first three results', { slow: true }, () => {
-  const search = loadIndex(read(FILES.find((file) => file.endsWith('search.json')) ?? ''));
+for (const [set, questions] of Object.entries({ first: QUESTIONS, second: MORE_QUESTIONS }))
+  test(`for 18 of the ${set} 20 questions, an answer is among the first three results`, { slow: true }, () => {
+    const search = loadIndex(read(FILES.find((file) => file.endsWith('search.json')) ?? ''));
 
-  const results = Object.entries(QUESTIONS).map(([question, sections]) => ({
-    question,
-    answers: sections.map((section) => section.replace(/(?=#)|$/, '.html')),
-    found: search(question)
-      .slice(0, 3)
-      .map(({ id }) => id),
-  }));
+    const results = Object.entries(questions).map(([question, sections]) => ({
+      question,
+      answers: sections.map((section) => section.replace(/(?=#)|$/, '.html')),
+      found: search(question)
+        .slice(0, 3)
+        .map(({ id }) => id),
+    }));
 
-  const missed = results.filter(({ answers, found }) => !found.some((id) => answers.includes(id)));
-  assert.equal(results.length, 20);
-  assert.deepEqual(results.flatMap(({ answers, found }) => [...answers, ...found]).filter(isDead), []);
-  assert.ok(missed.length <= 2, JSON.stringify(missed, null, 2));
-});
+    const missed = results.filter(({ answers, found }) => !found.some((id) => answers.includes(id)));
+    assert.equal(results.length, 20);
+    assert.deepEqual(results.flatMap(({ answers, found }) => [...answers, ...found]).filter(isDead), []);
+    assert.ok(missed.length <= 2, JSON.stringify(missed, null, 2));
+  });
 
 test('the search finds inflected, unfinished and misspelt words, and marks them in an excerpt', () => {
   const search = loadIndex(

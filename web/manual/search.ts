@@ -29,6 +29,8 @@ const STOP_WORDS: ReadonlySet<string> = new Set(
     ' ',
   ),
 );
+/** An amount in a question, as in "delay a run by ten minutes", is only an example. A schedule is not. */
+const AMOUNT = /\b(?<!every )(?:\d+|two|three|four|five|six|ten|twenty|thirty) (?:second|minute|hour|day|week)s\b/gi;
 
 /** Guides rank above the reference, and that above pages for contributors and about earlier versions. */
 const WEIGHTS: readonly (readonly [RegExp, number])[] = [
@@ -55,7 +57,7 @@ export function loadIndex(json: string): Search {
   const index = MiniSearch.loadJSON(json, OPTIONS);
   const processTerm = (term: string): string => term;
   return (query) => {
-    const typed = wordsOf(query).flatMap(termsOf);
+    const typed = wordsOf(query.replace(AMOUNT, '').trim() || query).flatMap(termsOf);
     const phrase = typed.length > 1 ? new RegExp(`\\b${wordsOf(query).join('[ -]')}`, 'i') : undefined;
     const synonyms = Object.entries(SYNONYMS).flatMap(([ours, theirs]) =>
       wordsOf(theirs).some((word) => typed.includes(stemmer(word))) ? termsOf(ours) : [],
