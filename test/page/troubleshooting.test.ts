@@ -66,6 +66,11 @@ test('a run blocked by a concurrency limit shows the limit and the run that hold
   const tab = await openTab(`jobs/short/runs/${await waitForPendingRun('short')}`);
 
   await tab.getByText(/^Waiting for the limit db\. /).waitFor();
+  await tab
+    .locator('.steps')
+    .getByText(/s so far$/)
+    .waitFor();
+  assert.equal(await tab.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
   await tab.getByText('The limit db is held by 1 run of long.').getByRole('link').click();
   await tab.getByRole('heading', { name: /^long, / }).waitFor();
 });

@@ -16,9 +16,12 @@ export interface Step {
   readonly before?: string;
 }
 
-/** The current wait of an active run that has no running attempt. */
-function lastStepOf(run: WholeRun, executions: readonly Execution[], zone: string) {
-  if (executions.length === 0) return { name: 'waiting', took: waitReasonOf(run, zone) };
+/** The current wait of an active run that has no running attempt. The page's header gives the reason. */
+function lastStepOf(run: WholeRun, executions: readonly Execution[], waitedMs: number, zone: string) {
+  if (executions.length === 0) {
+    const reason = waitReasonOf(run, zone);
+    return { name: 'waiting', took: reason.startsWith('until ') ? reason : `${duration(waitedMs)} so far` };
+  }
   const { next_try_at: next } = run;
   return { name: 'waiting to retry', took: next ? `until ${formatTime(next, zone, 'second')}` : '' };
 }
@@ -81,7 +84,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
   if (isWaiting) {
     const sinceMs = Math.max(createdMs, ...executions.map(({ finished_at: endedAt }) => Date.parse(endedAt)));
     const toMs = Math.max(sinceMs, nowMs);
-    steps.push({ ...lastStepOf(run, executions, zone), fromMs: sinceMs, toMs, kind: 'wait' });
+    steps.push({ ...lastStepOf(run, executions, toMs - sinceMs, zone), fromMs: sinceMs, toMs, kind: 'wait' });
   }
   return steps;
 }
