@@ -35,6 +35,17 @@ export const PROBLEM_EVENTS: readonly Happening[] = [
   'not-succeeded',
 ];
 
+/**
+ * `problem` and `resolved` omit what other events have reported, so a subscription to them includes those events.
+ * The replicated state machine calls this, so any change needs a new feature level.
+ */
+export function withIncludedEvents<Event extends string>(
+  events: readonly (Event | Happening)[],
+): readonly (Event | Happening)[] {
+  const included = PROBLEM_EVENTS.filter((one) => events.includes(one === 'recovered' ? 'resolved' : 'problem'));
+  return included.length === 0 ? events : [...new Set([...included, ...events])];
+}
+
 /** Every problem that the overview shows, and its end. */
 export const INCIDENT_EVENTS: readonly Happening[] = [...PROBLEM_EVENTS, 'problem', 'resolved'];
 

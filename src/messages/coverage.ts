@@ -3,7 +3,7 @@
 import { ATTENTION_KINDS, ATTENTION_TITLES, type AttentionKind } from '../jobs/attention.ts';
 import type { Happening } from '../jobs/happening.ts';
 import { ALL_PROBLEMS, INCIDENT_EVENTS } from '../jobs/happening.ts';
-import { CLUSTER_EVENT_NAMES } from './cluster-events.ts';
+import { CLUSTER_EVENT_NAMES } from '../jobs/problems/cluster-events.ts';
 import { clusterRecipients, type Rule, type RuleEvent, type Rules, storedSubscriptions } from './routing.ts';
 import { wants } from './subscriptions.ts';
 

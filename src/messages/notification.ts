@@ -9,7 +9,7 @@ import type { AttentionKind } from '../jobs/attention.ts';
 import type { ExecutionOutcome } from '../jobs/execution.ts';
 import type { Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
-import type { ClusterNews } from './cluster-events.ts';
+import type { ClusterNews } from '../jobs/problems/cluster-events.ts';
 import type { IncidentReport } from './incidents/report.ts';
 import type { NotificationSubscription } from './subscriptions.ts';
 

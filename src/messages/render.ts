@@ -3,10 +3,10 @@
 import { splitLinks } from '../base/text/split-links.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Variables } from '../jobs/options/templates.ts';
+import { type ClusterNews, problemKey } from '../jobs/problems/cluster-events.ts';
 import { writeInstant, writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../jobs/values/field-types.ts';
-import { type ClusterNews, problemKey } from './cluster-events.ts';
 import { incidentFields, publicKey, renderReport } from './incidents/render-report.ts';
 import type { IncidentReport } from './incidents/report.ts';
 import { footerOf, namesLine, plainReport, type ReportText } from './incidents/report-text.ts';

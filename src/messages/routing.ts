@@ -2,7 +2,7 @@
 import { sha256Hex } from '../base/hash.ts';
 import { findEmailAddresses } from '../jobs/fields/notify.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
-import { CLUSTER_EVENT_NAMES, type ClusterEvent, isClusterEvent } from './cluster-events.ts';
+import { CLUSTER_EVENT_NAMES, type ClusterEvent, isClusterEvent } from '../jobs/problems/cluster-events.ts';
 import type { JobNotification } from './notification.ts';
 import {
   type Audience,

@@ -10,14 +10,14 @@
 import type { ValidationError } from '../base/errors.ts';
 import { nearestName } from '../base/text/nearest-name.ts';
 import { parseRecipients } from '../jobs/fields/notify.ts';
-import { ALL_PROBLEMS, INCIDENT_EVENTS, INCIDENTS } from '../jobs/happening.ts';
+import { ALL_PROBLEMS, INCIDENT_EVENTS, INCIDENTS, withIncludedEvents } from '../jobs/happening.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
+import { CLUSTER_EVENT_NAMES, isClusterEvent } from '../jobs/problems/cluster-events.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
-import { CLUSTER_EVENT_NAMES, isClusterEvent } from './cluster-events.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
 import { destinationOf, RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
 import type { Receiver } from './sender.ts';
-import { OWNER, withIncludedEvents } from './subscriptions.ts';
+import { OWNER } from './subscriptions.ts';
 
 export interface RulesDocument {
   readonly receivers: ReadonlyMap<string, Receiver>;

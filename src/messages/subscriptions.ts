@@ -5,7 +5,7 @@
 
 import { LATEST_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
-import { type Happening, PROBLEM_EVENTS } from '../jobs/happening.ts';
+import { type Happening, PROBLEM_EVENTS, withIncludedEvents } from '../jobs/happening.ts';
 import { matchesSelector } from '../jobs/placement/placement.ts';
 
 /** One subscription from the servers' rules. The leader stores it in the state. */
@@ -27,14 +27,6 @@ export interface NotificationSubscription {
 export const OWNER = 'owner';
 
 export type Audience = 'people' | 'programs';
-
-/** `problem` and `resolved` omit what other events have reported, so a subscription to them includes those events. */
-export function withIncludedEvents<Event extends string>(
-  events: readonly (Event | Happening)[],
-): readonly (Event | Happening)[] {
-  const included = PROBLEM_EVENTS.filter((one) => events.includes(one === 'recovered' ? 'resolved' : 'problem'));
-  return included.length === 0 ? events : [...new Set([...included, ...events])];
-}
 
 /** The defaults for email addresses. */
 export const EMAIL_DEFAULTS = { readers: 'people', happenings: PROBLEM_EVENTS } as const;

@@ -6,7 +6,7 @@ import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { machine } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { CLUSTER_EVENT_NAMES } from '../../src/messages/cluster-events.ts';
+import { CLUSTER_EVENT_NAMES } from '../../src/jobs/problems/cluster-events.ts';
 import { detectMachine } from '../chaos/cluster/machine.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';

@@ -1,8 +1,7 @@
 /** Chooses the events that a receiver gets: a usual selection, or single event types. */
 import { type ReactNode, useId } from 'react';
-import { ALL_PROBLEMS, HAPPENINGS, type Happening } from '../../src/jobs/happening.ts';
-import { CLUSTER_EVENT_NAMES, type ClusterEvent } from '../../src/messages/cluster-events.ts';
-import { withIncludedEvents } from '../../src/messages/subscriptions.ts';
+import { ALL_PROBLEMS, HAPPENINGS, type Happening, withIncludedEvents } from '../../src/jobs/happening.ts';
+import { CLUSTER_EVENT_NAMES, type ClusterEvent } from '../../src/jobs/problems/cluster-events.ts';
 import { type EventChoice, eventListOf, type ReceiverForm } from './receiver-form.ts';
 
 const CHOICES: Readonly<Record<EventChoice, readonly [label: string, hint: string]>> = {

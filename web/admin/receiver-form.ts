@@ -1,7 +1,7 @@
 /** The values of the receiver form, and the request that saves them. */
 import type { ListedReceiver } from '../../src/api/notifications/schemas.ts';
 import { ALL_PROBLEMS, INCIDENT_EVENTS, PROBLEM_EVENTS } from '../../src/jobs/happening.ts';
-import { CLUSTER_EVENT_NAMES } from '../../src/messages/cluster-events.ts';
+import { CLUSTER_EVENT_NAMES } from '../../src/jobs/problems/cluster-events.ts';
 import { encodeSegment } from '../api/client.ts';
 import type { WriteRequest } from '../api/queries.ts';
 import { pairsOf } from '../format/text.ts';

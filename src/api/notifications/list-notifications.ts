@@ -1,7 +1,7 @@
 /** Lists undelivered notifications (stored as "messages"): those still being retried, or those given up on. */
 
 import type { Happening } from '../../jobs/happening.ts';
-import type { ProblemKind } from '../../messages/cluster-events.ts';
+import type { ProblemKind } from '../../jobs/problems/cluster-events.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';

@@ -2,9 +2,9 @@
 
 import type { ValidationError } from '../../base/errors.ts';
 import { ALL_PROBLEMS, PROBLEM_EVENTS } from '../../jobs/happening.ts';
+import { CLUSTER_EVENT_NAMES } from '../../jobs/problems/cluster-events.ts';
 import { secretNamesIn } from '../../jobs/secrets/references.ts';
 import { isJsonMap, type Json, splitKeywords } from '../../jobs/values/field-types.ts';
-import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
 import { readRule, textOf } from '../../messages/rules-file.ts';
 import { openStored, type ReceiverOptions, type ReceiverRoute } from '../../messages/stored-receivers.ts';
 import { parseJson, shorten } from '../json.ts';

@@ -3,7 +3,7 @@
  * in memory and attaches it to each survey, from which the other servers copy it.
  */
 import type { Clock } from '../../base/clock.ts';
-import { PROBLEM_KINDS, type ProblemName, problemKey } from '../../messages/cluster-events.ts';
+import { PROBLEM_KINDS, type ProblemName, problemKey } from '../../jobs/problems/cluster-events.ts';
 
 export interface CurrentProblem extends ProblemName {
   readonly text: string;

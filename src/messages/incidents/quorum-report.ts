@@ -1,5 +1,5 @@
 /** Without a quorum there is no leader to report incidents, so this one is converted from its cluster problem. */
-import { type ClusterNews, problemKey } from '../cluster-events.ts';
+import { type ClusterNews, problemKey } from '../../jobs/problems/cluster-events.ts';
 import type { IncidentChange, IncidentReport } from './report.ts';
 
 /** `others` is the number of the recipient's other open incidents. */

@@ -1,6 +1,6 @@
 /** What a subscriber of `incident` is sent. `docs/reference/incidents.md` has the rule that decides when. */
 import type { AttentionKind } from '../../jobs/attention.ts';
-import type { ProblemKind } from '../cluster-events.ts';
+import type { ProblemKind } from '../../jobs/problems/cluster-events.ts';
 
 export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures' | typeof DROPPED_FAILURES | typeof RESTORE;
 

@@ -1,18 +1,19 @@
 /** Finds all current alerts, and gives each recipient those of the jobs that it subscribes to. */
+
+import type { Survey } from '../../api/problems/attention-reader.ts';
+import type { JobProblem } from '../../api/problems/select.ts';
+import type { DiskReader } from '../../api/state/disk-reader.ts';
+import type { JobEntry } from '../../api/state/job-entry.ts';
 import { pause } from '../../base/system-clock.ts';
 import { DAY_MS } from '../../base/time-units.ts';
+import { problemKey } from '../../jobs/problems/cluster-events.ts';
 import { definitionOf } from '../../jobs/problems/problems.ts';
-import { problemKey } from '../../messages/cluster-events.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
 import { clusterRecipients, type Rules, recipientsOf } from '../../messages/routing.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { episodesOf } from '../../scheduler/state/notifications/cluster-problems.ts';
 import { summarizeJob } from '../../scheduler/state/notifications/subscribers.ts';
-import type { Survey } from '../../api/problems/attention-reader.ts';
-import type { JobProblem } from '../../api/problems/select.ts';
-import type { DiskReader } from '../../api/state/disk-reader.ts';
-import type { JobEntry } from '../../api/state/job-entry.ts';
 import { JobAlerts, type Round } from './job-alerts.ts';
 
 export interface RoutedJob {

@@ -1,13 +1,19 @@
 /** Turns one job's problems and recorded failures into alerts, and remembers between rounds what that needs. */
+
+import type { DescribedProblem } from '../../api/problems/reads.ts';
+import { withRedirect } from '../../api/problems/redirected-cause.ts';
+import type { JobProblem } from '../../api/problems/select.ts';
+import type { DiskReader } from '../../api/state/disk-reader.ts';
+import type { JobEntry } from '../../api/state/job-entry.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
+import type { ProblemName } from '../../jobs/problems/cluster-events.ts';
 import { placementCauseOf } from '../../jobs/problems/placement-cause.ts';
 import { remedyOfCause } from '../../jobs/problems/problems.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
-import type { ProblemName } from '../../messages/cluster-events.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
 import { isInMaintenance } from '../../scheduler/state/core/acknowledgements.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
@@ -16,11 +22,6 @@ import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/mode
 import { SELDOM_MS } from '../../scheduler/state/notifications/failure-streak.ts';
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import { holdKeyOf, holdMsOf, isEarly } from '../problems/incident-notes.ts';
-import type { DescribedProblem } from '../../api/problems/reads.ts';
-import { withRedirect } from '../../api/problems/redirected-cause.ts';
-import type { JobProblem } from '../../api/problems/select.ts';
-import type { DiskReader } from '../../api/state/disk-reader.ts';
-import type { JobEntry } from '../../api/state/job-entry.ts';
 import { DropWatch } from './dropped-failures.ts';
 import { earlierKeyOf } from './earlier-keys.ts';
 import { failureAlerts, type JobAlert } from './failure-alerts.ts';

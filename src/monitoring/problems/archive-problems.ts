@@ -1,8 +1,9 @@
 /** The problems of continuous backup, from the leader's own checks and from what each follower finds in its store. */
+
+import type { CurrentProblem } from '../../api/problems/current-problems.ts';
 import type { ArchiveStatus } from '../../backup/archive/archiver.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
-import { PROBLEM_KINDS, type ProblemKind, type ProblemName } from '../../messages/cluster-events.ts';
-import type { CurrentProblem } from '../../api/problems/current-problems.ts';
+import { PROBLEM_KINDS, type ProblemKind, type ProblemName } from '../../jobs/problems/cluster-events.ts';
 
 /** Only a server with `backup-continuous` sends one. `end` is as in `ArchiveStatus`. */
 export type ArchiveReport = Pick<ArchiveStatus, 'end'>;

@@ -1,18 +1,19 @@
 /** Splits the findings of `carillon doctor` and the health checks into single problems. It has no thresholds of its own. */
-import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
-import type { ArchiveStatus } from '../../backup/archive/archiver.ts';
-import type { ForeignBackups } from '../../backup/foreign-backups.ts';
-import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
-import { MAIL_SERVER, type ReceiverOutcome } from '../../messages/receiver-outcomes.ts';
-import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
-import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
-import { type DamageReport, isDamageReport } from '../../store/damage.ts';
+
 import { damageFinding } from '../../api/doctor/damage-rule.ts';
 import { checkTimeAhead } from '../../api/doctor/go-live-rules.ts';
 import type { Outlook } from '../../api/doctor/node-report.ts';
 import { SPACE_ADVICE } from '../../api/doctor/outlook-rules.ts';
 import { LINK_ADVICE } from '../../api/doctor/survival-rules.ts';
 import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../../api/expiry/expiry.ts';
+import type { ArchiveStatus } from '../../backup/archive/archiver.ts';
+import type { ForeignBackups } from '../../backup/foreign-backups.ts';
+import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
+import type { ProblemKind, ProblemName } from '../../jobs/problems/cluster-events.ts';
+import { MAIL_SERVER, type ReceiverOutcome } from '../../messages/receiver-outcomes.ts';
+import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
+import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
+import { type DamageReport, isDamageReport } from '../../store/damage.ts';
 import { type ArchiveReport, archiveFindings, isArchiveProblemGone } from './archive-problems.ts';
 import type { ReceiverFacts } from './refusing-receivers.ts';
 

@@ -3,19 +3,20 @@
  *
  *   Raft status, reports ─► findings ─► lasted, or gone for long enough ─► note-problem ─► notification queue
  */
+
+import type { Backend } from '../../api/backend.ts';
+import type { Cluster } from '../../api/cluster/schemas.ts';
+import type { CurrentProblems } from '../../api/problems/current-problems.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Survey } from '../../cluster/nats/nats-survey.ts';
-import { PROBLEM_KINDS, type ProblemName, problemKey, quietMs } from '../../messages/cluster-events.ts';
+import { PROBLEM_KINDS, type ProblemName, problemKey, quietMs } from '../../jobs/problems/cluster-events.ts';
 import { isRestoring } from '../../scheduler/state/cluster/restore.ts';
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { Episode, ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
 import { episodesOf, findEpisode, isNews } from '../../scheduler/state/notifications/cluster-problems.ts';
-import type { Backend } from '../../api/backend.ts';
-import type { Cluster } from '../../api/cluster/schemas.ts';
 import { mayBeInUse } from '../outlook/stored-expiries.ts';
-import type { CurrentProblems } from '../../api/problems/current-problems.ts';
 import { type Finding, findProblems, isGone, type WatchedFacts } from './find-problems.ts';
 import { judgeReceivers } from './refusing-receivers.ts';
 

@@ -2,17 +2,18 @@
  * Reports a lost quorum and its return without the log. Of the servers that reach each other, the one with the lowest ID
  * sends both notifications, and keeps the episode in a file across its restarts.
  */
+
+import { whyNoLeader } from '../../api/cluster/state-checks.ts';
+import { NO_LEADER_ADVICE } from '../../api/doctor/survival-rules.ts';
+import type { Check } from '../../api/health-checks.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
 import type { Survey } from '../../cluster/nats/nats-survey.ts';
-import { type ClusterNews, PROBLEM_KINDS, quietMs, REPEAT_MS } from '../../messages/cluster-events.ts';
+import { type ClusterNews, PROBLEM_KINDS, quietMs, REPEAT_MS } from '../../jobs/problems/cluster-events.ts';
 import { clusterNotification } from '../../messages/render.ts';
 import type { NotificationSender } from '../../messages/sender.ts';
 import type { Disk } from '../../store/disk.ts';
-import { whyNoLeader } from '../../api/cluster/state-checks.ts';
-import { NO_LEADER_ADVICE } from '../../api/doctor/survival-rules.ts';
-import type { Check } from '../../api/health-checks.ts';
 import type { BriefReport, QuorumStanding } from './find-problems.ts';
 
 export interface QuorumWatchOptions {

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
-import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
+import { CLUSTER_EVENT_NAMES } from '../../jobs/problems/cluster-events.ts';
 import { clusterRecipients, type Rules } from '../../messages/routing.ts';
 import { startRounds } from '../rounds.ts';
 

@@ -1,10 +1,11 @@
 /** Metrics of job and cluster problems, and of workflows. Like those of queues, only the leader exports them. */
-import type { SeriesSets } from '../../base/telemetry.ts';
-import { isWorkflowFinished, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
-import type { ProblemName } from '../../messages/cluster-events.ts';
+
 import type { AttentionReader } from '../../api/problems/attention-reader.ts';
 import { byUrgency, countJobs, foldSteps } from '../../api/problems/select.ts';
 import { selectPage } from '../../api/state/page.ts';
+import type { SeriesSets } from '../../base/telemetry.ts';
+import type { ProblemName } from '../../jobs/problems/cluster-events.ts';
+import { isWorkflowFinished, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
 
 interface AttentionMetricsOptions {
   readonly attention: Pick<AttentionReader, 'survey'>;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { scopedBackend } from '../../../src/api/access/scoped-backend.ts';
 import { CodedError, type ValidationError } from '../../../src/base/errors.ts';
-import { CLUSTER_EVENT_NAMES } from '../../../src/messages/cluster-events.ts';
+import { CLUSTER_EVENT_NAMES } from '../../../src/jobs/problems/cluster-events.ts';
 import type { Notifier } from '../../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../../src/messages/notifier-actor.ts';
 import { clusterNotification } from '../../../src/messages/render.ts';

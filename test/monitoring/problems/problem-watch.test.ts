@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CurrentProblems } from '../../../src/api/problems/current-problems.ts';
-import { problemKey } from '../../../src/messages/cluster-events.ts';
+import { problemKey } from '../../../src/jobs/problems/cluster-events.ts';
 import { ReceiverOutcomes } from '../../../src/messages/receiver-outcomes.ts';
 import type { BriefReport, WatchedFacts } from '../../../src/monitoring/problems/find-problems.ts';
 import { ProblemWatch } from '../../../src/monitoring/problems/problem-watch.ts';

@@ -1,7 +1,7 @@
 /** Records the cluster's own problems, so that each start and each recovery is notified once, whichever leader reports it. */
 
 import { HOUR_MS } from '../../../base/time-units.ts';
-import { type ProblemName, REPEAT_MS } from '../../../messages/cluster-events.ts';
+import { type ProblemName, REPEAT_MS } from '../../../jobs/problems/cluster-events.ts';
 import type { Applied, ApplyContext } from '../core/apply-context.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Episode, ProblemNote } from '../model/notification-rows.ts';

@@ -1,5 +1,5 @@
 /** The event types about the cluster itself. Only a rule whose `on` lists them gets them; a job's `notify` cannot. */
-import { PROBLEM_KINDS, type ProblemKind } from '../jobs/problems/cluster-kinds.ts';
+import { PROBLEM_KINDS, type ProblemKind } from './cluster-kinds.ts';
 
 export const CLUSTER_EVENTS = {
   'cluster-problem': 'the cluster itself has a problem, of the type in `kind`',
