@@ -8,7 +8,7 @@ import { causeOf, timeOfRun, waitReasonOf } from '../format/status.ts';
 import { duration, formatTime, type Precision, precisionOf, timeColumnLabel, useNow, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { runPath } from '../runs/run-again.ts';
-import { errorParts } from '../runs/run-data.tsx';
+import { errorParts } from '../runs/run-error.ts';
 import { isWaiting, phaseStatus, phaseText, RepairLink, repairText } from '../runs/run-status.tsx';
 import { RunType } from '../runs/run-type.tsx';
 import { WaitText } from '../runs/wait-text.tsx';
@@ -93,7 +93,7 @@ function Details({ run, zone }: Readonly<{ run: ListedRun; zone: string }>): Rea
   const { why = '', next_try_at: nextAt, blocked_by: blocker } = run;
   if (blocker === 'backoff' && nextAt !== undefined) return `next attempt at ${formatTime(nextAt, zone, 'second')}`;
   if (isWaiting(run)) return <WaitText run={run} zone={zone} />;
-  const line = run.exception ?? run.last_line;
+  const line = run.error_line ?? run.last_line;
   if (why !== '') return line === undefined ? waitReasonOf(run, zone) : errorParts(why, line).join(': ');
   const [node, ...others] = run.nodes;
   const place = node && `on ${node}${others.length > 0 ? ` and ${others.length} more` : ''}`;

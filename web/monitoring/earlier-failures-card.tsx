@@ -51,7 +51,7 @@ export function EarlierFailuresCard({ problems }: { readonly problems: readonly 
 
 function Row({ failure }: { readonly failure: Failure }): ReactNode {
   const { job, run, reason, last_at: at, disabled } = failure;
-  const line = failure.exception ?? failure.last_line;
+  const line = failure.error_line ?? failure.last_line;
   const zone = useZone(failure.zone);
   const cause = line === '' || reason.includes(line) ? reason : `${reason}: ${line}`;
   return (

@@ -15,7 +15,7 @@ import { SearchResults } from '../finder/search-results.tsx';
 import { count } from '../format/text.ts';
 import { formatTime, useDebounced, useZone } from '../format/time.ts';
 import { isFailure } from '../runs/run-again.ts';
-import { errorParts } from '../runs/run-data.tsx';
+import { errorParts } from '../runs/run-error.ts';
 import { phaseText, RunStatus } from '../runs/run-status.tsx';
 import { RunType } from '../runs/run-type.tsx';
 import { RunDetails } from './run-details.tsx';
@@ -218,7 +218,7 @@ function rowOf(item: Item): Row {
   if ('failed_at' in item)
     return { id: item.run, type: item.type, state: 'failed', key, preview: '', error: item.error, at: item.failed_at };
   const at = item.finished_at ?? item.started_at ?? item.begins_at ?? item.created_at;
-  const error = isFailure(item) ? errorParts(item.why, item.exception ?? item.last_line).join(': ') : undefined;
+  const error = isFailure(item) ? errorParts(item.why, item.error_line ?? item.last_line).join(': ') : undefined;
   const where = item.phase === 'running' ? item.nodes.join(', ') : undefined;
   return { ...item, key, where, preview: item.payload_preview ?? item.id, error, at };
 }

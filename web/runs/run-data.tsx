@@ -2,11 +2,11 @@
 import type { ReactNode } from 'react';
 import type { WholeRun } from '../../src/api/runs/schemas.ts';
 import { describeEnding } from '../../src/jobs/runs/describe-outcome.ts';
-import { exceptionMessage } from '../../src/jobs/runs/exception-message.ts';
 import { fetchJson, type Reply, type Request } from '../api/client.ts';
 import { parseExactly } from '../format/exact-json.ts';
 import { count } from '../format/text.ts';
 import { isFailure } from './run-again.ts';
+import { errorLineOf, errorParts } from './run-error.ts';
 
 /** Loads a run without rounding the numbers in its payload and results. */
 export async function fetchRun(path: string, request?: Request): Promise<Reply<WholeRun>> {
@@ -54,24 +54,10 @@ function Value({ title, text }: { readonly title: string; readonly text: string 
   );
 }
 
-/** Why a run or, during a backoff, its last attempt failed, with the last line of its output. */
+/** Why a run or, during a backoff, its last attempt failed, with the line of output that explains it. */
 export function errorOf(run: WholeRun): string | undefined {
   const last = run.executions.at(-1);
   const isRetrying = run.blocked_by === 'backoff' && last !== undefined;
   if (!isFailure(run) && !isRetrying) return undefined;
   return errorParts(isRetrying ? describeEnding(last) : (run.why ?? run.reason), errorLineOf(run)).join('\n');
-}
-
-export function errorLineOf({ executions }: WholeRun): string | undefined {
-  const last = executions.at(-1);
-  const lines = (last?.output ?? '').trimEnd().split('\n');
-  // The API appends the reason, such as `exit status 1`, to a failed attempt's output.
-  if (lines.at(-1) === last?.reason) lines.pop();
-  const output = lines.join('\n').trimEnd();
-  return exceptionMessage(output) ?? output.split('\n').at(-1);
-}
-
-/** Omits a line of output that only repeats the reason, as an exception's message does. */
-export function errorParts(why = '', line = ''): readonly string[] {
-  return why !== '' && line.endsWith(why) ? [why] : [why, line].filter(Boolean);
 }

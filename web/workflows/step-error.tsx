@@ -4,7 +4,8 @@ import type { WholeRun } from '../../src/api/runs/schemas.ts';
 import type { WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
-import { errorLineOf, errorParts, fetchRun } from '../runs/run-data.tsx';
+import { fetchRun } from '../runs/run-data.tsx';
+import { errorLineOf, errorParts } from '../runs/run-error.ts';
 
 export function StepError({ step }: { readonly step: WorkflowStep | undefined }): ReactNode {
   const path = step?.state === 'failed' && step.run ? `/v1/runs/${encodeSegment(step.run)}` : null;
