@@ -99,14 +99,15 @@ async function takeScreenshots(
 }
 
 async function takeManualImages(chromium: Browser, url: string): Promise<void> {
-  const take = async (name: string, path: string, height: number): Promise<void> => {
+  const take = async (name: string, path: string, height: number, part?: string): Promise<void> => {
     const context = await chromium.newContext({ viewport: { width: 1_360, height }, timezoneId: 'Europe/Berlin' });
     const tab = await context.newPage();
     await tab.goto(`${url}/ui/${path}`);
     await tab.waitForTimeout(3 * LOAD_MS);
-    await tab.screenshot({ path: join(FOLDER, `${name}.png`) });
+    await (part === undefined ? tab : tab.locator(part)).screenshot({ path: join(FOLDER, `${name}.png`) });
     await context.close();
   };
+  await take('timeline', '?span=5m', 1_430, '.card:has(h2:text-is("Schedules"))');
   await take('overview', '?span=5m', 1_430);
   await take('workflow-grid', 'workflows/grid/nightly-etl?row=etl-load', 600);
   await take('queue', 'queues/charge-card?span=5m', 1_300);
