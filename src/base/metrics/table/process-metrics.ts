@@ -70,7 +70,7 @@ export const PROCESS_METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   carillon_expiry_timestamp_seconds: gauge(
     'When a certificate, or a token, credential or calendar in use, expires.',
-    'see [the kinds](../monitoring.md#expiry). A node reports up to 100 of each',
+    'see [the kinds](monitoring.md#expiry). A node reports up to 100 of each',
     'kind',
     'name',
   ),
