@@ -78,7 +78,7 @@ function failuresTable(items: readonly Failure[], nowMs: number, where: string):
     cellText(item.run),
     shorten(cellText(item.error_line ?? item.exception ?? item.last_line), LINE_MAX),
   ]);
-  const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'ERROR'];
+  const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'OUTPUT'];
   const hints = items
     .filter((item) => item.quarantine !== undefined)
     .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item.job)}${where}\n`);
