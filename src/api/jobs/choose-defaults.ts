@@ -1,9 +1,10 @@
 /** Decides which set of defaults a job that is being saved gets, and adds their values to its document. */
 
+import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { LATEST_DEFAULTS, leftoverWarnings, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
-import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
+import { type DesiredJob, STALE_DEFAULTS_MESSAGE } from '../../scheduler/state/model/intent.ts';
 import { hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
 import { DEFAULTS_MARKER } from '../job-json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
@@ -16,6 +17,9 @@ interface Chosen extends Pick<DesiredJob, 'assumesDefaults'> {
   readonly document: Json;
   readonly warnings: readonly string[];
 }
+
+/** How often to try a save while other requests keep changing the defaults that it assumes. */
+const TRIES_MAX = 5;
 
 /** The jobs of a list share one lookup. */
 const lookups = new WeakMap<ApiRequest, JobLookup>();
@@ -50,6 +54,28 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
     ...unset.map((what) => `cannot set the default "${what}"`),
   ];
   return { document: { ...document, defaults: RELEASED_DEFAULTS }, warnings: [warnings.join('; ')] };
+}
+
+/**
+ * Calls `save` again if the leader refuses the defaults that it has assumed; `save` must then prepare its jobs again.
+ * The leader does not remember this refusal, so every try can use the same request ID.
+ */
+export async function retryOnStaleDefaults<Saved>(
+  { backend }: ApiContext,
+  save: (isRetry: boolean) => Promise<Saved>,
+): Promise<Saved> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await save(tries > 1);
+    } catch (error) {
+      if (tries === TRIES_MAX || !isStaleDefaults(error)) throw error;
+    }
+    await backend.catchUp();
+  }
+}
+
+export function isStaleDefaults(error: unknown): boolean {
+  return error instanceof CodedError && error.message === STALE_DEFAULTS_MESSAGE;
 }
 
 /** A caller that does not know `description` cannot mean to remove it. */

@@ -8,7 +8,8 @@ import { jobPath, jobResponse, writeJob } from '../job-json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
-import { expectResult, submit } from '../submit.ts';
+import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { retryOnStaleDefaults } from './choose-defaults.ts';
 import { isDroppedFieldWarning } from './dropped-fields.ts';
 import { effectsOf } from './job-effects.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
@@ -27,13 +28,17 @@ export function putJob(context: ApiContext, request: ApiRequest): Promise<ApiRes
   return putWithRemains(context, request, undefined);
 }
 
-export async function putWithRemains(
+export function putWithRemains(
   context: ApiContext,
   request: ApiRequest,
   remains: JobRemains | undefined,
 ): Promise<ApiResponse> {
-  const prepared = { ...(await readPreparedJob(context, request)), ...(remains && { remains }) };
-  return withStoredJob(context, prepared.full.name, () => putPrepared(context, request, prepared));
+  let requestId: string | undefined;
+  return retryOnStaleDefaults(context, async () => {
+    const prepared = { ...(await readPreparedJob(context, request)), ...(remains && { remains }) };
+    requestId ??= requestIdOf(context, request);
+    return withStoredJob(context, prepared.full.name, () => putPrepared(context, { ...request, requestId }, prepared));
+  });
 }
 
 async function putPrepared(context: ApiContext, request: ApiRequest, read: PreparedJob): Promise<ApiResponse> {

@@ -7,6 +7,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Json } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import type { JsonMap } from '../../jobs/values/field-types.ts';
 import type { JobChange, JobResult, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob } from '../job-json.ts';
@@ -16,6 +17,7 @@ import { invalid, problem } from '../problem.ts';
 import { withRawTexts } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { isStaleDefaults, retryOnStaleDefaults } from './choose-defaults.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { desiredJob, jobError, type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
 import { putSingle } from './put-job.ts';
@@ -24,6 +26,9 @@ import { putSingle } from './put-job.ts';
 const LIST_BYTES_MAX = 512 * 1024;
 /** Concurrency for individual puts, each of which waits for a quorum to write to disk. */
 const CONCURRENCY = 32;
+
+/** Prepares the job at an index of the list again. Returns undefined if it is now invalid, and records that outcome. */
+type PrepareAgain = (index: number) => Promise<PreparedJob | undefined>;
 
 /** An invalid job does not block the others. */
 export function putList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -44,22 +49,39 @@ async function storeList(
   const answers: JsonOut[] = documents.map(() => null);
   const preparedJobs = new Map<number, PreparedJob>();
   const joins = new JoinChecker(context);
-  for (const [index, document] of documents.entries()) {
+  /** The defaults that the list has specified for each job. They apply if it lists the job again without any. */
+  const specified = new Map<string, number>();
+  const prepare = async (index: number, isFirstTime = false): Promise<PreparedJob | undefined> => {
+    const document = documents[index] as Json;
     try {
-      const prepared = await joins.withWarnings(await prepareJob(context, request, checkJson(document)));
-      preparedJobs.set(index, { ...prepared, ...expecting(document) });
+      let prepared = await prepareJob(context, request, checkJson(document));
+      const defaults = isFirstTime && prepared.assumesDefaults ? specified.get(prepared.full.name) : undefined;
+      if (defaults !== undefined) prepared = await prepareJob(context, request, { ...(document as JsonMap), defaults });
+      preparedJobs.set(index, { ...(await joins.withWarnings(prepared)), ...expecting(document) });
+      if (!prepared.assumesDefaults) specified.set(prepared.full.name, prepared.full.defaults);
     } catch (error) {
+      preparedJobs.delete(index);
       answers[index] = writeRejectedJob(document, error);
     }
-  }
+    return preparedJobs.get(index);
+  };
+  for (const index of documents.keys()) await prepare(index, true);
   const requestId = requestIdOf(context, request);
   try {
     // Submit batches in order, since parents precede their children.
     for (let from = 0; from < documents.length; from += JOBS_PER_ENTRY_MAX) {
-      const part = new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
+      const part = () =>
+        new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
       const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
-      const left = await putBatch(context, list, part, answers);
-      await putEach(context, { ...request, requestId }, left, answers);
+      const left = await retryOnStaleDefaults(context, async (isRetry) => {
+        if (isRetry) for (const [index, { assumesDefaults }] of part()) if (assumesDefaults) await prepare(index);
+        return putBatch(context, list, part(), answers);
+      }).catch((error: unknown) => {
+        // Another client may be creating the same jobs one by one, which makes each try of the whole batch fail.
+        if (isStaleDefaults(error)) return part();
+        throw error;
+      });
+      await putEach(context, { ...request, requestId }, left, { answers, prepareAgain: prepare });
     }
   } catch (error) {
     const saved = answers.filter((answer) => answer !== null && Object.hasOwn(answer as object, 'job')).length;
@@ -138,15 +160,19 @@ async function putEach(
   context: ApiContext,
   request: ApiRequest,
   preparedJobs: ReadonlyMap<number, PreparedJob>,
-  answers: JsonOut[],
+  { answers, prepareAgain }: { readonly answers: JsonOut[]; readonly prepareAgain: PrepareAgain },
 ): Promise<void> {
   const failures: unknown[] = [];
   const put = async (index: number, prepared: PreparedJob): Promise<void> => {
     if (failures.length > 0) return;
     try {
       const own = { ...request, requestId: sha256Hex(`${request.requestId} ${index}`) };
-      const { job, isNew } = await putSingle(context, own, prepared, bodyOf(prepared));
-      answers[index] = writePut(context, prepared, { job, change: isNew ? 'created' : 'changed' });
+      await retryOnStaleDefaults(context, async (isRetry) => {
+        const current = isRetry ? await prepareAgain(index) : prepared;
+        if (current === undefined) return;
+        const { job, isNew } = await putSingle(context, own, current, bodyOf(current));
+        answers[index] = writePut(context, current, { job, change: isNew ? 'created' : 'changed' });
+      });
     } catch (error) {
       if (isItemRefusal(error)) answers[index] = writeRejectedJob(prepared.job, error);
       else failures.push(error);

@@ -19,14 +19,15 @@ import { isKnownWrite } from '../state/core/writes.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
 import { hasFeature } from '../state/model/feature-level.ts';
-import type {
-  CompleteAnswer,
-  DesiredJob,
-  Intent,
-  RequestKey,
-  Result,
-  VersionCondition,
-  WriteCall,
+import {
+  type CompleteAnswer,
+  type DesiredJob,
+  type Intent,
+  type RequestKey,
+  type Result,
+  STALE_DEFAULTS_MESSAGE,
+  type VersionCondition,
+  type WriteCall,
 } from '../state/model/intent.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
@@ -123,11 +124,7 @@ function hasStaleDefaults({ state }: CompletionContext, { job, assumesDefaults }
 /** Not logged, so that a retry with the same request ID can succeed. */
 const STALE_DEFAULTS: Completed = {
   type: 'result',
-  result: {
-    type: 'refused',
-    code: 'overloaded',
-    message: "this server has not seen the job's latest version yet: try again",
-  },
+  result: { type: 'refused', code: 'overloaded', message: STALE_DEFAULTS_MESSAGE },
 };
 
 function completePut(

@@ -1,6 +1,7 @@
 /** A save that omits `defaults` keeps those of the job, even if its server has read an outdated version. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Submission } from '../../../src/scheduler/state/model/intent.ts';
 import { at, setup } from '../http-transport.ts';
 import { type ApiRequest, VirtualCluster } from '../virtual-cluster.ts';
 
@@ -8,12 +9,25 @@ const JOB = { name: 'report', schedule: '@manually', command: 'true' };
 const CREATE = { method: 'POST', url: '/v1/jobs', body: { ...JOB, defaults: 2027 } };
 const SAVE = { method: 'POST', url: '/v1/jobs', body: { ...JOB, displayname: 'saved again' } };
 
-/** Repeats a save that was refused as `overloaded`, and returns the fields that it must keep or set. */
-async function savedFields(cluster: VirtualCluster, status: number | undefined): Promise<readonly unknown[]> {
-  if (status === 429) await cluster.send([SAVE]);
-  const read: ApiRequest = { method: 'GET', url: '/v1/jobs/report?consistent=true' };
-  const [job] = await cluster.send([read]);
+const KEPT = ['saved again', 2027, 1];
+
+/** Returns the stored fields that the save must set or keep. */
+async function savedFields(cluster: VirtualCluster): Promise<readonly unknown[]> {
+  const [job] = await cluster.send([{ method: 'GET', url: '/v1/jobs/report?consistent=true' }]);
   return ['displayname', 'defaults', 'targets'].map((field) => at(job?.json, field));
+}
+
+function otherJobs(count: number): readonly object[] {
+  return Array.from({ length: count }, (_, index) => ({ ...JOB, name: `other-${index}` }));
+}
+
+function putList(body: readonly object[]): ApiRequest {
+  return { method: 'PUT', url: '/v1/jobs', body, headers: { 'Idempotency-Key': 'list' } };
+}
+
+function outcomesOf(list: unknown): readonly unknown[] {
+  assert.ok(Array.isArray(list), JSON.stringify(list));
+  return list.map((item) => at(item, 'outcome'));
 }
 
 test('a leader that was replaced during a stall keeps the defaults of a job that it has not seen', async () => {
@@ -29,7 +43,8 @@ test('a leader that was replaced during a stall keeps the defaults of a job that
   system.clock.after(100, resume);
   const [saved] = await cluster.send([SAVE]);
 
-  assert.deepEqual(await savedFields(cluster, saved?.status), ['saved again', 2027, 1]);
+  assert.equal(saved?.status, 201);
+  assert.deepEqual(await savedFields(cluster), KEPT);
 });
 
 test('a save keeps the defaults that a concurrent request has just set', async () => {
@@ -38,8 +53,67 @@ test('a save keeps the defaults that a concurrent request has just set', async (
 
   const [, saved] = await cluster.send([CREATE, SAVE]);
 
-  assert.deepEqual(await savedFields(cluster, saved?.status), ['saved again', 2027, 1]);
+  assert.equal(saved?.status, 201);
+  assert.deepEqual(await savedFields(cluster), KEPT);
 });
+
+test('a save with If-None-Match fails its precondition if a concurrent request creates the job', async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.start();
+
+  const [, saved] = await cluster.send([CREATE, { ...SAVE, headers: { 'If-None-Match': '*' } }]);
+
+  assert.deepEqual([saved?.status, at(saved?.json, 'job.defaults')], [412, 2027]);
+});
+
+for (const between of [0, 49])
+  test(`a list keeps the defaults that it has set itself, with ${between} other jobs between, and can be repeated`, async () => {
+    const cluster = new VirtualCluster(1);
+    await cluster.start();
+    const list = putList([CREATE.body, ...otherJobs(between), SAVE.body]);
+
+    for (const _time of ['first', 'repeated']) {
+      const [saved] = await cluster.send([list]);
+
+      assert.deepEqual(outcomesOf(saved?.json), [...Array(between + 1).fill('created'), 'changed']);
+      assert.deepEqual(await savedFields(cluster), KEPT);
+    }
+  });
+
+test('a list keeps the defaults that a concurrent request sets while the list is in the log', async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.start();
+  // The list is prepared and checked before the creation is applied, and is applied after it.
+  const [, saved] = await cluster.send([putList([CREATE.body]), { ...putList([SAVE.body]), headers: {} }]);
+
+  assert.deepEqual(outcomesOf(saved?.json), ['changed']);
+  assert.deepEqual(await savedFields(cluster), KEPT);
+});
+
+for (const rivals of [1, 8])
+  test(`a list keeps the defaults of ${rivals} of its jobs that another client creates one by one`, async (t) => {
+    const cluster = new VirtualCluster(1);
+    await cluster.start();
+    const { backend, system } = cluster.server.running ?? assert.fail();
+    assert.ok(backend);
+    const other = setup({ backend, clock: system.clock });
+    const jobs = [SAVE.body, ...otherJobs(50)];
+    const toCreate = jobs.slice(0, rivals);
+    const submit = backend.submit.bind(backend);
+    t.mock.method(backend, 'submit', async (submission: Submission) => {
+      const job = submission.intent.type === 'put-jobs' ? toCreate.shift() : undefined;
+      if (job !== undefined) await other.call('POST', '/v1/jobs', { ...job, defaults: 2027, retries: 1 });
+      return submit(submission);
+    });
+
+    const [saved] = await cluster.send([putList(jobs)]);
+
+    // The first batch is tried at most five times, and its jobs are then saved individually.
+    const raced = Math.min(rivals, 5);
+    assert.deepEqual(outcomesOf(saved?.json), [...Array(raced).fill('changed'), ...Array(51 - raced).fill('created')]);
+    assert.equal(at(saved?.json, `${raced - 1}.job.defaults`), 2027);
+    assert.deepEqual(await savedFields(cluster), KEPT);
+  });
 
 test('concurrent requests for one queue both succeed, although only one specifies defaults', async () => {
   const cluster = new VirtualCluster(1);

@@ -47,6 +47,9 @@ export interface CheckedVersion {
   readonly isLookup?: true;
 }
 
+/** The leader's refusal of a wrong `assumesDefaults`. Servers recognise it by this text, which 0.16 sends too. */
+export const STALE_DEFAULTS_MESSAGE = "this server has not seen the job's latest version yet: try again";
+
 export interface DesiredJob extends VersionCondition, WithRemains {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
