@@ -8,6 +8,7 @@ import type { Input } from '../../src/jobs/values/inputs.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { inputTextsOf, jsonErrorOf, payloadTextOf, requestBody, type Texts } from './payload-form.ts';
+import { errorOf } from './run-data.tsx';
 
 interface PayloadDialogProps {
   readonly title: string;
