@@ -69,7 +69,7 @@ function detailOf(queue: Queue, { text }: QueueState, zone: string): string {
   if (queue.paused !== null && text === 'paused') return `paused ${endOfPause(queue.paused, zone)}`;
   if (queue.waiting === 0 || queue.paused !== null || queue.disabled) return text;
   const wait = `waiting ${queueReasonOf(queue, zone)}`;
-  return text === 'active' || text === 'no workers' ? wait : `${text}, ${wait}`;
+  return ['active', 'no workers', 'quarantined'].includes(text) ? wait : `${text}, ${wait}`;
 }
 
 function Row({ queue, state }: { readonly queue: Queue; readonly state: QueueState }): ReactNode {
