@@ -7,12 +7,18 @@ import { FAST_POLL_MS, useApi } from '../api/queries.ts';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { count } from '../format/text.ts';
 import { DroppedNote } from './dropped-note.tsx';
+import { phasesOf } from './phase-counts.ts';
 import { RunRows } from './run-rows.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
 
-const FINAL_PHASES = /^((succeeded|failed|partially-failed|missed|cancelled),?)+$/;
+/** The run list has no error groups, misses some runs with a key, and would read every job to find a batch. */
+const SCANNED_FIELDS = ['group', 'key', 'batch'];
+
+const JOB_ORDER = 'The runs are listed job by job.';
+const ACTIVE_ORDER = 'Runs that wait behind a concurrency key and delayed runs come last.';
+const ALL_ORDER = `Active runs come first, then the most recently finished. ${ACTIVE_ORDER}`;
 
 const PER_PAGE = 50;
 const ROWS_MAX = 1_000;
@@ -52,19 +58,14 @@ export function RunTable({ selector }: { readonly selector: Selector }): ReactNo
   );
 }
 
-/**
- * A scan goes job by job, so one job can fill the page. The run list is ordered by time across jobs, but gives
- * only some filters the same meaning.
- */
+/** A scan goes job by job, so one job can fill the page. The run list is ordered by time across jobs. */
 function sourceOf(selector: Selector): { readonly route: string; readonly fields: Selector; readonly order?: string } {
-  const { phase = '', ...others } = selector;
-  const hasOnly = (...fields: readonly string[]): boolean => Object.keys(others).every((one) => fields.includes(one));
-  const route = '/v1/runs';
-  if (phase === '' && hasOnly())
-    return { route, fields: {}, order: 'Active runs come first. Delayed runs are listed only under Active.' };
-  if (FINAL_PHASES.test(phase) && hasOnly('since', 'until')) return { route, fields: { ...others, state: phase } };
-  const order = 'job' in others ? {} : { order: 'The runs are listed job by job.' };
-  return { route: '/v1/runs/find', fields: selector, ...order };
+  if (SCANNED_FIELDS.some((field) => field in selector))
+    return { route: '/v1/runs/find', fields: selector, ...(!('job' in selector) && { order: JOB_ORDER }) };
+  const phases = phasesOf(selector['phase'] ?? '');
+  const isMixed = phases.includes('waiting') && phases.includes('delayed');
+  const order = phases.includes('succeeded') ? ALL_ORDER : ACTIVE_ORDER;
+  return { route: '/v1/runs', fields: { ...selector, view: 'activity' }, ...(isMixed && { order }) };
 }
 
 function isFull(found: FoundRuns | undefined): boolean {

@@ -24,6 +24,8 @@ export interface ActiveFilter {
   readonly uid: string | null;
   /** Only runs that have had an attempt can match, so a backlog matters only for its retries. */
   readonly isStartedOnly: boolean;
+  /** No run that waits for a slot can match. */
+  readonly skipsLanes?: boolean;
   readonly key: string | undefined;
   readonly isOfWantedJob: (run: string) => boolean;
 }
@@ -93,7 +95,9 @@ export class ActiveRuns {
   async #take(): Promise<Survey> {
     const reader = this.#reader;
     const { sinceMs, backlogged }: Survey = { sinceMs: new Map(), backlogged: new Map() };
-    const waiting = this.#filter.isStartedOnly ? [SECTION.started] : [SECTION.lanes, SECTION.started, SECTION.pending];
+    const { isStartedOnly, skipsLanes } = this.#filter;
+    const lanes = skipsLanes ? [] : [SECTION.lanes];
+    const waiting = isStartedOnly ? [SECTION.started] : [...lanes, SECTION.started, SECTION.pending];
     for await (const uid of reader.activeJobs(this.#filter.uid)) {
       const status = this.#filter.isOfWantedJob(`${uid}-`) ? findStatus(reader, uid) : undefined;
       if (status === undefined) continue;

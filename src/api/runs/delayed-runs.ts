@@ -1,4 +1,4 @@
-/** Lists delayed runs, soonest first. Runs behind a concurrency key have no start time, and come last. */
+/** Lists delayed runs, soonest first. Runs behind a concurrency key have no start time, and come last by default. */
 
 import { hashKey, parseRunId, uidKey } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
@@ -30,21 +30,36 @@ export interface FoundRunId {
   readonly isPassed?: true;
 }
 
-/** `uid` selects one job; null means all jobs. */
+/** The runs in state `delayed` wait either for their start time or behind a concurrency key. */
+export type DelayedKind = 'timed' | 'behind';
+
+/** `uid` selects one job; null means all jobs. `kinds` are listed in the given order. */
 export async function* delayedRuns(
   reader: DiskReader,
   uid: string | null,
   after: RunCursor | null,
+  kinds: readonly DelayedKind[] = ['timed', 'behind'],
 ): AsyncIterable<FoundRunId> {
-  const behind = after?.at.startsWith(BEHIND_AT) === true ? after : null;
+  const resumed = after && (after.at.startsWith(BEHIND_AT) ? 'behind' : 'timed');
+  for (const kind of kinds.slice(resumed === null ? 0 : kinds.indexOf(resumed)))
+    yield* (kind === 'timed' ? timedRuns : runsBehindKeys)(reader, uid, kind === resumed ? after : null);
+}
+
+async function* timedRuns(reader: DiskReader, uid: string | null, after: RunCursor | null): AsyncIterable<FoundRunId> {
   const timer = after === null ? '' : timerEntry(after.run, Number(after.at.slice(0, BEHIND_AT.length)));
-  if (behind === null)
-    for await (const entry of timersInOrder(reader, uid, timer)) {
-      const [id, atMs] = partsOfTimer(entry);
-      const place = { list: 'delayed', at: padded(atMs, 15), run: parseWaitId(id).run } as const;
-      // Other timers belong to backoffs, keys and retention.
-      yield parseRunId(id) === undefined ? { place, isPassed: true } : { place };
-    }
+  for await (const entry of timersInOrder(reader, uid, timer)) {
+    const [id, atMs] = partsOfTimer(entry);
+    const place = { list: 'delayed', at: padded(atMs, 15), run: parseWaitId(id).run } as const;
+    // Other timers belong to backoffs, keys and retention.
+    yield parseRunId(id) === undefined ? { place, isPassed: true } : { place };
+  }
+}
+
+async function* runsBehindKeys(
+  reader: DiskReader,
+  uid: string | null,
+  behind: RunCursor | null,
+): AsyncIterable<FoundRunId> {
   const afterUid = behind === null ? undefined : parseRunId(behind.run)?.uid;
   for await (const own of reader.activeJobs(uid)) {
     if (afterUid !== undefined && uidKey(own) < uidKey(afterUid)) continue;

@@ -5,7 +5,7 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isFinished, type RunState } from '../../jobs/run.ts';
+import { isFinished, type RunPhase, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { matchesKey } from '../../jobs/runs/run-matching.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
@@ -20,11 +20,11 @@ import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
-import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
+import { type DelayedKind, delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import { finishedRuns, finishedRunsExcept, nextTryMs } from './job-runs.ts';
 import { pageBudget } from './page-budget.ts';
 import { withRepair } from './repair-view.ts';
-import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
+import { ACTIVITY_LISTS, RUN_LISTS, type RunCursor } from './run-cursor.ts';
 import type { OmittedRuns } from './schemas.ts';
 
 export interface RunFilter extends JobScope {
@@ -45,6 +45,8 @@ export interface RunFilter extends JobScope {
   readonly metadata: Readonly<Record<string, string>>;
   /** A further condition. */
   readonly where?: (row: RunRow, reader: DiskReader) => boolean;
+  /** Present for `view=activity`: delayed runs come last, and `where` applies the period to active runs. */
+  readonly activity?: { readonly phases: readonly RunPhase[] };
   readonly limit: number;
   /** The caller will load whole payloads, so their size also ends a page. */
   readonly loadsPayloads?: boolean;
@@ -79,7 +81,7 @@ export async function listRuns(
   reader: DiskReader,
   filter: RunFilter,
 ): Promise<(RunsPage & { readonly rows: number }) | undefined> {
-  const { cursor, limit, untilMs, key } = filter;
+  const { cursor, limit, untilMs, key, activity } = filter;
   const lists = filter.states ?? (key === undefined ? LISTED : [...LISTED, 'delayed']);
   const uid = filter.job === null ? null : reader.get(keys.name(filter.job))?.uid;
   if (uid === undefined) return undefined;
@@ -88,7 +90,8 @@ export async function listRuns(
   const listed = new Set<string>();
   const isOfWantedJob = jobMatcher(reader, filter);
   const isStartedOnly = filter.node !== null || !lists.includes('pending');
-  const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
+  const skipsLanes = activity?.phases.includes('waiting') === false;
+  const active = new ActiveRuns(reader, { uid, isStartedOnly, skipsLanes, key, isOfWantedJob });
   const fills = pageBudget(true);
   let [rows, pausedAt, isFull] = [0, 0, false];
   const trySkip = (count: number): boolean => {
@@ -96,8 +99,9 @@ export async function listRuns(
     rows += count;
     return true;
   };
-  for (const list of RUN_LISTS.slice(cursor === null ? 0 : RUN_LISTS.indexOf(cursor.list))) {
-    if (list !== 'ended' && untilMs !== null) continue;
+  const order = activity === undefined ? RUN_LISTS : ACTIVITY_LISTS;
+  for (const list of order.slice(cursor === null ? 0 : order.indexOf(cursor.list))) {
+    if (list !== 'ended' && untilMs !== null && activity === undefined) continue;
     if (!lists.some((state) => listOf(state) === (list === 'backlog' ? 'open' : list))) continue;
     const after = cursor?.list === list ? cursor : null;
     const runs = runsFrom(reader, active, { ...filter, list, uid, after, trySkip });
@@ -129,7 +133,7 @@ function listOf(state: RunState): RunCursor['list'] {
   return isFinished(state) ? 'ended' : 'open';
 }
 
-interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key'> {
+interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key' | 'activity'> {
   readonly list: RunCursor['list'];
   /** Null for all jobs. */
   readonly uid: string | null;
@@ -143,12 +147,18 @@ function isWanted(state: RunState | undefined, states: RunFilter['states']): boo
 }
 
 function runsFrom(reader: DiskReader, active: ActiveRuns, wanted: Wanted): AsyncIterable<Found> {
-  const { list, uid, after, key } = wanted;
+  const { list, uid, after, key, activity } = wanted;
   if (list === 'delayed')
-    return key === undefined ? delayedRuns(reader, uid, after) : delayedRunsWithKey(reader, uid, key, after);
+    return key === undefined
+      ? delayedRuns(reader, uid, after, activity && delayedKindsOf(activity.phases))
+      : delayedRunsWithKey(reader, uid, key, after);
   if (list === 'open') return active.open(after);
   if (list === 'backlog') return active.backlog(after);
   return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
+}
+
+function delayedKindsOf(phases: readonly RunPhase[]): readonly DelayedKind[] {
+  return (['behind', 'timed'] as const).filter((kind) => phases.includes(kind === 'behind' ? 'waiting' : 'delayed'));
 }
 
 /** Yields finished runs, newest first. Some are yielded even if they do not match, as cursors. */

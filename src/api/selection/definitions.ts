@@ -1,6 +1,6 @@
 import { levelOf } from '../../base/features.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
-import { numberUpTo, type QueryParser, shortWait, yesOrNo } from '../query-parsers.ts';
+import { numberUpTo, oneOf, type QueryParser, shortWait, yesOrNo } from '../query-parsers.ts';
 import { RUN_FILTERS } from '../runs/definitions.ts';
 import { scanCursor } from './cursor.ts';
 import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
@@ -34,6 +34,13 @@ const { phase, type, concurrency_key, schedule_key, header, batch, due_since, du
 /** The fields that the run list takes from the selector. Its own period and `group` have other meanings. */
 export const LIST_SELECTOR = { phase, type, concurrency_key, schedule_key, header, batch, due_since, due_until };
 
+export const VIEW_PARAMS = {
+  view: param(
+    oneOf('activity'),
+    '`activity`: also list delayed runs, after the finished runs, and select active runs by their creation time with `since` and `until`',
+  ),
+};
+
 export const PAYLOAD_PARAMS = {
   payloads: param(yesOrNo, '`true`: include whole payloads and headers; a page then ends after about 2 MiB of them'),
 };
@@ -44,7 +51,7 @@ export const SELECTION_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',
-    query: { ...RUN_FILTERS, ...LIST_SELECTOR, ...CHECK_RETRY_PARAMS, ...PAYLOAD_PARAMS },
+    query: { ...RUN_FILTERS, ...LIST_SELECTOR, ...VIEW_PARAMS, ...CHECK_RETRY_PARAMS, ...PAYLOAD_PARAMS },
     answer: RUN_LIST,
     isRead: true,
   },

@@ -17,7 +17,7 @@ import {
 import type { RunFilter } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
-import { LIST_SELECTOR, PAYLOAD_PARAMS } from './definitions.ts';
+import { LIST_SELECTOR, PAYLOAD_PARAMS, VIEW_PARAMS } from './definitions.ts';
 import { type DroppedNote, droppedNote } from './dropped-note.ts';
 import { matchesRun } from './run-fields.ts';
 import { readSelector } from './scan.ts';
@@ -55,15 +55,16 @@ async function readFilter(context: ApiContext, request: ApiRequest): Promise<Run
   const { query } = request;
   const clock = await jobWallClock(context, query['job']);
   const filter = readRunsQuery(query, clock);
-  const selector = readSelector(
-    Object.fromEntries(Object.keys(LIST_SELECTOR).map((name) => [name, query[name]])),
-    clock,
-  );
-  if (selectsAll(selector)) return filter;
+  const isActivity = readFields(VIEW_PARAMS, query).view === 'activity';
+  const fields = [...Object.keys(LIST_SELECTOR), ...(isActivity ? ['since', 'until'] : [])];
+  const selector = readSelector(Object.fromEntries(fields.map((name) => [name, query[name]])), clock);
+  if (selectsAll(selector) && !isActivity) return filter;
+  const { phases = RUN_PHASES } = selector;
   const visible = visibilityFor(context, request);
   return {
     ...filter,
-    states: filter.states ?? (selector.phases ?? RUN_PHASES).flatMap(statesOf),
+    ...(isActivity && { activity: { phases } }),
+    states: filter.states ?? phases.flatMap(statesOf),
     where: (row, reader) => matchesRun(reader, row, selector, visible),
   };
 }
