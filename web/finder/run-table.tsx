@@ -17,7 +17,7 @@ import { useScan } from './use-scan.ts';
 const SCANNED_FIELDS = ['group', 'key', 'batch'];
 
 const JOB_ORDER = 'The runs are listed job by job.';
-const ACTIVE_ORDER = 'Runs that wait behind a concurrency key and delayed runs come last.';
+const ACTIVE_ORDER = 'Long backlogs, runs behind a concurrency key and delayed runs come last.';
 const ALL_ORDER = `Active runs come first, then the most recently finished. ${ACTIVE_ORDER}`;
 
 const PER_PAGE = 50;

@@ -45,7 +45,7 @@ export interface RunFilter extends JobScope {
   readonly metadata: Readonly<Record<string, string>>;
   /** A further condition. */
   readonly where?: (row: RunRow, reader: DiskReader) => boolean;
-  /** Present for `view=activity`: delayed runs come last, and `where` applies the period to active runs. */
+  /** Present for `view=activity`: backlogs and delayed runs come last, and `where` applies the period. */
   readonly activity?: { readonly phases: readonly RunPhase[] };
   readonly limit: number;
   /** The caller will load whole payloads, so their size also ends a page. */

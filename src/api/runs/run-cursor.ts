@@ -1,7 +1,7 @@
 /** The run list's sections, in order: delayed (only on request), active (`open`, `backlog`) and finished (`ended`). */
 export const RUN_LISTS = ['delayed', 'open', 'backlog', 'ended'] as const;
 /** Their order with `view=activity`. */
-export const ACTIVITY_LISTS: readonly RunCursor['list'][] = ['open', 'backlog', 'ended', 'delayed'];
+export const ACTIVITY_LISTS: readonly RunCursor['list'][] = ['open', 'ended', 'backlog', 'delayed'];
 
 export interface RunCursor {
   readonly list: (typeof RUN_LISTS)[number];

@@ -37,7 +37,7 @@ export const LIST_SELECTOR = { phase, type, concurrency_key, schedule_key, heade
 export const VIEW_PARAMS = {
   view: param(
     oneOf('activity'),
-    '`activity`: also list delayed runs, after the finished runs, and select active runs by their creation time with `since` and `until`',
+    '`activity`: list long backlogs and delayed runs after the finished runs, and select active runs by their creation time with `since` and `until`',
   ),
 };
 

@@ -126,6 +126,10 @@ async function checkLists({ find, follow }: Queues, { fields, token, expected }:
   const check = (runs: readonly { id: string }[]) =>
     assert.deepEqual(idsOf(runs), idsOf(expected), JSON.stringify(fields));
   check(await find({ ...fields, limit: '7' }, token));
+  if (!('text' in fields || 'group' in fields)) {
+    const pages = await follow<FoundRuns>('GET', '/v1/runs', { ...fields, view: 'activity', limit: '7' }, token);
+    check(pages.flatMap(({ items }) => items));
+  }
   // Search and the run list define their periods differently.
   if ('since' in fields || 'until' in fields) return;
   if ('text' in fields) {

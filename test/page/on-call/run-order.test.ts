@@ -84,3 +84,12 @@ test('the order continues from page to page', async () => {
 
   assert.deepEqual(keys, ALL);
 });
+
+test("a long backlog does not hide the other jobs' finished runs", async () => {
+  await node.call('PUT', '/v1/queues/import', { body: {} });
+  await enqueue('import', ...Array.from({ length: 200 }, (_, at) => ({ key: `row-${at}` })));
+
+  const rows = (await rowsOf('since=1h')) as readonly string[];
+
+  assert.deepEqual(rows.slice(0, 6), [...ALL.slice(0, 5), 'row-199']);
+});
