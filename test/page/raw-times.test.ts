@@ -108,3 +108,22 @@ test('the errors and warnings of writes are shown in local time', async () => {
   await tab.getByText(/it ends at .* 2090, 04:04/).waitFor();
   await tab.getByText(/refused until .* 2090, 04:04/).waitFor();
 });
+
+test("a toast shows the server's times in local time, and leaves the user's own text as it is", async () => {
+  await call('PUT', 'queues/mail/schedules', { schedules: [{ key: OWN_TIME, schedule: '@yearly' }] });
+  const tab = await newTab();
+  await tab.route(/\/take\?/, (route) => route.fulfill({ status: 409, json: { detail: `refused until ${FUTURE}` } }));
+  await tab.goto(`${node.url}/ui/`);
+
+  await tab
+    .getByRole('button', { name: /^Acknowledge: / })
+    .first()
+    .click();
+  await tab.locator('.notice', { hasText: '2090, 04:04' }).waitFor();
+  await tab.goto(`${node.url}/ui/queues/mail`);
+  await tab.locator('.queue-schedules summary', { hasText: OWN_TIME }).click();
+  await tab.getByRole('button', { name: 'Remove schedule' }).click();
+  await tab.getByRole('button', { name: 'Remove', exact: true }).click();
+
+  await tab.getByText(`The schedule ${OWN_TIME} was removed.`).waitFor();
+});

@@ -3,7 +3,7 @@
  * storage, so a response that another site sends here signs nobody in, and no URL controls where the user ends up.
  */
 import type { NewSession, SignInFlow, SignInMethods } from '../../src/api/sign-in/schemas.ts';
-import { showToast } from '../components/toast.ts';
+import { showServerToast } from '../components/toast.ts';
 import { ApiError, fetchJson } from './client.ts';
 import { ROOT } from './root.ts';
 import { authEvents, storedToken, storeToken } from './token-store.ts';
@@ -52,7 +52,7 @@ export async function resumeSignIn(): Promise<void> {
   } catch (error) {
     failure = error as Error;
     // The sign-in page is not shown while an earlier session still works.
-    if (storedToken() !== null) showToast(failure.message);
+    if (storedToken() !== null) showServerToast(failure.message);
   }
 }
 

@@ -111,7 +111,8 @@ export function Layout({ children }: { readonly children: ReactNode }) {
         </ErrorBoundary>
       </main>
       <p className="notice" role="status">
-        <ServerText>{toast.text}</ServerText>
+        {toast.text}
+        {toast.serverText !== undefined && <ServerText>{toast.serverText}</ServerText>}
         {toast.href !== undefined && <Link href={toast.href}>View</Link>}
       </p>
     </ZoneContext>

@@ -7,7 +7,7 @@ import { useApi } from '../api/queries.ts';
 import { signOut, startSignIn } from '../api/sign-in.ts';
 import { storedToken } from '../api/token-store.ts';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
-import { showToast } from '../components/toast.ts';
+import { showServerToast, showToast } from '../components/toast.ts';
 import { pairsOf } from '../format/text.ts';
 import { formatTimeWithZone } from '../format/time.ts';
 
@@ -57,7 +57,7 @@ export function UserMenu(): ReactNode {
             <button
               key={other}
               type="button"
-              onClick={() => void startSignIn(oidc, other).catch((error: Error) => showToast(error.message))}
+              onClick={() => void startSignIn(oidc, other).catch((error: Error) => showServerToast(error.message))}
             >
               Switch to {other}
             </button>

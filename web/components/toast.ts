@@ -5,6 +5,8 @@ const SHOWN_MS = 6_000;
 
 interface Toast {
   readonly text: string;
+  /** Follows `text`. Only here are times converted to the selected zone. */
+  readonly serverText?: string;
   readonly href?: string;
 }
 
@@ -14,7 +16,16 @@ let timer: ReturnType<typeof setTimeout> | undefined;
 const listeners = new Set<() => void>();
 
 export function showToast(text: string, href?: string): void {
-  show(href === undefined ? { text } : { text, href });
+  showBriefly(href === undefined ? { text } : { text, href });
+}
+
+/** Shows a message that the server has composed, after the UI's own `lead`. */
+export function showServerToast(serverText: string, lead = ''): void {
+  showBriefly({ text: lead, serverText });
+}
+
+function showBriefly(toast: Toast): void {
+  show(toast);
   timer = setTimeout(show, SHOWN_MS, NOTHING);
 }
 

@@ -13,7 +13,7 @@ import { client } from '../api/queries.ts';
 import { hasDefaultTargets, useSettings } from '../api/settings.ts';
 import { recordWarning } from '../api/write-warnings.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
-import { showToast } from '../components/toast.ts';
+import { showServerToast } from '../components/toast.ts';
 import { type Document, isEmpty, valueAt } from '../format/job-document.ts';
 import { Changes } from './changes.tsx';
 import { Conflict } from './conflict.tsx';
@@ -68,7 +68,7 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
       onSuccess: (result) => {
         if (result.type === 'conflict') return;
         job.drop();
-        showToast(result.message);
+        showServerToast(result.error ?? '', result.message);
         navigate(result.path);
       },
     });

@@ -27,7 +27,7 @@ export interface Saving {
 
 export type SaveResult =
   /** `path` is the page to show next. */
-  | { readonly type: 'saved'; readonly path: string; readonly message: string }
+  | { readonly type: 'saved'; readonly path: string; readonly message: string; readonly error?: string }
   /** The stored version has no index if the job was deleted. */
   | { readonly type: 'conflict'; readonly stored: BaseVersion };
 
@@ -52,13 +52,15 @@ export function isNewJob(document: Document, { document: before, index }: BaseVe
 }
 
 /** Does not throw, because the job has been saved by then. */
-async function startRun(name: string): Promise<{ readonly path?: string; readonly message?: string }> {
+async function startRun(
+  name: string,
+): Promise<{ readonly path?: string; readonly message?: string; readonly error?: string }> {
   try {
     const { body } = await fetchJson<Started>(`/v1/jobs/${encodeSegment(name)}/run?wait=false`, { method: 'POST' });
     return body.run === undefined ? {} : { path: runPath(name, body.run.id) };
   } catch (error) {
     const outcome = isOutcomeUnknown(error) ? 'may not have started' : 'did not start';
-    return { message: `${name} was saved, but ${outcome}: ${messageOf(error)}` };
+    return { message: `${name} was saved, but ${outcome}: `, error: messageOf(error) };
   }
 }
 

@@ -90,9 +90,17 @@ function showIfCut({ currentTarget: cell }: { readonly currentTarget: HTMLElemen
 
 /** Why the run is waiting or why it failed. Otherwise, where it ran and what triggered it. */
 function Details({ run, zone }: Readonly<{ run: ListedRun; zone: string }>): ReactNode {
-  const { why = '', next_try_at: nextAt, blocked_by: blocker } = run;
-  if (blocker === 'backoff' && nextAt !== undefined) return `next attempt at ${formatTime(nextAt, zone, 'second')}`;
-  if (isWaiting(run)) return <WaitText run={run} zone={zone} />;
+  const { why = '', next_try_at: nextAt, blocked_by: blocker, last_error: error } = run;
+  const lastError = error && `; last error: ${errorParts(error.why, error.error_line).join(': ')}`;
+  if (blocker === 'backoff' && nextAt !== undefined)
+    return `next attempt at ${formatTime(nextAt, zone, 'second')}${lastError ?? ''}`;
+  if (isWaiting(run))
+    return (
+      <>
+        <WaitText run={run} zone={zone} />
+        {lastError}
+      </>
+    );
   const line = run.error_line ?? run.last_line;
   if (why !== '') return line === undefined ? waitReasonOf(run, zone) : errorParts(why, line).join(': ');
   const [node, ...others] = run.nodes;

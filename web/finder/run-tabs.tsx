@@ -28,18 +28,20 @@ interface RunTabsProps {
   /** Only its phase may change. */
   readonly selector: Selector;
   readonly hasActions: boolean;
+  /** A server runs only a few searches at once, so the counts wait for the rows. */
+  readonly isSearching: boolean;
   readonly onRefresh: () => void;
 }
 
-export function RunTabs({ selector, hasActions, onRefresh }: RunTabsProps): ReactNode {
+export function RunTabs({ selector, hasActions, isSearching, onRefresh }: RunTabsProps): ReactNode {
   const zone = useZone();
   const [read] = useUrlState();
   const [startedMs] = useState(Date.now);
   const { phase: selected = '', ...others } = selector;
   const fields = { ...others, by: 'phase' };
-  const scan = useScan(ROUTE, fields, { join: joinCounts, stepsMax: STEPS_MAX });
-  // A count that takes a single request is cheap enough to keep up to date.
-  const isCheap = scan.steps === 1 && scan.found?.next === null;
+  const scan = useScan(ROUTE, fields, { join: joinCounts, stepsMax: STEPS_MAX, isDeferred: isSearching });
+  // A count that takes a single request is cheap enough to keep up to date, unless it is a search.
+  const isCheap = selector['text'] === undefined && scan.steps === 1 && scan.found?.next === null;
   const live = useApi<CountedRuns>(isCheap ? `${ROUTE}${query(fields)}` : null, SLOW_POLL_MS);
   const fresh = isCheap && live.isFetchedAfterMount ? live.data?.body : undefined;
   const all = fresh?.next === null ? fresh : scan.found;
@@ -49,7 +51,7 @@ export function RunTabs({ selector, hasActions, onRefresh }: RunTabsProps): Reac
   const indexed = useScan(
     ROUTE,
     { ...fields, phase: `active,${FAILED}` },
-    { join: joinCounts, stepsMax: !isComplete && scan.steps >= STEPS_MAX ? STEPS_MAX : 0 },
+    { join: joinCounts, stepsMax: !isComplete && scan.steps >= STEPS_MAX ? STEPS_MAX : 0, isDeferred: isSearching },
   ).found;
   const countsFor = (phase: string): CountedRuns | undefined => {
     if (isComplete || all === undefined || indexed === undefined) return all;

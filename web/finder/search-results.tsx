@@ -1,5 +1,5 @@
 /** The progress and matches of a run search. */
-import type { ReactNode } from 'react';
+import { type ReactNode, useEffect } from 'react';
 import type { SearchPage } from '../../src/api/search/schemas.ts';
 import { joinPages, omissionsText, progressText } from '../../src/jobs/runs/search-progress.ts';
 import { query } from '../api/client.ts';
@@ -10,13 +10,28 @@ import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
 
-/** Starts over when the selector changes. */
-export function SearchResults({ selector }: { readonly selector: Selector }): ReactNode {
-  return selector['text']?.trim() ? <Results key={query(selector)} selector={selector} /> : null;
+interface SearchResultsProps {
+  readonly selector: Selector;
+  /** Receives the selector's query while the search is complete, has filled its page, or is stopped. */
+  readonly onEnded?: (search: string | undefined) => void;
 }
 
-function Results({ selector }: { readonly selector: Selector }): ReactNode {
-  const scan = useScan<SearchPage>('/v1/search', selector, { join: joinPages, pageSize: 50 });
+/** Starts over when the selector changes. */
+export function SearchResults(props: SearchResultsProps): ReactNode {
+  return props.selector['text']?.trim() ? <Results key={query(props.selector)} {...props} /> : null;
+}
+
+function Results({ selector, onEnded }: SearchResultsProps): ReactNode {
+  const scan = useScan<SearchPage>(
+    '/v1/search',
+    { ...selector, period: 'selector' },
+    { join: joinPages, pageSize: 50 },
+  );
+  const ended = scan.isRunning || scan.error !== null ? undefined : query(selector);
+  useEffect(() => {
+    onEnded?.(ended);
+    return () => onEnded?.(undefined);
+  }, [ended, onEnded]);
   const { found } = scan;
   const isComplete = found?.next === null;
   const omissions = found === undefined ? '' : omissionsText(found);

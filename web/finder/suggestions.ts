@@ -1,6 +1,6 @@
 /** What the search field offers for the typed text: filters, their values, and a text search. */
 
-import { CAUSE } from '../../src/jobs/run.ts';
+import { CAUSE, RUN_PHASES } from '../../src/jobs/run.ts';
 import { FAILED, filterOf, type Selector } from './selector.ts';
 
 interface Filter {
@@ -57,6 +57,7 @@ export type Offer = { readonly label: string; readonly note?: string | undefined
 );
 
 const RUN_ID = new RegExp(`^[0-9a-z]+-[0-9a-z]+-[${Object.values(CAUSE).join('')}][0-9a-z]+`);
+const PHASE_NAMES: readonly string[] = [...RUN_PHASES, 'active', 'finished', 'owed'];
 const VALUES_MAX = 20;
 /** Per filter, while the text does not specify one. */
 const MIXED_VALUES_MAX = 4;
@@ -91,7 +92,12 @@ export function offersFor(text: string, known: Readonly<Record<string, readonly 
     const [exact, similar] = [matches(chosen, VALUES_MAX, true), matches(chosen, VALUES_MAX, false)];
     const typed = value === '' || exact.length > 0 ? [] : typedOffers(chosen, value);
     // `key: order-1` must not select `order-17`. Jobs and states are all known, so a part of their name is completed.
-    return field === 'job' || field === 'phase' ? [...exact, ...similar, ...typed] : [...exact, ...typed, ...similar];
+    const offers =
+      field === 'job' || field === 'phase' ? [...exact, ...similar, ...typed] : [...exact, ...typed, ...similar];
+    if (value === '') return offers;
+    const search = textOffer(text.trim());
+    const isFilter = exact.length > 0 || similar.length > 0 || looksLikeValue(chosen, value);
+    return isFilter ? [...offers, search] : [search, ...offers];
   }
   const prefixes = FILTERS.filter(({ names }) => names.some((name) => name.toLowerCase().startsWith(wanted))).map(
     ({ names: [name], note }) => ({ label: `${name}:`, note, prefix: `${name}: ` }),
@@ -103,6 +109,17 @@ export function offersFor(text: string, known: Readonly<Record<string, readonly 
     ...prefixes,
     ...FILTERS.flatMap((filter) => matches(filter, MIXED_VALUES_MAX, false)),
   ];
+}
+
+/** Tells `node: pdf-1` from pasted text such as `node: command not found`. */
+function looksLikeValue({ field }: Filter, value: string): boolean {
+  if (field === 'phase')
+    return value
+      .toLowerCase()
+      .split(/\s*,\s*/)
+      .every((name) => PHASE_NAMES.includes(name));
+  if (field === 'header' || field === 'label') return /^[^\s=]+\s*=/.test(value);
+  return ['text', 'due_since', 'due_until'].includes(field) || !/\s/.test(value);
 }
 
 function valueOffer({ field, names: [name] }: Filter, { value, label = value, note, job = '' }: KnownValue): Offer {
@@ -127,8 +144,8 @@ function typedOffers(filter: Filter, value: string): readonly Offer[] {
 
 /** Says what to type if nothing is offered. */
 export function hintFor(text: string): string {
-  const { field, value } = parseTyped(text);
-  if (field === 'run') return value === '' ? 'Paste a run ID.' : 'No run has this ID.';
+  const { field } = parseTyped(text);
+  if (field === 'run') return 'Paste a run ID.';
   return field === 'header' || field === 'label' ? 'Type name=value.' : 'Type a value, and press Enter.';
 }
 

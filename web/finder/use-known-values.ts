@@ -40,16 +40,18 @@ export function useJobsAndRun(
   };
 }
 
-/** The most common values in one step of a scan, which typing does not repeat. A partial scan shows no counts. */
+/**
+ * The most common values in one step of a scan, which typing does not repeat. It ignores the selector's text, because a
+ * server runs only a few searches at once. Counts are shown only if they are exact.
+ */
 export function useCountedValues(by: string | undefined, selector: Selector): readonly KnownValue[] {
-  const { phase = by === 'group' ? `${FAILED},retrying` : '' } = selector;
-  const found = useBody<CountedRuns>(
-    by !== undefined && `/v1/runs/count${query({ ...selector, [by]: '', phase, by })}`,
-  );
+  const { phase = by === 'group' ? `${FAILED},retrying` : '', text, ...others } = selector;
+  const found = useBody<CountedRuns>(by !== undefined && `/v1/runs/count${query({ ...others, [by]: '', phase, by })}`);
+  const isExact = found?.next === null && text === undefined;
   return (found?.groups ?? []).flatMap(({ value, description, count: runs }) =>
     value === null
       ? []
-      : { value, label: by === 'group' ? description : value, note: found?.next === null ? count(runs, 'run') : '' },
+      : { value, label: by === 'group' ? description : value, note: isExact ? count(runs, 'run') : '' },
   );
 }
 

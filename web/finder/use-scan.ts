@@ -24,13 +24,15 @@ interface ScanOptions<Found> {
   readonly pageSize?: number;
   /** Stops after this many requests, until the scan is resumed. */
   readonly stepsMax?: number;
+  /** Sends no requests while true, although the scan counts as running. */
+  readonly isDeferred?: boolean;
 }
 
 /** The fields must not change. This bypasses the query cache, whose refetches would repeat the whole scan. */
 export function useScan<Found extends Step>(
   route: string,
   fields: Selector,
-  { join, pageSize, stepsMax = Number.POSITIVE_INFINITY }: ScanOptions<Found>,
+  { join, pageSize, stepsMax = Number.POSITIVE_INFINITY, isDeferred = false }: ScanOptions<Found>,
 ): Scan<Found> {
   const [{ found, steps }, setState] = useState<{ readonly found?: Found; readonly steps: number }>({ steps: 0 });
   const [error, setError] = useState<unknown>(null);
@@ -39,9 +41,10 @@ export function useScan<Found extends Step>(
   const [isResumed, setIsResumed] = useState(false);
   const items = found?.items?.length ?? 0;
   const isRunning = error === null && found?.next !== null && items < wanted && (isResumed || steps < stepsMax);
-  const path = isRunning
-    ? `${route}${query({ ...fields, limit: pageSize && wanted - items, cursor: found?.next })}`
-    : null;
+  const path =
+    isRunning && !isDeferred
+      ? `${route}${query({ ...fields, limit: pageSize && wanted - items, cursor: found?.next })}`
+      : null;
   useEffect(() => {
     if (path === null) return;
     const request = new AbortController();

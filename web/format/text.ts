@@ -45,7 +45,8 @@ export function pairsOf(map: Readonly<Record<string, string>> | null | undefined
 
 /**
  * Replaces the RFC 3339 timestamps in a sentence of the server with local times. Components use it through `ServerText`.
- * Quoted input, examples, and times that are meant to be copied into a command, a schedule or a field, stay as they are.
+ * Quoted input, parts of longer words, examples, and times that are meant to be copied into a command, a schedule or a
+ * field, stay as they are.
  */
 export function withLocalTimes(text: string, zone: string, format = formatTimeWithZone): string {
   return text.replace(QUOTES_AND_INSTANTS, (found: string, offset: number) => {
@@ -54,8 +55,9 @@ export function withLocalTimes(text: string, zone: string, format = formatTimeWi
   });
 }
 
-const QUOTES_AND_INSTANTS = /"[^"]*"|\B'[^']*'\B|\b\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)/g;
-const BEFORE_LITERAL = /(?:[=/]|(?:--[a-z-]+|@at|@every \S+ from|write|with starts_at) |such as [^;]*)$/;
+const QUOTES_AND_INSTANTS =
+  /"[^"]*"|\B'[^']*'\B|(?<![^\s(])\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)(?=[).,;:!?]*(?:\s|$))/g;
+const BEFORE_LITERAL = /(?:(?:--[a-z-]+|@at|@every \S+ from|write|with starts_at) |such as [^;]*)$/;
 
 /** Completes the server's description of a schedule with the events that also start the job. */
 export function triggersText(meaning: string, job: Readonly<Record<string, unknown>>): string {

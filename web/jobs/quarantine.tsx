@@ -4,7 +4,7 @@ import type { Job } from '../../src/api/job-schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { Allowed } from '../api/permissions.ts';
 import { useWrites } from '../api/queries.ts';
-import { showToast } from '../components/toast.ts';
+import { showServerToast, showToast } from '../components/toast.ts';
 import { capitalize } from '../format/text.ts';
 import { formatTimeWithZone } from '../format/time.ts';
 
@@ -18,7 +18,7 @@ export function ReleaseButton({ job }: { readonly job: string }): ReactNode {
   const release = (): Promise<void> =>
     orders.mutateAsync([{ method: 'POST', path: `/v1/jobs/${encodeSegment(job)}/unquarantine` }]).then(
       () => showToast(`${job} is released from quarantine.`),
-      (error: Error) => showToast(`${capitalize(error.message)}.`),
+      (error: Error) => showServerToast(`${capitalize(error.message)}.`),
     );
   return (
     <Allowed to="unquarantine">

@@ -7,7 +7,7 @@ import { usePermissions } from '../api/permissions.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
 import { ServerText } from '../components/server-text.tsx';
-import { showToast } from '../components/toast.ts';
+import { showServerToast } from '../components/toast.ts';
 import { capitalize } from '../format/text.ts';
 
 export function RangesCard({ job }: { readonly job: string }): ReactNode {
@@ -26,7 +26,7 @@ export function RangesCard({ job }: { readonly job: string }): ReactNode {
         onClick={() =>
           void writes
             .mutateAsync([{ method: 'POST', path: `${path}/${action}?range=${range}` }])
-            .catch((error: Error) => showToast(`${capitalize(error.message)}.`))
+            .catch((error: Error) => showServerToast(`${capitalize(error.message)}.`))
         }
       >
         {capitalize(action)}

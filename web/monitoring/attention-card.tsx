@@ -13,7 +13,7 @@ import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { ManualLink } from '../components/manual-link.tsx';
 import { ServerText } from '../components/server-text.tsx';
 import { StatusIcon } from '../components/status-icon.tsx';
-import { showToast } from '../components/toast.ts';
+import { showServerToast, showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { capitalize, count, endOfPause } from '../format/text.ts';
 import { formatTimeWithZone, useZone } from '../format/time.ts';
@@ -199,7 +199,7 @@ function AcknowledgeButton({ problem: { job, kind, taken }, subject, isPerProble
   const toggle = (): Promise<void> =>
     writes.mutateAsync([{ method: 'POST', path }]).then(
       () => showToast(message),
-      (error: Error) => showToast(`${capitalize(error.message)}.`),
+      (error: Error) => showServerToast(`${capitalize(error.message)}.`),
     );
   return (
     <button

@@ -20,6 +20,11 @@ export function RunsPage(): ReactNode {
   const { job, node, text } = selector;
   /** Each bulk write starts the list and the counts again. */
   const [refreshes, setRefreshes] = useState(0);
+  const [endedSearch, setEndedSearch] = useState<string>();
+  const refresh = (): void => {
+    setEndedSearch(undefined);
+    setRefreshes((earlier) => earlier + 1);
+  };
   const ignored = ignoredFilter(params);
   const upgraded = upgradedFields(params);
   if (upgraded !== undefined) return <Redirect to={finderPath(upgraded)} replace />;
@@ -44,7 +49,8 @@ export function RunsPage(): ReactNode {
         key={`tabs ${query({ ...selector, phase: '' })} ${refreshes}`}
         selector={selector}
         hasActions={ignored === undefined && Object.keys(selector).length > 0}
-        onRefresh={() => setRefreshes(refreshes + 1)}
+        isSearching={text !== undefined && endedSearch !== query(selector)}
+        onRefresh={refresh}
       />
       <Fragment key={`${query(selector)} ${refreshes}`}>
         <CountCard selector={selector} />
@@ -53,7 +59,7 @@ export function RunsPage(): ReactNode {
         ) : (
           <section className="card">
             <NameMatches selector={selector} />
-            <SearchResults selector={selector} />
+            <SearchResults selector={selector} onEnded={setEndedSearch} />
           </section>
         )}
       </Fragment>

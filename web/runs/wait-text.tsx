@@ -7,9 +7,9 @@ import { finderPath } from '../finder/selector.ts';
 import { waitReasonOf } from '../format/status.ts';
 import { count } from '../format/text.ts';
 import { runPath } from './run-again.ts';
-import { awaitedLimits, BLOCKER_TEXTS } from './wait-reason.ts';
+import { BLOCKER_TEXTS } from './wait-reason.ts';
 
-type Waiting = Pick<ListedRun, 'job' | 'why' | 'blocked_by' | 'concurrency_key'>;
+type Waiting = Pick<ListedRun, 'job' | 'why' | 'blocked_by' | 'awaited_limits' | 'concurrency_key'>;
 
 /** A phrase that follows "waiting". */
 export function WaitText({ run, zone }: Readonly<{ run: Waiting; zone: string }>): ReactNode {
@@ -21,7 +21,7 @@ export function WaitText({ run, zone }: Readonly<{ run: Waiting; zone: string }>
         <Link href={finderPath({ job, concurrency_key: key, phase: 'active' })}>{key}</Link>
       </>
     );
-  const limits = awaitedLimits(run);
+  const limits = run.awaited_limits ?? [];
   if (limits.length === 0) return waitReasonOf(run, zone) || (run.blocked_by && BLOCKER_TEXTS[run.blocked_by]);
   return limits.map(({ name, rate }, at) => (
     <Fragment key={name}>
@@ -34,7 +34,7 @@ export function WaitText({ run, zone }: Readonly<{ run: Waiting; zone: string }>
 
 /** One sentence for each limit that other runs hold. */
 export function LimitHolders({ run }: { readonly run: Waiting }): ReactNode {
-  return awaitedLimits(run).map(({ name, holders, otherHolders }) => {
+  return run.awaited_limits?.map(({ name, holders, other_holders: otherHolders }) => {
     const [first] = holders;
     if (first === undefined) return null;
     const total = holders.length + otherHolders;

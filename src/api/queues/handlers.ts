@@ -84,13 +84,11 @@ async function writeQueue(
   nowMs: number,
 ): Promise<Readonly<Record<string, JsonOut>>> {
   const { waiting, delayed, retrying, running, failed } = figures;
-  const blocker = oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) });
+  const { why, blocked_by: blocker } = oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) });
   const pause = paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null;
   // Without a hold, manual runs pass a pause and need workers.
   const isHeld =
-    isHeldBy(blocker.blocked_by) ||
-    isHoldingAt(hold, nowMs) ||
-    (job.onPause === 'hold' && (pause !== null || job.disabled));
+    isHeldBy(blocker) || isHoldingAt(hold, nowMs) || (job.onPause === 'hold' && (pause !== null || job.disabled));
   return {
     ...{ name: job.name, displayname: job.displayName, executor: job.executor },
     ...{ waiting, delayed, retrying, running, failed },
@@ -104,7 +102,8 @@ async function writeQueue(
     workers: workers.length,
     slots: workers.reduce((sum, { slots }) => sum + slots, 0),
     ...(untakenTypes.length > 0 && { types_without_worker: untakenTypes.slice(0, LISTED_TYPES_MAX) }),
-    ...blocker,
+    ...(why !== undefined && { why }),
+    ...(blocker !== undefined && { blocked_by: blocker }),
     paused: pause,
     disabled: job.disabled,
   };

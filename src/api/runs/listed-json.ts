@@ -1,11 +1,14 @@
 import { pause } from '../../base/system-clock.ts';
+import { SNOOZED } from '../../jobs/execution.ts';
+import { isFinished } from '../../jobs/run.ts';
 import type { ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import { maySeeSecrets, redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
-import { writeListedRun, writePayload } from '../view-json.ts';
+import { isOpen, writeListedRun, writePayload } from '../view-json.ts';
+import { writeErrorLines } from './output-text.ts';
 import { runAsSupplied } from './payload-policy.ts';
-import { RunExplainer } from './run-explainer.ts';
+import { endingOf, RunExplainer } from './run-explainer.ts';
 
 /** Finding a run's `error_line` can take a fifth of a millisecond. */
 const RUNS_PER_TURN = 50;
@@ -25,7 +28,7 @@ export async function writeListedRuns(
   const redact = (payload: string): string => redactPayload(rights, payload);
   const write = async (item: ListedRun): Promise<JsonOut> => {
     const run = runAsSupplied(context, item.run);
-    const fields = await explainer.fields(item);
+    const fields = { ...(await explainer.fields(item)), ...writeLastError(item) };
     const whole = isWhole && { headers: run.options?.headers, ...writeWholePayload(context, rights, item.run) };
     return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
   };
@@ -35,6 +38,13 @@ export async function writeListedRuns(
     written.push(...(await Promise.all(items.slice(at, at + RUNS_PER_TURN).map(write))));
   }
   return written;
+}
+
+function writeLastError({ run, telling }: ListedRun): Readonly<Record<string, JsonOut>> {
+  if (isFinished(run.state) || telling === undefined || isOpen(telling.state)) return {};
+  if (telling.reasonCode === SNOOZED) return {};
+  const { error_line: line } = writeErrorLines(telling);
+  return { last_error: { why: endingOf(telling), ...(line !== undefined && { error_line: line }) } };
 }
 
 function writeWholePayload(

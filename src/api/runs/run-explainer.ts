@@ -13,6 +13,7 @@ import {
   describeMissedRun,
   describeWait,
   type ExhaustedLimit,
+  HOLDERS_MAX,
   type WaitContext,
 } from '../../jobs/runs/describe-wait.ts';
 import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
@@ -24,6 +25,7 @@ import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler
 import type { Backend } from '../backend.ts';
 import { isOpen } from '../view-json.ts';
 import type { RunFilter } from './list-runs.ts';
+import type { AwaitedLimit } from './schemas.ts';
 
 const TURN = 'waits for its turn: earlier runs of its job, or with its concurrency key, are still active';
 const KEY_RATE = "waits because its concurrency key has reached the job's key_rate";
@@ -35,6 +37,12 @@ export interface ExplainerContext {
   readonly backend: Pick<Backend, 'jobs' | 'runs' | 'cluster'>;
   readonly clock: Clock;
 }
+
+type Explanation = {
+  readonly why?: string;
+  readonly blocked_by?: Blocker;
+  readonly awaited_limits?: readonly AwaitedLimit[];
+};
 
 export class RunExplainer {
   readonly #backend: ExplainerContext['backend'];
@@ -50,12 +58,12 @@ export class RunExplainer {
     for (const view of jobs) this.#jobs.set(view.job.name, Promise.resolve(view));
   }
 
-  /** Returns '' if there is nothing to explain. */
-  async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>): Promise<string> {
+  /** Returns '' if there is nothing to explain. `wait` is the result of `lacking`, if the caller has it. */
+  async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>, wait?: WaitContext): Promise<string> {
     const { state, reason } = run;
-    if (reason === 'overlap' && this.#blocker(run) === 'rate') return KEY_RATE;
+    if (this.#isAtKeyRate(run)) return KEY_RATE;
     if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
-    if (state === 'pending') return `waits ${describeWait(reason, await this.lacking(run))}`;
+    if (state === 'pending') return `waits ${describeWait(reason, wait ?? (await this.lacking(run)))}`;
     if (state === 'missed') return describeMissedRun(reason, await this.lacking(run));
     if (state === 'succeeded' || state === 'running') return '';
     if (telling === undefined) return describeReason(reason);
@@ -64,13 +72,18 @@ export class RunExplainer {
     return `${endingOf(telling)}${lost === undefined ? '' : describeLostRetry(withRunOptions(lost.job, run.options), { ...telling, outcome: telling.state })}`;
   }
 
-  /** The `why` and `blocked_by` fields of a run's response. */
-  async fields(
-    listed: Pick<ListedRun, 'run' | 'telling'>,
-  ): Promise<{ readonly why?: string; readonly blocked_by?: Blocker }> {
-    const why = await this.why(listed);
-    const blocker = this.#blocker(listed.run);
-    return { ...(why === '' ? {} : { why }), ...(blocker === null ? {} : { blocked_by: blocker }) };
+  /** The fields of a run's response that explain it. */
+  async fields(listed: Pick<ListedRun, 'run' | 'telling'>): Promise<Explanation> {
+    const { run } = listed;
+    // Read once, so that `why` and `awaited_limits` agree.
+    const wait = run.state === 'pending' && !this.#isAtKeyRate(run) ? await this.lacking(run) : undefined;
+    const why = await this.why(listed, wait);
+    const [blocker, limits] = [this.#blocker(run), wait?.limits ?? []];
+    return {
+      ...(why !== '' && { why }),
+      ...(blocker !== null && { blocked_by: blocker }),
+      ...(limits.length > 0 && { awaited_limits: limits.map(writeAwaitedLimit) }),
+    };
   }
 
   async lacking(run: Waiting): Promise<WaitContext> {
@@ -99,6 +112,10 @@ export class RunExplainer {
       parents: blocker === 'parents' || state !== 'pending' ? awaitedParents(run, view) : [],
       ...(blocker === null ? {} : { blocker }),
     };
+  }
+
+  #isAtKeyRate(run: Waiting): boolean {
+    return run.reason === 'overlap' && this.#blocker(run) === 'rate';
   }
 
   /** Asked once per run, so that `why` and `blocked_by` agree. */
@@ -133,6 +150,10 @@ export class RunExplainer {
       holders: running.filter(({ holds }) => Object.hasOwn(holds ?? {}, name)).map(({ id, job }) => ({ run: id, job })),
     }));
   }
+}
+
+function writeAwaitedLimit({ holders, ...limit }: ExhaustedLimit): AwaitedLimit {
+  return { ...limit, holders: holders.slice(0, HOLDERS_MAX), other_holders: Math.max(0, holders.length - HOLDERS_MAX) };
 }
 
 function awaitedParents(run: Waiting, { job, arrived = [] }: JobView): readonly string[] {

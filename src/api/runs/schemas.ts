@@ -83,6 +83,20 @@ const RUN_FIELDS = {
   updated_by: optional(text('who last updated or postponed it by its key')),
 };
 const BLOCKED_BY = optional(word(BLOCKERS, 'what keeps the run from starting, or from its next attempt'));
+const AWAITED_LIMIT = object(
+  {
+    name: text('the name of the shared limit'),
+    rate: optional(text('its rate limit, such as `100/minute`, if the run waits for that rather than for units')),
+    holders: listOf(
+      object({ run: text(), job: text() }),
+      'up to three of the runs that hold its units, among those that the caller may see',
+    ),
+    other_holders: integer('the number of further holders that the caller may see'),
+  },
+  'AwaitedLimit',
+);
+export type AwaitedLimit = ValueOf<typeof AWAITED_LIMIT>;
+const AWAITED_LIMITS = optional(listOf(AWAITED_LIMIT, 'the shared limits that a pending run is waiting for'));
 const WHY = optional(text('a human-readable reason why the run is waiting, failed or never started'));
 export const RUN = object(RUN_FIELDS, 'Run');
 export type Run = ValueOf<typeof RUN>;
@@ -151,6 +165,7 @@ export const WHOLE_RUN = object(
     ...RUN_FIELDS,
     why: WHY,
     blocked_by: BLOCKED_BY,
+    awaited_limits: AWAITED_LIMITS,
     payload: optional(anything('the payload that it was enqueued with')),
     event: optional(text('the name of the webhook event that triggered it')),
     stored_payload: optional(
@@ -178,6 +193,7 @@ export const LISTED_RUN = object(
     ...RUN_FIELDS,
     why: WHY,
     blocked_by: BLOCKED_BY,
+    awaited_limits: AWAITED_LIMITS,
     nodes: listOf(text(), 'the names of the nodes that it was assigned to'),
     started_at: orNull(time('when its first attempt started')),
     retry_obstacle: optional(
@@ -188,6 +204,12 @@ export const LISTED_RUN = object(
     last_line: optional(text('if it failed: the last line of output')),
     exception: optional(text('the message of the stack trace that ends the output')),
     error_line: ERROR_LINE,
+    last_error: optional(
+      as(
+        object({ why: text('how the attempt ended'), error_line: ERROR_LINE }),
+        'if the run is waiting to retry: the error of its last attempt',
+      ),
+    ),
     payload_preview: optional(text('its payload as JSON text, cut after 200 characters')),
     headers: optional(mapOf(text(), 'with `payloads`: its headers')),
     payload: optional(anything('with `payloads`: its whole payload, unless that has been deleted or is withheld')),

@@ -1,4 +1,7 @@
-/** A search is a scan by selector that also shows where the text matched. Its period includes every overlapping run. */
+/**
+ * A search is a scan by selector that also shows where the text matched. By default, its period includes every
+ * overlapping run.
+ */
 
 import { stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
@@ -26,14 +29,15 @@ const HITS_DEFAULT = 100;
 
 async function searchRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const fields = readFields(SEARCH_OPERATIONS['run-search'].query, request.query);
-  const { text, job, state: states, limit = HITS_DEFAULT, cursor = null } = fields;
+  const { text, job, state: states, period, limit = HITS_DEFAULT, cursor = null } = fields;
   if (text === undefined) throw invalidField('text', '', 'the text to find', 'is required');
   const clock = await jobWallClock(context, job);
   const given = readSelector(request.query, clock);
-  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...selector } = given;
+  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...anyTime } = given;
   const found: { readonly run: ListedRun; readonly hit: TextHit | undefined }[] = [];
   const page = await scanRuns(context, {
-    selector,
+    // The selector's period is the narrower one.
+    selector: period === 'selector' ? given : anyTime,
     visible: visibilityFor(context, request),
     cursor,
     nowMs: clock.nowMs,

@@ -51,7 +51,8 @@ export function describeWait(reason: string, context: WaitContext): string {
   return `${recorded ?? place}${describeNodeShortage(context)}`;
 }
 
-const HOLDERS_MAX = 3;
+/** How many holders of a limit are shown. */
+export const HOLDERS_MAX = 3;
 
 function describeLimitWait({ name, rate, holders }: ExhaustedLimit): string {
   if (rate !== undefined) return `for the rate limit ${name}, ${rate}`;

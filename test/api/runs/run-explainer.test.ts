@@ -78,6 +78,7 @@ test('a run blocked by a shared rate limit reports the rate as the reason, even 
   const { json } = await call('GET', '/v1/runs/r1');
 
   assert.equal(at(json, 'why'), 'waits for the rate limit mail, 2/minute');
+  assert.deepEqual(at(json, 'awaited_limits'), [{ name: 'mail', rate: '2/minute', holders: [], other_holders: 0 }]);
 });
 
 test("a run of a job without concurrency limits is not reported as waiting for other jobs' limits", async () => {

@@ -92,6 +92,29 @@ test('search finds retained failed runs that are no longer in the run history, a
   assert.deepEqual(counts, [6, 1, 5, 1, 5]);
 });
 
+test('with `period=selector`, a search selects the same runs as a count, and otherwise those that overlap the period', async () => {
+  const { cluster, call, fill, search } = await setup();
+  cluster.fateOf = () => ({ runMs: 15_000, outcome: 'failed', outputBytes: 5 });
+  await fill('slow', [{ payload: 'ann' }], { executor: 'shell', command: 'false', retries: 0 });
+  await fill('idle', [{ payload: 'ann' }]);
+  await cluster.runFor(20_000);
+
+  for (const [period, job] of [
+    [{ since: '10s' }, 'slow'],
+    [{ until: '10s' }, 'idle'],
+  ] as const) {
+    const fields = { text: 'ann', ...period };
+    const { items } = await search({ ...fields, period: 'selector' });
+
+    assert.deepEqual(
+      items.map(({ run }) => run.job),
+      [job],
+    );
+    assert.equal(at(await call('GET', `/v1/runs/count?${new URLSearchParams({ ...fields, job })}`), 'count'), 1);
+    assert.equal((await search(fields)).items.length, 2);
+  }
+});
+
 test('a search neither matches nor shows what its token cannot read', async () => {
   const { call, fill, search } = await setup();
   await fill('own', [{ payload: { user: 'ann', password: 'hunter2' } }]);

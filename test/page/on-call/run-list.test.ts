@@ -128,3 +128,47 @@ test("a search for a job's name leads to its runs, and a run behind its concurre
 
   await tab.getByRole('button', { name: 'Remove the filter concurrency key: acme' }).waitFor();
 });
+
+test('a search is counted once, after it has ended, and suggestions do not search', async () => {
+  const page = await context.newPage();
+  const events: string[] = [];
+  page.on('request', (request) => {
+    if (/runs\/count.*text=/.test(request.url())) events.push('count');
+  });
+  const suggestion = page.getByRole('option', { name: /^error: .*card declined/ });
+  await page.route(/\/v1\/search/, async (route) => {
+    await suggestion.waitFor();
+    events.push('search');
+    await route.continue();
+  });
+  await page.goto(`${node.url}/ui/runs?text=invoice`);
+
+  await page.getByLabel('Search, or add a filter').fill('declined');
+
+  await page.getByRole('link', { name: 'Failed 1', exact: true }).waitFor();
+  assert.deepEqual(events, ['search', 'count']);
+  await page.getByText(/^Counted at/).waitFor();
+});
+
+test('the rows of a search follow the same period as the tabs', async () => {
+  const { body } = await node.call('GET', `/v1/runs/${failure.id}`);
+
+  await tab.goto(`${node.url}/ui/runs?text=invoice&until=${Date.parse(String(body['finished_at'])) - 1}`);
+
+  await tab.getByRole('link', { name: 'Failed 0', exact: true }).waitFor();
+  await tab.getByText('“invoice” was not found').waitFor();
+});
+
+test('a retrying run shows its last error beside the time of its next attempt', async () => {
+  const body = { command: 'echo gateway down; exit 7', retries: 1, retry: { delay: '1h' } };
+  await node.call('PUT', '/v1/queues/notify', { body });
+  await node.call('POST', '/v1/jobs/notify/run?wait=false', { body: {} });
+  await until('the run is retrying', async () => {
+    const { text } = await node.call('GET', '/v1/runs?job=notify');
+    return text.includes('"retrying"') || undefined;
+  });
+
+  await tab.goto(`${node.url}/ui/runs?job=notify`);
+
+  await tab.getByText(/next attempt at .*; last error: exit code 7: gateway down/).waitFor();
+});

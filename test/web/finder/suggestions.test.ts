@@ -26,9 +26,8 @@ test('every selector field can be typed', () => {
     ['batch: b1', { batch: 'b1' }],
     ['due by: 22:00', { due_until: '22:00' }],
     ['error: gateway timeout', { group: '3f' }],
-    ['error: no such table', { text: 'no such table' }],
+    ['error: ENOENT', { text: 'ENOENT' }],
     ['text: key: 7', { text: 'key: 7' }],
-    ['header: tenant', undefined],
   ] as const)
     assert.deepEqual(firstFilter(text), filter, text);
 });
@@ -47,4 +46,17 @@ test('plain text is searched for, unless it is the whole name of a job', () => {
   );
   assert.deepEqual(firstFilter('time-sheets', known), { job: 'time-sheets' });
   assert.deepEqual(firstFilter('curl: (28)'), { text: 'curl: (28)' });
+});
+
+test('pasted text that starts like a filter is searched for as a whole', () => {
+  for (const text of ['node: command not found', 'id: 42', 'error: no such table', 'state: unknown', 'header: tenant'])
+    assert.deepEqual(firstFilter(text), { text });
+});
+
+test('text that starts like a filter offers both the filter and a search', () => {
+  const labelsOf = (text: string): readonly string[] => offersFor(text, {}).map(({ label }) => label);
+
+  assert.deepEqual(labelsOf('key: order 17'), ['Search for “key: order 17”', 'key: order 17']);
+  assert.deepEqual(labelsOf('node: pdf-1'), ['worker: pdf-1', 'Search for “node: pdf-1”']);
+  assert.deepEqual(labelsOf('node: '), []);
 });

@@ -42,3 +42,12 @@ test('quoted input, impossible times, and times to copy are not replaced', () =>
 
   for (const text of texts) assert.equal(withLocalTimes(text, 'UTC'), text);
 });
+
+test('a time is replaced only if it stands alone as a word', () => {
+  const at = '2020-01-06T09:00:00Z';
+
+  for (const word of [`slot-${at}`, `slot:${at}`, `${at}-slot`, `${at}.csv`, `${at}/report`, `${at}x`])
+    assert.equal(withLocalTimes(`there is no schedule ${word} here`, 'UTC'), `there is no schedule ${word} here`);
+  for (const text of [at, `it ended (${at}).`, `until ${at}: wait`, `at ${at}, or later`])
+    assert.doesNotMatch(withLocalTimes(text, 'UTC'), /T09/);
+});
