@@ -1,6 +1,8 @@
 /** Selects the period of the run finder. */
 import { type ReactNode, useState } from 'react';
 import { useLocation } from 'wouter';
+import { MINUTE_MS } from '../../src/base/time-units.ts';
+import { parseDuration } from '../../src/jobs/schedule/time/duration.ts';
 import { Dialog } from '../components/dialog.tsx';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
 import { useUrlState } from '../components/url-state.ts';
@@ -53,9 +55,10 @@ interface PeriodDialogProps {
 /** Stores timestamps, so that a link means the same in every time zone. */
 function PeriodDialog({ selector, onChoose, onClose }: PeriodDialogProps): ReactNode {
   const zone = useZone();
-  const [{ since = '', until = '' }, setPeriod] = useState<Selector>(() =>
-    Object.fromEntries(Object.entries(selector).filter(([, value]) => isInstant(value))),
-  );
+  const [{ since = '', until = '' }, setPeriod] = useState<Selector>(() => ({
+    since: asInstant(selector['since']),
+    until: asInstant(selector['until']),
+  }));
   const isReversed = until !== '' && Number(since) > Number(until);
   const input = (field: string, text: string, value: string): ReactNode => (
     <label className="field">
@@ -88,4 +91,10 @@ function PeriodDialog({ selector, onChoose, onClose }: PeriodDialogProps): React
       )}
     </Dialog>
   );
+}
+
+/** Turns a duration ago, such as `1h`, into a timestamp of a whole minute. */
+function asInstant(value = ''): string {
+  const agoMs = value === '' || isInstant(value) ? undefined : parseDuration(value);
+  return agoMs === undefined ? value : String(Math.floor((Date.now() - agoMs) / MINUTE_MS) * MINUTE_MS);
 }

@@ -1,8 +1,12 @@
 /** Counts of runs by phase, which may come from a partial scan. */
+import type { SearchPage } from '../../src/api/search/schemas.ts';
 import type { CountedRuns } from '../../src/api/selection/schemas.ts';
 import { RUN_PHASES } from '../../src/jobs/run.ts';
 
-export type PhaseCounts = Pick<CountedRuns, 'groups' | 'next'>;
+export interface PhaseCounts {
+  readonly groups: readonly Pick<CountedRuns['groups'][number], 'value' | 'count'>[];
+  readonly next: string | null;
+}
 
 export const ACTIVE: readonly string[] = ['running', 'waiting', 'retrying', 'delayed'];
 const FINISHED = RUN_PHASES.filter((phase) => !ACTIVE.includes(phase));
@@ -32,4 +36,23 @@ export function countText(counts: PhaseCounts | undefined, filter: string): stri
   const runs = countOf(counts, filter);
   if (counts.next === null) return runs.toLocaleString('en');
   return runs === 0 ? '' : `${runs.toLocaleString('en')}+`;
+}
+
+/** Raises the counts of a partial scan to those that another scan of the same runs has found. */
+export function withLowerBounds(partial: PhaseCounts, other: PhaseCounts): PhaseCounts {
+  const groups = [
+    ...partial.groups.filter(({ value, count }) => count >= countOf(other, value ?? '')),
+    ...other.groups.filter(({ value, count }) => count > countOf(partial, value ?? '')),
+  ];
+  return { groups, next: partial.next };
+}
+
+/** Undefined unless the search is complete. */
+export function countsOfSearch(found: SearchPage | undefined): PhaseCounts | undefined {
+  if (found?.next !== null) return undefined;
+  const groups = RUN_PHASES.map((value) => ({
+    value,
+    count: found.items.filter(({ run }) => run.phase === value).length,
+  }));
+  return { groups, next: null };
 }

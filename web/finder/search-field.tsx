@@ -1,11 +1,12 @@
 /** The search field of the run finder. It shows the selector's filters as chips, and suggests more. */
-import { type KeyboardEvent, type ReactNode, useRef, useState } from 'react';
+import { type KeyboardEvent, type ReactNode, useEffect, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { Combobox } from '../editor/controls/combobox.tsx';
 import { useZone } from '../format/time.ts';
 import { runPath } from '../runs/run-again.ts';
+import { withDueInstants } from './due-time.ts';
 import { periodName } from './period-menu.tsx';
 import { TABS } from './run-tabs.tsx';
 import { finderPath, replacesFilter, type Selector, titleOf, valueText } from './selector.ts';
@@ -18,7 +19,10 @@ export function SearchField({ selector }: { readonly selector: Selector }): Reac
   const zone = useZone();
   const box = useRef<HTMLDivElement>(null);
   const [text, setText] = useState('');
-  const offers = offersFor(text, useKnownValues(text, selector));
+  const { known, isLoading } = useKnownValues(text, selector);
+  const offers = offersFor(text, known);
+  /** The first offer depends on the job and run lookups, so an early Enter waits for them. */
+  const [isEntered, setIsEntered] = useState(false);
   const errors = useCountedValues(selector['group'] && 'group', { job: selector['job'] ?? '' });
   const chips = Object.entries(selector).filter(([field]) => !hasOwnControl(field, selector));
   const change = (filter: Selector): void => navigate(finderPath({ ...selector, ...filter, by: read('by') }));
@@ -29,10 +33,16 @@ export function SearchField({ selector }: { readonly selector: Selector }): Reac
     else if (replacesFilter(selector, offer.filter))
       showToast(`Only one ${Object.keys(offer.filter)} filter is possible. Remove the current one first.`);
     else {
-      change(offer.filter);
+      change(withDueInstants(offer.filter, zone));
       setText('');
     }
   };
+  const takeAt = (at: number): void => (at === 0 && isLoading ? setIsEntered(true) : take(offers[at]));
+  useEffect(() => {
+    if (!isEntered || isLoading) return;
+    setIsEntered(false);
+    take(offers[0]);
+  });
   const remove = (field: string): void => {
     change({ [field]: '' });
     box.current?.querySelector('input')?.focus();
@@ -41,7 +51,7 @@ export function SearchField({ selector }: { readonly selector: Selector }): Reac
     const [last] = chips.at(-1) ?? [];
     if (key === 'Backspace' && !repeat && text === '' && last !== undefined) remove(last);
     const isClosed = currentTarget.getAttribute('aria-expanded') === 'false';
-    if (key === 'Enter' && isClosed && text.trim() !== '' && !nativeEvent.isComposing) take(offers[0]);
+    if (key === 'Enter' && isClosed && text.trim() !== '' && !nativeEvent.isComposing) takeAt(0);
   };
   return (
     <div className="search-field" ref={box}>
@@ -76,8 +86,11 @@ export function SearchField({ selector }: { readonly selector: Selector }): Reac
           note: offer.note ?? '',
           isPrefix: 'prefix' in offer,
         }))}
-        onText={setText}
-        onPick={(at) => take(offers[Number(at)])}
+        onText={(typed) => {
+          setIsEntered(false);
+          setText(typed);
+        }}
+        onPick={(at) => takeAt(Number(at))}
       />
     </div>
   );

@@ -10,10 +10,16 @@ import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
 
+export interface EndedSearch {
+  /** The selector, as a query. */
+  readonly search: string;
+  readonly found: SearchPage | undefined;
+}
+
 interface SearchResultsProps {
   readonly selector: Selector;
-  /** Receives the selector's query while the search is complete, has filled its page, or is stopped. */
-  readonly onEnded?: (search: string | undefined) => void;
+  /** Receives the search while it is complete, has filled its page, or is stopped. */
+  readonly onEnded?: (ended: EndedSearch | undefined) => void;
 }
 
 /** Starts over when the selector changes. */
@@ -27,12 +33,13 @@ function Results({ selector, onEnded }: SearchResultsProps): ReactNode {
     { ...selector, period: 'selector' },
     { join: joinPages, pageSize: 50 },
   );
-  const ended = scan.isRunning || scan.error !== null ? undefined : query(selector);
-  useEffect(() => {
-    onEnded?.(ended);
-    return () => onEnded?.(undefined);
-  }, [ended, onEnded]);
   const { found } = scan;
+  const search = scan.isRunning || scan.error !== null ? undefined : query(selector);
+  useEffect(() => {
+    if (search === undefined) return;
+    onEnded?.({ search, found });
+    return () => onEnded?.(undefined);
+  }, [search, found, onEnded]);
   const isComplete = found?.next === null;
   const omissions = found === undefined ? '' : omissionsText(found);
   return (

@@ -12,7 +12,13 @@ import { type KnownValue, mayBeRunId, parseTyped } from './suggestions.ts';
 const JOBS_MAX = 20;
 const COUNTED = ['type', 'key', 'concurrency_key', 'schedule_key', 'batch', 'node'];
 
-export function useKnownValues(text: string, selector: Selector): Readonly<Record<string, readonly KnownValue[]>> {
+interface KnownValues {
+  readonly known: Readonly<Record<string, readonly KnownValue[]>>;
+  /** Whether the jobs and the run that the text may refer to have yet to arrive. */
+  readonly isLoading: boolean;
+}
+
+export function useKnownValues(text: string, selector: Selector): KnownValues {
   const { field, value } = parseTyped(text);
   const isFreeText = field === undefined && value !== '';
   const isSettled = useDebounced(value) === value;
@@ -20,10 +26,12 @@ export function useKnownValues(text: string, selector: Selector): Readonly<Recor
     isSettled && (isFreeText || field === wanted) ? value : undefined;
   const by = isFreeText ? 'type' : COUNTED.find((one) => one === field);
   const values = useCountedValues(by, selector);
+  const group = useCountedValues(isFreeText || field === 'group' ? 'group' : undefined, selector);
+  const { job, run, isLoading } = useJobsAndRun(textFor('job'), textFor('run'));
+  const needsLookup = value !== '' && (isFreeText || field === 'job' || field === 'run');
   return {
-    ...(by && { [by]: values }),
-    group: useCountedValues(isFreeText || field === 'group' ? 'group' : undefined, selector),
-    ...useJobsAndRun(textFor('job'), textFor('run')),
+    known: { ...(by && { [by]: values }), group, job, run },
+    isLoading: needsLookup && (!isSettled || isLoading),
   };
 }
 
@@ -31,12 +39,15 @@ export function useKnownValues(text: string, selector: Selector): Readonly<Recor
 export function useJobsAndRun(
   find: string | undefined,
   id = '',
-): Readonly<Record<'job' | 'run', readonly KnownValue[]>> {
-  const jobs = useBody<readonly Job[]>(find !== undefined && `/v1/jobs${query({ find, _end: JOBS_MAX })}`);
-  const run = useBody<Run>(mayBeRunId(id) && `/v1/runs/${encodeSegment(id)}`);
+): Readonly<Record<'job' | 'run', readonly KnownValue[]> & { isLoading: boolean }> {
+  const [jobs, isLoadingJobs] = useBody<readonly Job[]>(
+    find !== undefined && `/v1/jobs${query({ find, _end: JOBS_MAX })}`,
+  );
+  const [run, isLoadingRun] = useBody<Run>(mayBeRunId(id) && `/v1/runs/${encodeSegment(id)}`);
   return {
     job: jobs?.map(({ name, displayname }) => ({ value: name, note: displayname })) ?? [],
     run: run === undefined ? [] : [{ value: run.id, job: run.job }],
+    isLoading: isLoadingJobs || isLoadingRun,
   };
 }
 
@@ -46,7 +57,9 @@ export function useJobsAndRun(
  */
 export function useCountedValues(by: string | undefined, selector: Selector): readonly KnownValue[] {
   const { phase = by === 'group' ? `${FAILED},retrying` : '', text, ...others } = selector;
-  const found = useBody<CountedRuns>(by !== undefined && `/v1/runs/count${query({ ...others, [by]: '', phase, by })}`);
+  const [found] = useBody<CountedRuns>(
+    by !== undefined && `/v1/runs/count${query({ ...others, [by]: '', phase, by })}`,
+  );
   const isExact = found?.next === null && text === undefined;
   return (found?.groups ?? []).flatMap(({ value, description, count: runs }) =>
     value === null
@@ -56,7 +69,7 @@ export function useCountedValues(by: string | undefined, selector: Selector): re
 }
 
 /** Never returns the response to an earlier path. */
-function useBody<Body>(path: string | false): Body | undefined {
-  const { data } = useApi<Body>(path || null, false);
-  return data?.path === path ? data.body : undefined;
+function useBody<Body>(path: string | false): readonly [body: Body | undefined, isLoading: boolean] {
+  const { data, isFetching } = useApi<Body>(path || null, false);
+  return data?.path === path ? [data.body, false] : [undefined, isFetching];
 }

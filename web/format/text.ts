@@ -51,13 +51,17 @@ export function pairsOf(map: Readonly<Record<string, string>> | null | undefined
 export function withLocalTimes(text: string, zone: string, format = formatTimeWithZone): string {
   return text.replace(QUOTES_AND_INSTANTS, (found: string, offset: number) => {
     const isTime = /^\d/.test(found) && !Number.isNaN(Date.parse(found));
-    return isTime && !BEFORE_LITERAL.test(text.slice(0, offset)) ? format(found, zone) : found;
+    return isTime && ![BEFORE_LITERAL, IN_COMMAND].some((literal) => literal.test(text.slice(0, offset)))
+      ? format(found, zone)
+      : found;
   });
 }
 
 const QUOTES_AND_INSTANTS =
   /"[^"]*"|\B'[^']*'\B|(?<![^\s(])\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)(?=[).,;:!?]*(?:\s|$))/g;
 const BEFORE_LITERAL = /(?:(?:--[a-z-]+|@at|@every \S+ from|write|with starts_at) |such as [^;]*)$/;
+/** A suggested shell command can contain any punctuation, so it is taken to last until the end of the text. */
+const IN_COMMAND = /Suggested command|\bcarillon(?: \S*[^\s.,;:)])+ $/;
 
 /** Completes the server's description of a schedule with the events that also start the job. */
 export function triggersText(meaning: string, job: Readonly<Record<string, unknown>>): string {

@@ -188,10 +188,11 @@ function mainAttemptOf({ executions }: WholeRun): Execution | undefined {
   return decisiveAttempt(executions, ({ outcome }) => outcome) ?? executions.at(-1);
 }
 
-function starterOf({ cause, schedule, by }: WholeRun): string {
+function starterOf({ cause, schedule, by, executions }: WholeRun): string {
   if (cause !== 'hand') return '';
-  if (schedule !== undefined) return `Started by the schedule ${schedule}.`;
-  return by === undefined ? 'Started via API.' : `Started by ${by}.`;
+  const verb = executions.length === 0 ? 'Requested' : 'Started';
+  if (schedule !== undefined) return `${verb} by the schedule ${schedule}.`;
+  return by === undefined ? `${verb} via API.` : `${verb} by ${by}.`;
 }
 
 /** Follows the state of a run that has started or ended. */

@@ -7,10 +7,11 @@ import { CountCard, CountMenu } from '../finder/count-card.tsx';
 import { ExportButton } from '../finder/export-dialog.tsx';
 import { NameMatches } from '../finder/name-matches.tsx';
 import { PeriodMenu } from '../finder/period-menu.tsx';
+import { countsOfSearch } from '../finder/phase-counts.ts';
 import { RunTable } from '../finder/run-table.tsx';
 import { RunTabs } from '../finder/run-tabs.tsx';
 import { SearchField } from '../finder/search-field.tsx';
-import { SearchResults } from '../finder/search-results.tsx';
+import { type EndedSearch, SearchResults } from '../finder/search-results.tsx';
 import { finderPath, ignoredFilter, selectorOf, upgradedFields } from '../finder/selector.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 
@@ -20,7 +21,8 @@ export function RunsPage(): ReactNode {
   const { job, node, text } = selector;
   /** Each bulk write starts the list and the counts again. */
   const [refreshes, setRefreshes] = useState(0);
-  const [endedSearch, setEndedSearch] = useState<string>();
+  const [endedSearch, setEndedSearch] = useState<EndedSearch>();
+  const ended = endedSearch?.search === query(selector) ? endedSearch : undefined;
   const refresh = (): void => {
     setEndedSearch(undefined);
     setRefreshes((earlier) => earlier + 1);
@@ -49,7 +51,8 @@ export function RunsPage(): ReactNode {
         key={`tabs ${query({ ...selector, phase: '' })} ${refreshes}`}
         selector={selector}
         hasActions={ignored === undefined && Object.keys(selector).length > 0}
-        isSearching={text !== undefined && endedSearch !== query(selector)}
+        isSearching={text !== undefined && ended === undefined}
+        searched={'phase' in selector ? undefined : countsOfSearch(ended?.found)}
         onRefresh={refresh}
       />
       <Fragment key={`${query(selector)} ${refreshes}`}>

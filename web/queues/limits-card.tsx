@@ -94,9 +94,23 @@ export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
   );
 }
 
-/** The browser looks for the anchor before the card exists. */
-function focusIfLinked(anchor: HTMLElement | null): void {
-  if (anchor !== null && location.hash === `#${encodeSegment(anchor.id)}`) anchor.focus();
+/** How long the rest of the page may take to load. */
+const LOADING_MS = 5_000;
+
+/**
+ * The browser looks for the anchor before the card exists, and the cards above it grow as they load. So keep it in view
+ * until the user takes over.
+ */
+function focusIfLinked(anchor: HTMLElement | null): (() => void) | undefined {
+  if (anchor === null || location.hash !== `#${encodeSegment(anchor.id)}`) return undefined;
+  const observer = new ResizeObserver(() => anchor.scrollIntoView({ block: 'center' }));
+  const stop = (): void => observer.disconnect();
+  const signal = AbortSignal.timeout(LOADING_MS);
+  signal.addEventListener('abort', stop);
+  for (const event of ['wheel', 'pointerdown', 'keydown']) addEventListener(event, stop, { signal, passive: true });
+  observer.observe(document.body);
+  anchor.focus();
+  return stop;
 }
 
 function textOf(value: unknown): string {

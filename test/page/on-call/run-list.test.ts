@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { HOUR_MS, MINUTE_MS } from '../../../src/base/time-units.ts';
 import { startDevNode, until } from '../../helpers/dev-node.ts';
 import { accessibilityViolations } from '../accessibility.ts';
 import { startBrowser, type Tab } from '../browser.ts';
@@ -22,6 +23,11 @@ const failure = await until('one run has failed, and one is running', async () =
 
 const tab = await context.newPage();
 const field = tab.getByLabel('Search, or add a filter');
+
+/** The tabs of one context share six connections, and each keeps one open for events. */
+async function newTab(timezoneId = 'UTC'): Promise<Tab> {
+  return (await browser.newContext({ viewport: { width: 1440, height: 900 }, timezoneId })).newPage();
+}
 
 function textsOf(page: Tab, selector: string): Promise<unknown> {
   return page.evaluate(`[...document.querySelectorAll('${selector}')].map((one) => one.textContent.trim())`);
@@ -82,6 +88,7 @@ test("a link's filters are shown as chips, and the period menu replaces its peri
   assert.match(tab.url(), /runs\?phase=waiting&since=1h$/);
   await tab.getByRole('button', { name: 'Last hour' }).click();
   await tab.getByRole('button', { name: 'Custom period …' }).click();
+  await tab.getByLabel('From', { exact: true }).fill('');
   await tab.getByLabel('To', { exact: true }).fill('2024-01-01T00:00');
   await tab.getByRole('button', { name: 'Show runs' }).click();
 
@@ -99,7 +106,7 @@ test('a long history is counted only in part until the user asks for all', async
   await page.goto(`${node.url}/ui/runs`);
 
   await page.getByRole('link', { name: 'Failed 1', exact: true }).waitFor();
-  assert.deepEqual(await textsOf(page, '.run-tabs a'), ['All 4,000+', 'Active 2', 'Failed 1', 'Succeeded 4,000+']);
+  assert.deepEqual(await textsOf(page, '.run-tabs a'), ['All 4,003+', 'Active 2', 'Failed 1', 'Succeeded 4,000+']);
   await page.getByRole('button', { name: 'Count all' }).click();
 
   await page.getByRole('link', { name: 'Succeeded 9,000', exact: true }).waitFor();
@@ -130,7 +137,7 @@ test("a search for a job's name leads to its runs, and a run behind its concurre
 });
 
 test('a search is counted once, after it has ended, and suggestions do not search', async () => {
-  const page = await context.newPage();
+  const page = await newTab();
   const events: string[] = [];
   page.on('request', (request) => {
     if (/runs\/count.*text=/.test(request.url())) events.push('count');
@@ -141,7 +148,7 @@ test('a search is counted once, after it has ended, and suggestions do not searc
     events.push('search');
     await route.continue();
   });
-  await page.goto(`${node.url}/ui/runs?text=invoice`);
+  await page.goto(`${node.url}/ui/runs?text=invoice&phase=failed`);
 
   await page.getByLabel('Search, or add a filter').fill('declined');
 
@@ -171,4 +178,76 @@ test('a retrying run shows its last error beside the time of its next attempt', 
   await tab.goto(`${node.url}/ui/runs?job=notify`);
 
   await tab.getByText(/next attempt at .*; last error: exit code 7: gateway down/).waitFor();
+});
+
+test('a complete search supplies the counts of the tabs', async () => {
+  const page = await newTab();
+  await page.route(/\/v1\/runs\/count/, (route) => route.fulfill({ json: { count: 0, groups: [], next: 'more' } }));
+
+  await page.goto(`${node.url}/ui/runs?text=invoice`);
+
+  await page.getByRole('link', { name: 'All 1', exact: true }).waitFor();
+});
+
+test('a due time is read in the displayed zone', async () => {
+  const page = await newTab('Asia/Tokyo');
+
+  for (const time of ['22:00', 'tomorrow 22:00', '2030-01-02 22:00']) {
+    await page.goto(`${node.url}/ui/runs`);
+    await page.getByLabel('Search, or add a filter').fill(`due from: ${time}`);
+    await page.keyboard.press('Enter');
+
+    await page.getByRole('button', { name: /^Remove the filter due from: .*22:00/ }).waitFor();
+    const dueMs = Number(new URL(page.url()).searchParams.get('due_since'));
+    assert.equal(dueMs % (24 * HOUR_MS), 13 * HOUR_MS, time);
+  }
+});
+
+test("Enter right after a job's name filters by that job", async () => {
+  await tab.goto(`${node.url}/ui/runs`);
+
+  await field.fill('bill');
+  await tab.keyboard.press('Enter');
+
+  await tab.getByRole('button', { name: 'Remove the filter job: bill' }).waitFor();
+});
+
+test('a refused selector offers neither bulk actions nor counting', async () => {
+  const page = await newTab();
+  const counted = new Promise<void>((resolve) =>
+    page.on('response', (response) => response.url().includes('by=phase') && resolve()),
+  );
+  await page.route(/\/v1\/runs(\/find)?\?/, (route) => counted.then(() => route.continue()));
+
+  await page.goto(`${node.url}/ui/runs?job=nope`);
+
+  await page.getByRole('alert').first().waitFor();
+  assert.deepEqual(await textsOf(page, '.run-tabs button'), []);
+});
+
+test('the custom period starts from the selected one', async () => {
+  await tab.goto(`${node.url}/ui/runs?since=1h`);
+  const earliestMs = Date.now() - HOUR_MS - MINUTE_MS;
+
+  await tab.getByRole('button', { name: 'Last hour' }).click();
+  await tab.getByRole('button', { name: 'Custom period …' }).click();
+  await tab.getByRole('button', { name: 'Show runs' }).click();
+
+  const sinceMs = Number(new URL(tab.url()).searchParams.get('since'));
+  assert.ok(sinceMs >= earliestMs && sinceMs <= Date.now() - HOUR_MS, tab.url());
+});
+
+test("a waiting run's page says who requested it, and its limit stays in view while the queue's page grows", async () => {
+  const page = await newTab();
+  await page.goto(`${node.url}/ui/runs?key=crm-2`);
+  await page.getByRole('link', { name: 'sync crm-2' }).click();
+  await page.getByText(/Requested (by|via)/).waitFor();
+  await page.setViewportSize({ width: 1440, height: 3_000 });
+  await page.getByRole('link', { name: 'crm-api' }).click();
+  await page.locator('#limit-crm-api:focus').waitFor();
+
+  await page.evaluate("document.querySelector('.cols').style.marginTop = '5000px'");
+
+  const isInView = 'document.activeElement.getBoundingClientRect().top < innerHeight';
+  await until('the limit is in view', async () => (await page.evaluate(isInView)) || undefined);
 });

@@ -20,6 +20,12 @@ function problemOf(job: string, kind: AttentionItem['kind'], fields: object = {}
   return { job, kind, count: 1, is_queue: true, ...fields } as AttentionItem;
 }
 
+test('a queue whose runs wait for a shared limit says so, and is not marked', () => {
+  const { text, kind, needsAttention } = stateOf({ ...OLD_BACKLOG, blocked_by: 'limit' }, []);
+
+  assert.deepEqual([text, kind, needsAttention], ['waiting for a limit', 'next', false]);
+});
+
 test('without a problem, a queue is described by its activity', () => {
   const texts = QUEUES.map((queue) => stateOf(queue, []).text);
 
