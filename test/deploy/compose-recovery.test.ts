@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { blocksOf, RECOVERY_SECTIONS } from './compose-page.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
 import { Deployment } from './game-day/deployment.ts';
+import { describeLedger } from './game-day/ledger.ts';
 import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
 
 /** Only the attempts that are running during a deletion or a shutdown may be repeated. */
@@ -22,7 +23,7 @@ if (skipReason !== undefined) test('a deployment recovers from mistakes', { skip
 describe('a deployment with a running application', { skip: skipReason !== undefined }, () => {
   let daemon: DockerDaemon;
   let deployment: Deployment;
-  let repeats = 0;
+  let repeats = { mails: 0, pages: 0 };
   before(async () => {
     daemon = await startDockerDaemon();
     deployment = new Deployment(await SecureCluster.clone(daemon));
@@ -39,36 +40,37 @@ describe('a deployment with a running application', { skip: skipReason !== undef
   const read = async (path: string) => (await deployment.cluster.call('GET', path)).body;
   const paste = (output: string, label: string) => deployment.shell(printedCommand(output, label));
 
-  async function untilAccepted(more: number): Promise<void> {
-    const wanted = (await deployment.ledger()).accepted.length + more;
-    await eventually(async () => assert.ok((await deployment.ledger()).accepted.length >= wanted, 'no new orders'));
-  }
-
-  /** Retries the failures until every order that has been accepted so far is done. */
+  /** Retries the failures until every order and every page of an import that has been accepted so far is done. */
   async function assertBalanced(repeatsMax: number): Promise<string> {
-    const { accepted } = await deployment.ledger();
+    const { orders, pages } = await deployment.ledger();
+    const accepted = new Set([...orders.accepted, ...pages.accepted]);
     await eventually(async () => {
-      const failures = await deployment.cluster.list('/v1/queues/mail/failures');
-      if (failures.length > 0) await deployment.shell('carillon queue retry mail --all');
-      const { done } = await deployment.ledger();
-      assert.deepEqual({ missing: accepted.filter((order) => !done.includes(order)) }, { missing: [] });
+      for (const queue of ['mail', 'catalog']) {
+        const failures = await deployment.cluster.list(`/v1/queues/${queue}/failures`);
+        if (failures.length > 0) await deployment.shell(`carillon queue retry ${queue} --all`);
+      }
+      const now = await deployment.ledger();
+      const missing = [...now.orders.missing, ...now.pages.missing].filter((id) => accepted.has(id));
+      assert.deepEqual({ missing }, { missing: [] });
     });
-    const { done, failed } = await deployment.ledger();
-    const earlier = repeats;
-    repeats = done.length - new Set(done).size;
-    assert.ok(repeats - earlier <= repeatsMax, `${repeats - earlier} orders were repeated`);
-    return `${accepted.length} orders, ${failed.length} failed once, ${repeats} repeated`;
+    const ledger = await deployment.ledger();
+    const [earlier, summary] = [repeats, describeLedger(ledger)];
+    repeats = { mails: ledger.orders.repeats + ledger.reminders.repeats, pages: ledger.pages.repeats };
+    assert.ok(repeats.mails - earlier.mails <= repeatsMax, summary);
+    assert.ok(repeats.pages - earlier.pages <= repeatsMax, summary);
+    assert.deepEqual(ledger.lateReminders, []);
+    return summary;
   }
 
   test('the service cli can read the continuous backup', async () => {
-    await untilAccepted(30);
+    await deployment.untilAccepted(30);
 
     await eventually(() => deployment.runBlock('Continuous backup'));
   });
 
   test('a deletion is undone after the application has created its queue again', async (t) => {
     const deletion = await deployment.runBlock('Undo a deletion');
-    await untilAccepted(5);
+    await deployment.untilAccepted(5);
 
     const undone = await deployment.runBlock('Undo a deletion', 1);
 
@@ -101,7 +103,7 @@ describe('a deployment with a running application', { skip: skipReason !== undef
     await assert.rejects(deployment.shell('carillon queue create mail'), /to restore: carillon restore \/backups/);
     for (const step of [1, 2, 3]) await deployment.runBlock('Restore a lost cluster', step);
 
-    await untilAccepted(5);
+    await deployment.untilAccepted(5);
     t.diagnostic(await assertBalanced(WORKER_SLOTS));
   });
 
@@ -126,7 +128,7 @@ describe('a deployment with a running application', { skip: skipReason !== undef
 
   test('after two servers have lost their volumes, the third recovers the cluster with every accepted order', async (t) => {
     await deployment.shell('rm ~/shop/closed');
-    await untilAccepted(10);
+    await deployment.untilAccepted(10);
     // Only the leader is certain to have the most recent orders.
     await deployment.shell('touch ~/shop/closed');
     await deployment.shell(`format='{{range .Mounts}}{{if eq .Destination "/data"}}{{.Name}}{{end}}{{end}}'
@@ -139,7 +141,7 @@ describe('a deployment with a running application', { skip: skipReason !== undef
 
     await deployment.cluster.untilAllOnline();
     await deployment.shell('rm ~/shop/closed');
-    await untilAccepted(5);
+    await deployment.untilAccepted(5);
     t.diagnostic(await assertBalanced(WORKER_SLOTS));
   });
 

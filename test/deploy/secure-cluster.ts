@@ -36,17 +36,15 @@ export class SecureCluster {
   static async clone(daemon: DockerDaemon, composeVersion?: string): Promise<SecureCluster> {
     await assertPortsFree();
     const compose = await installCompose(process.env['CARILLON_COMPOSE_VERSION'] || composeVersion);
-    const image = process.env['CARILLON_COMPOSE_IMAGE'];
-    await buildStandIns(daemon, projectRoot(), image ? 'deploy/Dockerfile' : 'Dockerfile');
+    await buildStandIns(daemon, projectRoot(), 'Dockerfile');
     const directory = await temporaryDirectory();
     await mkdir(join(directory, 'cli-plugins'));
     await symlink(compose, join(directory, 'cli-plugins', 'docker-compose'));
     const cluster = new SecureCluster(daemon, directory);
     await run('git', ['clone', '--no-checkout', projectRoot(), cluster.clone]);
     await cluster.override({});
-    if (image) await daemon.run('docker', ['tag', image, 'carillon:compose']);
     // A cached daemon may have the image of an earlier commit.
-    else await daemon.run('docker', ['image', 'rm', '--force', '--no-prune', 'carillon:compose']);
+    await daemon.run('docker', ['image', 'rm', '--force', '--no-prune', 'carillon:compose']);
     return cluster;
   }
 

@@ -10,8 +10,8 @@ services:
     user: root
     network_mode: host
     healthcheck: { disable: true }
-    entrypoint: [node, shop.mjs]
+    entrypoint: [node, shop/main.mjs]
     environment:
       CARILLON_URL: https://localhost:8081,https://localhost:8082,https://localhost:8083
       NODE_EXTRA_CA_CERTS: /shop/ca.pem
-    volumes: ["./shop.mjs:/opt/carillon/shop.mjs:ro", "~/shop:/shop"]
+    volumes: ["./shop:/opt/carillon/shop:ro", "~/shop:/shop"]

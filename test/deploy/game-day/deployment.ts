@@ -2,25 +2,15 @@
 import assert from 'node:assert/strict';
 import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '../../helpers/dev-node.ts';
+import { projectRoot } from '../../helpers/project-root.ts';
 import { matchesShownOutput } from '../../helpers/shown-output.ts';
 import { blockOf, servicesOf } from '../compose-page.ts';
-import type { SecureCluster } from '../secure-cluster.ts';
-
-/** The orders for which the application has recorded each event. */
-export type Ledger = Readonly<Record<'accepted' | 'failed' | 'done', readonly number[]>>;
+import { type SecureCluster, WAIT_MS } from '../secure-cluster.ts';
+import { balance, type Ledger } from './ledger.ts';
 
 export const SHOP = 'docker compose --file test/deploy/game-day/compose.yaml';
 export const ALIAS: string = blockOf('Run commands').lines[0] ?? '';
-const SLACK = {
-  image: 'carillon:compose',
-  pull_policy: 'never',
-  restart: 'unless-stopped',
-  init: true,
-  user: 'root',
-  healthcheck: { disable: true },
-  entrypoint: ['node', '/slack.mjs'],
-  volumes: ['./test/deploy/game-day/slack.mjs:/slack.mjs:ro', '~/shop:/shop'],
-};
 /** The application keeps working, so counts differ from the manual's. */
 const COUNTS = /(?<![\w:.-])\d[\d,]*(?= )|(?<=run|failure|job|attempt)s/g;
 
@@ -32,15 +22,18 @@ export class Deployment {
     this.cluster = cluster;
   }
 
-  async start(): Promise<void> {
-    await this.shell('git checkout --force HEAD; mkdir ~/shop; touch ~/shop/ledger ~/shop/slack.jsonl');
-    await this.cluster.override({ ...servicesOf('Continuous backup'), slack: SLACK });
+  /** Starts the cluster and the application of a commit. The tag `latest` marks the last commit. */
+  async start(commit = 'latest'): Promise<void> {
+    await this.shell(`git tag latest; git checkout --force ${commit}
+      mkdir ~/shop; touch ~/shop/ledger ~/shop/slack.jsonl`);
+    const standIns = { slack: standIn('slack.mjs'), db: standIn('database.mjs') };
+    await this.cluster.override({ ...servicesOf('Continuous backup'), ...standIns });
     await this.runBlock('Start the cluster');
     await this.cluster.signIn();
     await this.runBlock('Backup and restore');
     await this.shell(`carillon notification add ops --slack http://slack/ops
       docker compose run --rm -T secrets show ca >~/shop/ca.pem
-      docker compose run --rm -T cli token create shop --role operator --jobs mail >~/shop/token
+      docker compose run --rm -T cli token create shop --role operator --jobs mail --jobs catalog >~/shop/token
       ${SHOP} up --detach`);
   }
 
@@ -69,10 +62,13 @@ export class Deployment {
   }
 
   async ledger(): Promise<Ledger> {
-    const lines = (await readFile(join(this.cluster.home, 'shop', 'ledger'), 'utf8')).split('\n');
-    const orders = (event: string) =>
-      lines.flatMap((line) => (line.startsWith(event) ? Number(line.split(' ')[1]) : []));
-    return { accepted: orders('accepted'), failed: orders('failed'), done: orders('done') };
+    return balance(await readFile(join(this.cluster.home, 'shop', 'ledger'), 'utf8'));
+  }
+
+  async untilAccepted(moreOrders: number): Promise<void> {
+    const count = async () => (await this.ledger()).orders.accepted.length;
+    const wanted = (await count()) + moreOrders;
+    await until(`${wanted} orders are accepted`, async () => (await count()) >= wanted || undefined, WAIT_MS);
   }
 
   async remove(): Promise<void> {
@@ -82,4 +78,18 @@ export class Deployment {
       await this.cluster.remove();
     }
   }
+}
+
+/** A Compose service that runs a program of this folder, whichever commit the clone has checked out. */
+function standIn(program: string): object {
+  return {
+    image: 'carillon:compose',
+    pull_policy: 'never',
+    restart: 'unless-stopped',
+    init: true,
+    user: 'root',
+    healthcheck: { disable: true },
+    entrypoint: ['node', `/${program}`],
+    volumes: [`${join(projectRoot(), 'test/deploy/game-day', program)}:/${program}:ro`, '~/shop:/shop'],
+  };
 }

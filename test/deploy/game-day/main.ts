@@ -1,17 +1,16 @@
-/** `npm run game-day`: starts the deployment with 300 jobs, and keeps it running until Ctrl-C, to practise incidents. */
+/** `npm run game-day`: starts a deployment that has a history, and keeps it running until Ctrl-C, to practise incidents. */
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { LATEST_RELEASE } from '../../helpers/released-build.ts';
 import { prepareDocker, startDockerDaemon } from '../docker-daemon.ts';
 import { SecureCluster } from '../secure-cluster.ts';
 import { ALIAS, Deployment, SHOP } from './deployment.ts';
+import { JOBS } from './jobs.ts';
+import { describeLedger } from './ledger.ts';
 
-const JOBS = Array.from({ length: 300 }, (_, index) => ({
-  name: `report-${index + 1}`,
-  schedule: `${index % 60} ${Math.floor(index / 60)}-59/5 * * * *`,
-  timeout: '1m',
-  command: "if [ -e ~job/outage ]; then echo 'db1: connection refused' >&2; exit 1; fi",
-}));
+const PRINT_LEDGER = fileURLToPath(new URL('print-ledger.js', import.meta.url));
 
 const obstacle = await prepareDocker();
 if (obstacle !== undefined) throw new Error(`the deployment ${obstacle}`);
@@ -19,23 +18,47 @@ const interrupted = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((signal) =>
 const daemon = await startDockerDaemon({ isDetached: true });
 let deployment: Deployment | undefined;
 try {
-  console.log('Building and starting the last commit, which takes some minutes.');
   deployment = new Deployment(await SecureCluster.clone(daemon));
+  await buildHistory(deployment);
   const { home, clone } = deployment.cluster;
-  await deployment.start();
-  await writeFile(join(clone, 'jobs.yaml'), JSON.stringify(JOBS));
-  await deployment.shell('docker compose run --rm -T cli apply -f - <jobs.yaml');
   const variables = `HOME=${home} DOCKER_CONFIG=${home} DOCKER_HOST=unix://${daemon.socket} DOCKER_BUILDKIT=0`;
-  await writeFile(join(home, 'env'), `export ${variables} PATH=/usr/bin:$PATH\ncd ${clone}\n${ALIAS}\n`);
+  const aliases = `${ALIAS}\nalias ledger='${process.execPath} ${PRINT_LEDGER} ~/shop/ledger'`;
+  await writeFile(join(home, 'env'), `export ${variables} PATH=/usr/bin:$PATH\ncd ${clone}\n${aliases}\n`);
   console.log(`The deployment is running. To use the manual's commands, run this in another shell: . ${home}/env
   web UI        http://127.0.0.1:8080/ui/, with the token in ~/keys/api-token
   Prometheus    http://127.0.0.1:9090/alerts
   Slack         ~/shop/slack.jsonl
   application   ${SHOP} logs
-  its ledger    ~/shop/ledger; it takes no orders while ~/shop/closed exists
-  an outage     carillon exec 'touch ~job/outage' fails all reports
+  its ledger    ledger; the application takes no orders while ~/shop/closed exists
+  an outage     docker compose stop db
 Ctrl-C, or kill ${process.pid}, deletes everything.`);
   await interrupted;
 } finally {
   await Promise.resolve(deployment?.remove()).finally(() => daemon.stop());
+}
+
+/** Faults hide in clusters that have a past. The application keeps working through every step. */
+async function buildHistory(site: Deployment): Promise<void> {
+  const step = async (title: string, work: () => Promise<unknown>): Promise<void> => {
+    console.log(title);
+    await work();
+    await site.cluster.signIn();
+    await site.untilAccepted(60);
+    console.log(describeLedger(await site.ledger()).replace(/^/gm, '  '));
+  };
+  await step(`Building and starting the latest release, ${LATEST_RELEASE}. This takes some minutes.`, async () => {
+    await site.start(LATEST_RELEASE);
+    await writeFile(join(site.cluster.clone, 'jobs.yaml'), JSON.stringify(JOBS));
+    await site.shell('docker compose run --rm -T cli apply -f - <jobs.yaml');
+  });
+  await step('Upgrading the cluster and the application to the last commit.', async () => {
+    await site.shell('git checkout latest');
+    await site.runBlock('Upgrade');
+    await site.shell(`${SHOP} up --detach`);
+  });
+  await step('Restarting the cluster.', () => site.shell('docker compose down; docker compose up --detach'));
+  await step('Deleting its volumes, and restoring it from the continuous backup.', async () => {
+    await site.shell('docker compose down --volumes');
+    for (const index of [0, 1, 2, 3]) await site.runBlock('Restore a lost cluster', index);
+  });
 }
