@@ -8,9 +8,9 @@ import { hasPauseEnded, type Pause, pausedThroughMs } from '../../jobs/pause.ts'
 import { CAUSE, isFinished, isRequestedCause } from '../../jobs/run.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import {
+  describeLoss,
   describeOutputHolder,
   FIRE_WORDS,
-  hasLostNode,
   PARENT_STATUS_SUFFIXES,
 } from '../../jobs/runs/describe-outcome.ts';
 import { rangesClause, streamWarningsClause } from '../../jobs/runs/describe-ranges.ts';
@@ -321,7 +321,7 @@ function lostText(job: Job, { run, executions }: FinishedRun): string {
     describeLostRetry(withRunOptions(job, run.options), { outcome: state, attempt });
   const lost = executions.find((execution) => wordsOf(execution) !== '');
   if (lost === undefined || run.state === 'cancelled') return '';
-  return `, since ${hasLostNode(lost.reasonCode) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
+  return `, since ${describeLoss(lost.reasonCode, lost.reason, 'a node died')}${wordsOf(lost)}`;
 }
 
 /** A run stays `running` between attempts, although nothing is executing. */

@@ -74,7 +74,7 @@ export function describeEnding({ outcome, exit_code: code, signal, reason, reaso
     case 'succeeded':
       return 'succeeded';
     case 'lost':
-      return hasLostNode(reasonCode) ? 'its node died' : reason;
+      return describeLoss(reasonCode, reason, 'its node died');
     case 'timed-out':
       return `timed out${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
     case 'cancelled':
@@ -91,9 +91,10 @@ export function describeEnding({ outcome, exit_code: code, signal, reason, reaso
   }
 }
 
-/** Whether a lost attempt was lost with its node, as opposed to its worker or remote work. */
-export function hasLostNode(reasonCode: ReasonCode | undefined): boolean {
-  return reasonCode !== 'work-lost';
+/** Says why an attempt was lost. Unless its code gives another cause, that is `nodeDied`. */
+export function describeLoss(reasonCode: ReasonCode | undefined, reason: string, nodeDied: string): string {
+  if (reasonCode === 'restored') return 'a restore or recovery interrupted it';
+  return reasonCode === 'work-lost' ? reason : nodeDied;
 }
 
 /** Describes the process that keeps an attempt running after its main process has exited. */

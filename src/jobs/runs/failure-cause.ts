@@ -8,6 +8,7 @@ import { describeEnding } from './describe-outcome.ts';
 import { plainErrorLine, structuredErrorLine } from './error-line.ts';
 import { readLogRecord } from './log-record.ts';
 import { missingCommand, NOT_FOUND_STATUS } from './missing-command.ts';
+import { reasonCodeOf } from './reason-code.ts';
 
 export interface FailedAttempt {
   readonly state: string;
@@ -34,7 +35,7 @@ interface OutputReaders {
   readonly readsTraces?: boolean;
   /** False below level 15. */
   readonly readsLogs?: boolean;
-  /** False below level 17. Also skips the node's own warnings. */
+  /** False below level 17. Also skips the node's own warnings, and tells a restore from the death of a node. */
   readonly skipsSummaries?: boolean;
 }
 
@@ -55,7 +56,9 @@ export function failureCause(
     return { ending, error: ending };
   }
   const { state: outcome, reason, exitCode, signal } = attempt;
-  const [first = ''] = describeEnding({ outcome, reason, reason_code: attempt.reasonCode, exit_code: exitCode, signal })
+  const ownCode = reasonCodeOf({ outcome, reason, reasonCode: attempt.reasonCode });
+  const reasonCode = ownCode === 'restored' && !skipsSummaries ? 'node-lost' : ownCode;
+  const [first = ''] = describeEnding({ outcome, reason, reason_code: reasonCode, exit_code: exitCode, signal })
     .trim()
     .split('\n');
   const ending = first.slice(0, LENGTH_MAX);

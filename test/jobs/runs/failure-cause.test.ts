@@ -60,3 +60,12 @@ test("a warning from the node does not take the place of the job's last line, fr
   assert.equal(failureCause(FAILED, attempt).error, 'exit code 3: db down');
   assert.match(failureCause(FAILED, attempt, { skipsSummaries: false }).error, /is shortened/);
 });
+
+test('an attempt that a restore interrupted is not blamed on its node, except in the groups below level 17', () => {
+  const run = { state: 'failed', reason: '' };
+  const attempt = { state: 'lost', reason: 'restored', exitCode: null, signal: null, outputTail: '' };
+
+  const errors = [true, false].map((skipsSummaries) => failureCause(run, attempt, { skipsSummaries }).error);
+
+  assert.deepEqual(errors, ['a restore or recovery interrupted it', 'its node died']);
+});
