@@ -45,10 +45,7 @@ describe('a deployment with a running application', { skip: skipReason !== undef
     const { orders, pages } = await deployment.ledger();
     const accepted = new Set([...orders.accepted, ...pages.accepted]);
     await eventually(async () => {
-      for (const queue of ['mail', 'catalog']) {
-        const failures = await deployment.cluster.list(`/v1/queues/${queue}/failures`);
-        if (failures.length > 0) await deployment.shell(`carillon queue retry ${queue} --all`);
-      }
+      for (const queue of ['mail', 'catalog']) await deployment.retryFailures(queue);
       const now = await deployment.ledger();
       const missing = [...now.orders.missing, ...now.pages.missing].filter((id) => accepted.has(id));
       assert.deepEqual({ missing }, { missing: [] });

@@ -71,6 +71,11 @@ export class Deployment {
     await until(`${wanted} orders are accepted`, async () => (await count()) >= wanted || undefined, WAIT_MS);
   }
 
+  async retryFailures(queue: string): Promise<void> {
+    const failures = await this.cluster.list(`/v1/queues/${queue}/failures`);
+    if (failures.length > 0) await this.shell(`carillon queue retry ${queue} --all`);
+  }
+
   async remove(): Promise<void> {
     try {
       await this.shell(`${SHOP} down --timeout 1`);
