@@ -29,9 +29,9 @@ export class Inbox {
     this.#server = server;
   }
 
-  async subscribe(): Promise<void> {
+  async subscribe(on: string): Promise<void> {
     for (const [name, type] of Object.entries(TYPES)) {
-      const body = { type, url: `${this.#server.url}/${name}`, on: ['all-problems'] };
+      const body = { type, url: `${this.#server.url}/${name}`, on: [on] };
       await this.#cluster.call('PUT', `/v1/receivers/${name}`, { body });
     }
   }
