@@ -77,6 +77,7 @@ export const LONG = {
     'integration/upgrade-format-rolling',
     'integration/upgrade-hold',
     'integration/upgrade-incidents',
+    'integration/upgrade-incidents-latest',
     'integration/upgrade-to-encryption',
   ],
   damage: ['integration/seeded-damage'],
