@@ -19,7 +19,7 @@ const REQUESTS = [
 for (const nats of ['external', 'built-in'] as const) {
   test(`with ${nats} NATS, every request is answered and every message starts one run during the format conversion`, async (t) => {
     const cluster = await MixedCluster.withNats(nats);
-    t.after(() => cluster.close());
+    cluster.closeAfter(t);
     await cluster.form();
     const job = { name: 'order', executor: 'worker', targets: 1, nats_subjects: ['orders.*'] };
     await cluster.call('POST', '/v1/jobs', { body: job, status: 201 });
@@ -60,7 +60,7 @@ for (const nats of ['external', 'built-in'] as const) {
 
 test('a write with a message ID that is in flight during the format conversion takes effect once, with no error other than a timeout', async (t) => {
   const cluster = await MixedCluster.withNats('external');
-  t.after(() => cluster.close());
+  cluster.closeAfter(t);
   await cluster.form();
   await cluster.call('PUT', '/v1/queues/order', { body: {} });
   await cluster.rollingRestart(['s1', 's2']);

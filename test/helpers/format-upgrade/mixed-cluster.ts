@@ -1,13 +1,15 @@
 /** Three servers and an agent of the last format-1 release. A server restarts with any build, and keeps its addresses. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NodeConnectionOptions } from 'nats';
 import { Cluster, SERVERS, type SpawnedNode } from '../cluster.ts';
 import { MAIN, type ProcessResult, until } from '../dev-node.ts';
 import { freePort } from '../free-port.ts';
+import { projectRoot } from '../project-root.ts';
 import { releasedMain } from '../released-build.ts';
 
 /** `switch-off` is the current build with the conversion to data format 2 disabled. */
@@ -116,7 +118,15 @@ export class MixedCluster extends Cluster {
     await eventually(`${name} logs "${text}"`, () => this.node(name).log().includes(text));
   }
 
-  async saveLogs(folder: string): Promise<void> {
+  /** Closes the cluster at the end of the test, and keeps the nodes' logs until the test runs again. */
+  closeAfter(t: TestContext): void {
+    const folder = join(projectRoot(), '.build/test-output/upgrade-format', t.name.replace(/\W+/g, '-'));
+    t.diagnostic(`node logs: ${folder}`);
+    t.after(() => this.#saveLogs(folder).finally(() => this.close()));
+  }
+
+  async #saveLogs(folder: string): Promise<void> {
+    await rm(folder, { recursive: true, force: true });
     await mkdir(folder, { recursive: true });
     for (const [index, { name, log }] of this.processes.entries())
       await writeFile(join(folder, `${name}-${index}.log`), log());

@@ -1,7 +1,6 @@
 /** Runs an upgrade scenario on a released cluster under load, followed by the checks that all scenarios share. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -9,7 +8,6 @@ import { promisify } from 'node:util';
 import type { connect } from '../../../src/client/connect.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { dataFormatOf } from '../data-format.ts';
-import { projectRoot } from '../project-root.ts';
 import { Load } from './load.ts';
 import { LongAttempts } from './long-attempts.ts';
 import { CLUSTER, eventually, MixedCluster, RELEASED_MAIN, WAIT_MS } from './mixed-cluster.ts';
@@ -43,10 +41,7 @@ const releasedClient: { readonly connect: typeof connect } = await import(
 
 export async function runScenario(scenario: Scenario, t: TestContext): Promise<void> {
   const cluster = await MixedCluster.withNats(scenario.nats ?? 'external');
-  const logs = join(projectRoot(), '.build/test-output/upgrade-format', scenario.title.replace(/\W+/g, '-'));
-  await rm(logs, { recursive: true, force: true });
-  t.diagnostic(`node logs: ${logs}`);
-  t.after(() => cluster.saveLogs(logs).finally(() => cluster.close()));
+  cluster.closeAfter(t);
   await scenario.prepare?.(cluster, t);
   await cluster.form();
   const endpoints = scenario.transport === 'nats' ? [cluster.nats] : [...cluster.servers.values()];
