@@ -7,6 +7,7 @@ const REPORTS = Array.from({ length: 297 }, (_, index) => ({
   name: `report-${index + 1}`,
   schedule: `${index % 60} ${Math.floor(index / 60)}-59/5 * * * *`,
   command: `#!/bin/bash
+set -e
 sort --field-separator=, --key=2n </dev/tcp/db/5432 | gzip >~/"$CARILLON_JOB".part
 mv ~/"$CARILLON_JOB".part ~/"$CARILLON_JOB".csv.gz`,
 }));
