@@ -25,6 +25,7 @@ export interface Locator {
   waitFor(options?: { readonly timeout?: number; readonly state?: 'detached' }): Promise<void>;
   textContent(): Promise<string | null>;
   getAttribute(name: string): Promise<string | null>;
+  screenshot(options: { readonly path: string }): Promise<unknown>;
 }
 
 type Action =
