@@ -235,7 +235,7 @@ test("an unscheduled job's page shows its next delayed run", async () => {
     .getByRole('row', { name: /delayed until .*\d/ })
     .getByRole('link', { name: 'remind' })
     .click();
-  await tab.getByText(/^Waiting until [^Z]*\. Started (by |via API)/).waitFor();
+  await tab.getByText(/^Waiting until [^Z]*\. Requested (by |via API)/).waitFor();
 });
 
 test('while the only server is down, the page does not claim that jobs keep running', async () => {
