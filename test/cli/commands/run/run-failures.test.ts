@@ -47,7 +47,7 @@ test('`run failures` shows the line that explains a failure, not the summary aft
 
   const { out } = await cli(['run', 'failures']);
 
-  assert.match(out, / ERROR\nbackup .* exit code 2 +r1 +tar: a\.tar: Cannot write: No space left on device\n/);
+  assert.match(out, / OUTPUT\nbackup .* exit code 2 +r1 +tar: a\.tar: Cannot write: No space left on device\n/);
 });
 
 test('`run failures` shows who has acknowledged a failing job', async () => {
