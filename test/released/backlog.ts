@@ -55,7 +55,22 @@ export interface Task {
 
 const DRAIN_MS_MAX = 180_000;
 
-export async function assertBacklog(released: Backlog, api: ApiClient): Promise<void> {
+/** Before 0.17, a run that a restore had interrupted was wrongly blamed on its node. The names of stored error groups stay. */
+function withCorrectedLosses(released: Backlog): Backlog {
+  const text = 'a restore or recovery interrupted it';
+  const corrected = structuredClone(released);
+  const failures = Object.values(corrected.kept_failures).flatMap(({ items }) => items as readonly Item[]);
+  for (const [id, run] of Object.entries(corrected.whole_runs)) {
+    const last = (run['executions'] as readonly Item[] | undefined)?.at(-1);
+    if (run['why'] !== 'its node died' || last?.['reason'] !== 'restored') continue;
+    Object.assign(run, { why: text });
+    for (const failure of failures) if (failure['run'] === id) Object.assign(failure, { error: text });
+  }
+  return corrected;
+}
+
+export async function assertBacklog(recorded: Backlog, api: ApiClient): Promise<void> {
+  const released = withCorrectedLosses(recorded);
   const read = async (path: string): Promise<Item> => JSON.parse((await api.call('GET', path)).text) as Item;
   const expect = async (path: string, expected: unknown): Promise<void> =>
     assert.deepEqual(valueMismatches(await read(path), expected, path), []);
