@@ -14,7 +14,7 @@ import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
 /** Only the attempts that are running during a deletion or a shutdown may be repeated. */
 const WORKER_SLOTS = 4;
 /** These alerts count the events of the last minutes, so no repair ends them. */
-const PAST_EVENTS = new Set(['CarillonRunFailed', 'CarillonTimeMissed']);
+const PAST_EVENTS = new Set(['CarillonRunFailed', 'CarillonTimeMissed', 'CarillonWorkLost']);
 
 const isEnabled = process.env['CARILLON_TEST_DEPLOY'] === '1';
 const skipReason = isEnabled ? await prepareDocker() : 'starts containers: run it with `npm run test:deploy`';
@@ -98,7 +98,7 @@ describe('a deployment with a running application', { skip: skipReason !== undef
 
     await deployment.runBlock('Restore a lost cluster');
     await assert.rejects(deployment.shell('carillon queue create mail'), /to restore: carillon restore \/backups/);
-    for (const step of [1, 2, 3]) await deployment.runBlock('Restore a lost cluster', step);
+    await deployment.restoreAndCatchUp();
 
     await deployment.untilAccepted(5);
     t.diagnostic(await assertBalanced(WORKER_SLOTS));

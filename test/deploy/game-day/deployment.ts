@@ -71,6 +71,13 @@ export class Deployment {
     await until(`${wanted} orders are accepted`, async () => (await count()) >= wanted || undefined, WAIT_MS);
   }
 
+  /** The steps of the manual that follow the start of the empty servers. */
+  async restoreAndCatchUp(): Promise<void> {
+    for (const index of [1, 2]) await this.runBlock('Restore a lost cluster', index);
+    await this.cluster.untilAllOnline();
+    await this.runBlock('Restore a lost cluster', 3);
+  }
+
   async retryFailures(queue: string): Promise<void> {
     const failures = await this.cluster.list(`/v1/queues/${queue}/failures`);
     if (failures.length > 0) await this.shell(`carillon queue retry ${queue} --all`);

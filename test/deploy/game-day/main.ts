@@ -59,7 +59,8 @@ async function buildHistory(site: Deployment): Promise<void> {
   await step('Restarting the cluster.', () => site.shell('docker compose down; docker compose up --detach'));
   await step('Deleting its volumes, and restoring it from the continuous backup.', async () => {
     await site.shell('docker compose down --volumes');
-    for (const index of [0, 1, 2, 3]) await site.runBlock('Restore a lost cluster', index);
+    await site.runBlock('Restore a lost cluster');
+    await site.restoreAndCatchUp();
     await site.retryFailures('catalog');
   });
 }
