@@ -1,4 +1,4 @@
-/** What docs/nats.md says about repeating a request after a timeout. */
+/** Idempotent retries of NATS requests after a timeout, as described in docs/nats.md. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect, headers, type Msg, TimeoutError } from 'nats';

@@ -1,4 +1,4 @@
-/** What the search field offers for the typed text: filters, their values, and a text search. */
+/** The search field's suggestions for the typed text: filters, their values, and a text search. */
 
 import { CAUSE, RUN_PHASES } from '../../src/jobs/run.ts';
 import { FAILED, filterOf, type Selector } from './selector.ts';
@@ -6,7 +6,7 @@ import { FAILED, filterOf, type Selector } from './selector.ts';
 interface Filter {
   /** A selector field, or `label` or `run`. */
   readonly field: string;
-  /** What the user types before the colon. The first is shown. */
+  /** The prefixes that select this filter, without the colon. The first is shown. */
   readonly names: readonly [string, ...string[]];
   readonly note: string;
 }

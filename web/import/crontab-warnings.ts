@@ -11,7 +11,7 @@ export interface SharedNote {
 export interface Suggestion {
   /** With its secrets masked. */
   readonly command: string;
-  /** What the command needs, or does differently. May be empty. */
+  /** The command's requirements, or its change in behaviour. May be empty. */
   readonly remarks: string;
 }
 

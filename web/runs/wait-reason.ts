@@ -1,4 +1,4 @@
-/** What each `blocked_by` code means, in words. */
+/** Descriptions of the `blocked_by` codes. */
 import type { Blocker } from '../../src/jobs/runs/blockers.ts';
 import { WAIT_DESCRIPTIONS } from '../../src/jobs/runs/describe-outcome.ts';
 

@@ -1,4 +1,4 @@
-/** What the command line and the web UI may say about the time to drain a queue. */
+/** The estimated time to drain a queue, as the command line and the web UI show it. */
 import { MINUTE_MS } from '../../base/time-units.ts';
 
 interface QueueFlow {

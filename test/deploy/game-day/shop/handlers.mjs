@@ -1,4 +1,4 @@
-// What the shop's workers do. Each handler records its effect in the ledger.
+// The shop's handlers. Each records its effect in the ledger.
 import { setTimeout as pause } from 'node:timers/promises';
 import { record, recorded } from './ledger.mjs';
 
