@@ -23,10 +23,11 @@ interface PayloadLoad {
   readonly hasCronJob?: true;
 }
 
+export const HUNDRED_BYTES = '100-byte payloads';
 export const TEN_KILOBYTES = '10 kB payloads';
 /** Keyed by their names in `--loads`, which also takes `latency`. */
 export const PAYLOAD_LOADS: Readonly<Record<string, PayloadLoad>> = {
-  '100B': { title: '100-byte payloads', bytes: 100, percentOfBullMq: 145 },
+  '100B': { title: HUNDRED_BYTES, bytes: 100, percentOfBullMq: 145 },
   '2kB': { title: '2 kB payloads', bytes: 2_000, percentOfBullMq: 110 },
   '10kB': { title: TEN_KILOBYTES, bytes: 10_000, percentOfBullMq: 70 },
   '200kB': { title: '200 kB payloads', bytes: 200_000, percentOfBullMq: 60, hasCronJob: true },

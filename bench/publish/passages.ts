@@ -4,7 +4,7 @@ import { BASELINE, FETCH, IDLE, LATENESS } from '../dkron/labels.ts';
 import { DKRON_MEMORY } from '../figure.ts';
 import { formatNumber, table } from '../markdown.ts';
 import { PATTERNS } from '../patterns/loads.ts';
-import { LATENCY, PAYLOAD_LOADS, TEN_KILOBYTES } from '../payloads/payloads.ts';
+import { HUNDRED_BYTES, LATENCY, PAYLOAD_LOADS, TEN_KILOBYTES } from '../payloads/payloads.ts';
 import { CRON_LATENESS } from '../production/cron-job.ts';
 import { DELAYED } from '../queues/delayed.ts';
 import { MEMORY, rowLabel } from '../queues/queues.ts';
@@ -24,7 +24,7 @@ interface Passage {
 
 export const PASSAGES: Readonly<Record<string, Passage>> = {
   'failover-headline': { from: ['failover'], write: failoverHeadline },
-  speed: { from: ['lateness', 'dkron', 'queues', 'payloads'], write: speedTable },
+  speed: { from: ['lateness', 'dkron', 'queues', 'payloads', 'slow-disk'], write: speedTable },
   dkron: { from: ['lateness', 'dkron'], write: dkronSection },
   queues: { from: ['queues'], write: queueSection },
   payloads: section('payloads', payloadTables),
@@ -61,7 +61,7 @@ function failoverHeadline(result: Result): string {
   and ${median('SIGSTOP')} ms if the leader freezes.`;
 }
 
-function speedTable(lateness: Result, manual: Result, queues: Result, payloads: Result): string {
+function speedTable(lateness: Result, manual: Result, queues: Result, payloads: Result, slow: Result): string {
   const dkron = (title: string, result: Result, label: string, measure: Shown): string[] => [
     title,
     formatFigure(result, `Carillon, ${label}`, measure),
@@ -80,6 +80,8 @@ function speedTable(lateness: Result, manual: Result, queues: Result, payloads: 
     ['… from 32 separate producers', 'separate'],
     ['… draining a backlog', 'drain'],
   ];
+  const onSlowDisk = (side: SideKey): string =>
+    formatFigure(slow, `${SIDE_NAMES[side]}: ${HUNDRED_BYTES}`, 'perSecond');
   const rows = [
     dkron('lateness of one scheduled HTTP job', lateness, LATENESS.one, 'latenessMs'),
     dkron('… of the last of 100 due at once', lateness, LATENESS.last, 'latenessMs'),
@@ -89,10 +91,16 @@ function speedTable(lateness: Result, manual: Result, queues: Result, payloads: 
       .filter(([, row]) => figureOf(queues, rowLabel('node', row)))
       .map(([title, row]) => bullmq(title, queues, ROWS[row])),
     bullmq(`queued runs with ${TEN_KILOBYTES}`, payloads, TEN_KILOBYTES),
+    [
+      `queued runs with ${HUNDRED_BYTES} on a [slow disk](bench/README.md#on-a-slow-disk) (${syncTime(slow)} per sync)`,
+      `one node: ${onSlowDisk('node')}`,
+      `BullMQ, one Redis: ${onSlowDisk('bullmq')}`,
+    ],
   ];
   const { carillon, cores } = manual.machine;
   return `Each system has three servers, which share ${cores} cores with the load. Both queues sync every run to disk on two of them;
 for that, BullMQ is made to [wait for a replica](bench/METHODS.md#the-replicated-redis).
+All rows but the last use a fast disk, on which a sync takes ${syncTime(payloads)}.
 
 ${table(['Measurement', `Carillon ${carillon}`, 'Compared with'], rows).join('\n')}`;
 }
@@ -187,7 +195,11 @@ function patternSection(fast: Result, slow: Result): string {
 }
 
 function syncOf(result: Result): string {
-  return `The median disk sync took ${formatNumber(Number(result.sections[0]?.sync.p50Ms))} ms.`;
+  return `The median disk sync took ${syncTime(result)}.`;
+}
+
+function syncTime(result: Result): string {
+  return `${formatNumber(Number(result.sections[0]?.sync.p50Ms))} ms`;
 }
 
 function scheduleSection(result: Result): string {

@@ -101,6 +101,25 @@ test('the payload result fills its table and a row of the speed table', () => {
   assert.ok(page.includes('| 10 kB payloads | 300/s | 400/s | 0.75 (0.75) |'));
 });
 
+test('the speed table has a row for the slow disk, and states the sync time of both disks', () => {
+  const rounds = new Rounds('payloads');
+  rounds.add('Carillon, one node: 100-byte payloads', { perSecond: 300 });
+  rounds.add('BullMQ: 100-byte payloads', { perSecond: 400 });
+  const syncingIn = (p50Ms: number, result: Result): Result => ({
+    ...result,
+    sections: result.sections.map((section) => ({ ...section, sync: { ...section.sync, p50Ms } })),
+  });
+
+  const page = fillPage(read('README.md'), {
+    ...results,
+    payloads: syncingIn(0.25, dkron),
+    'slow-disk': syncingIn(7, resultWith(rounds.medians())),
+  });
+
+  assert.match(page, /use a fast disk, on which a sync takes 0\.25 ms/);
+  assert.match(page, /slow disk.* \(7 ms per sync\) \| one node: 300\/s \| BullMQ, one Redis: 400\/s \|/);
+});
+
 test('the usage patterns of both disks share one table', () => {
   const resultAt = (perSecond: number): Result => {
     const rounds = new Rounds('patterns');
