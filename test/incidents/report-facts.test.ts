@@ -46,7 +46,27 @@ test('a run that was lost with its node is reported with the name of the node', 
   scene.cluster.crash(scene.cluster.agent);
   await scene.passUntil(5, () => scene.reports().length > 0);
 
-  assert.match(scene.texts().join(), /its node a1 died/);
+  assert.match(scene.texts().join(), /: node a1 died/);
+});
+
+test('the report of runs that were lost with a node advises on the node and on the runs', async () => {
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
+  for (const name of ['first', 'second']) {
+    scene.durations.set(name, FOREVER_MS);
+    await scene.job({ tags: { role: 'a1' } }, name);
+    await scene.run(name);
+  }
+  await scene.pass(0.1);
+  // No job needs the agent any more, so the cluster has no problem whose advice the report could give.
+  for (const name of ['first', 'second']) await scene.job({}, name);
+
+  scene.cluster.crash(scene.cluster.agent);
+  await scene.passUntil(5, () => scene.reports().length > 0);
+
+  const [, title = '', detail = ''] = scene.texts().join().split('\n');
+  assert.match(title, /^2 jobs have been failing since .*: node a1 died$/);
+  assert.match(detail, /^2 failed runs\. Check the process and network of node a1, and restart it/);
+  assert.match(detail, /may have done some or all of their work, and will not be retried automatically/);
 });
 
 test("a cluster problem's incident includes the time for which the problem had to last", async () => {

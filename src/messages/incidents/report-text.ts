@@ -39,6 +39,7 @@ export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
 }
 
 const LINE_CHARACTERS_MAX = 400;
+const NODE_DIED = 'its node died';
 const RESTORE_DETAIL =
   'Open incidents are reported again, unless they are acknowledged. Other incidents that opened after the restored state was saved get no further message: check their jobs, and close them yourself.';
 const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ', resolved: '' } as const;
@@ -110,12 +111,27 @@ export function footerOf(text: ReportText, shown: number = text.changes.length):
 
 /** Stored causes group failures, so they have codes, and omit the node and the host. */
 function explained(change: IncidentChange): IncidentChange {
-  const { key, kind, cause, host } = change;
-  const node = /^agent-down (.+)/.exec(key)?.[1];
-  if (node !== undefined && cause === 'its node died') return { ...change, cause: `its node ${node} died` };
+  const { kind, cause, host } = change;
+  const node = lostNodeOf(change);
+  if (node !== undefined && cause === NODE_DIED) return { ...change, cause: `node ${node} died` };
   const words = cause.startsWith('missed: ') ? explainMiss(cause) : cause;
   if (node === undefined) return { ...change, cause: withHost(words, host) };
   return { ...change, cause: kind === 'unretried-failures' ? `${describeLostAgent(node)}; ${words}` : words };
+}
+
+function lostNodeOf({ key }: IncidentChange): string | undefined {
+  return /^agent-down (.+)/.exec(key)?.[1];
+}
+
+/** Runs can be lost with a node that no job needs, so the cluster may have no problem that supplies the advice. */
+function lostNodeAdvice(change: IncidentChange): string {
+  const node = lostNodeOf(change);
+  if (node === undefined) return '';
+  const check = change.isPast
+    ? ''
+    : ` Check the process and network of node ${node}, and restart it if it has stopped or hangs.`;
+  if (change.cause !== NODE_DIED) return check && `.${check}`;
+  return `.${check} The failed runs may have done some or all of their work, and will not be retried automatically.`;
 }
 
 function endDetail({ jobs, sinceMs, endedMs, leftovers }: IncidentChange, since: string, atMs: number): string {
@@ -180,7 +196,7 @@ function detailOf(change: IncidentChange): string {
   if (!isFailing(change)) return advice || definitionOf(kind).remedy;
   const type = runType === undefined ? '' : ` (${count > 1 ? 'such as ' : ''}type ${runType})`;
   const share = percent === undefined ? '; most runs now fail' : `; ${percent}% of recent runs fail with this error`;
-  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${type}${isEscalated && !isPast ? share : ''}`;
+  return `${isUndercounted ? 'At least ' : ''}${counted(count, 'failed run')}${type}${isEscalated && !isPast ? share : ''}${lostNodeAdvice(change)}`;
 }
 
 function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange): string {
