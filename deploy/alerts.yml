@@ -190,7 +190,7 @@ groups:
           severity: warning
         annotations:
           summary: "The {{ $labels.kind }} {{ $labels.node_name }} is unreachable"
-          description: "The leader lost contact with the node, which did not shut down gracefully. Restart it; otherwise the alert clears after a day."
+          description: "The leader lost contact with the node, which did not shut down gracefully. Check its process and network, and restart it if it has stopped or hangs. The alert clears after a day even if the node does not return."
           runbook: docs/operations.md#failure-modes
 
       - alert: CarillonNatsGone
@@ -610,7 +610,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ or $labels.subject $labels.cluster_name }}: lost agents"
-          description: "Start the agent. If it is gone for good, drain it. See `carillon node list`."
+          description: "Check its process and network, and restart it if it has stopped or hangs. If it is gone for good, drain it. See `carillon node list`."
           runbook: docs/troubleshooting.md#an-agent-is-down
 
       - alert: CarillonProblemRefusingReceiver

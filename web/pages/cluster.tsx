@@ -197,7 +197,7 @@ function describe({ servers, issues = [], leader, links }: Cluster): string {
   if (spare > 0 && unreachable === 0 && links?.status === 'broken') return 'The loss of a server may interrupt jobs.';
   return spare > 0
     ? `The cluster can tolerate ${count(spare, unreachable === 0 ? 'server failure' : 'more server failure')}.`
-    : 'The cluster cannot tolerate another failure. Restart or replace unreachable servers.';
+    : 'The cluster cannot tolerate another failure. Check the process and network of each unreachable server.';
 }
 
 /** Reads Prometheus metrics from the server that served the UI. */

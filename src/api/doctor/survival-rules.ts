@@ -24,7 +24,7 @@ export const SURVIVAL_RULES = {
 };
 
 export const NO_LEADER_ADVICE =
-  'Start the servers that are down. If most are lost for good, see carillon cluster recover --help.';
+  'Check the process and network of each unreachable server. If most are lost for good, see carillon cluster recover --help.';
 
 function votersOf({ cluster }: Facts) {
   const voters = cluster.servers.filter(({ role }) => role === 'voter');
@@ -44,7 +44,8 @@ function checkQuorum(facts: Facts): readonly Result[] {
   }
   const count = `${working.length} of ${voters.length} voters are working, and quorum is ${quorum}`;
   if (working.length <= quorum) {
-    const advice = 'Start them or let them recover. Replace a lost server with carillon cluster replace NAME.';
+    const advice =
+      'Check their processes and network, or let them recover. Replace a lost server with carillon cluster replace NAME.';
     const missing = voters.filter((voter) => !working.includes(voter));
     return about(missing, (names) => failed(`${count}; unreachable or recovering: ${names}`, advice));
   }

@@ -1,11 +1,14 @@
 /** The problems of the cluster itself. */
 import type { ProblemDefinition } from './definition.ts';
 
+/** An unreachable node may be stopped, frozen, or running behind a network fault. */
+export const UNREACHABLE_ADVICE = 'Check its process and network, and restart it if it has stopped or hangs.';
+
 const KINDS = {
   'server-down': {
     title: 'unreachable servers',
     meaning: 'the leader cannot reach the server',
-    remedy: 'Start the server. If its data is lost, replace it.',
+    remedy: `${UNREACHABLE_ADVICE} If its data is lost, replace it.`,
     command: 'cluster status',
     section: 'disaster-recovery#recovery-scenarios',
     afterMs: 60_000,
@@ -14,7 +17,7 @@ const KINDS = {
   'no-quorum': {
     title: 'loss of quorum',
     meaning: 'there is no leader, so no job starts',
-    remedy: 'Start a majority of the servers, and check their connections to NATS.',
+    remedy: 'Make sure that a majority of the servers are running, and can reach each other and NATS.',
     command: 'health',
     section: 'troubleshooting#no-leader',
     afterMs: 60_000,
@@ -33,7 +36,7 @@ const KINDS = {
   'agent-down': {
     title: 'lost agents',
     meaning: 'an agent that jobs need is unreachable, and was neither shut down nor drained',
-    remedy: 'Start the agent. If it is gone for good, drain it.',
+    remedy: `${UNREACHABLE_ADVICE} If it is gone for good, drain it.`,
     command: 'node list',
     section: 'troubleshooting#an-agent-is-down',
     afterMs: 20_000,

@@ -10,6 +10,7 @@ import type { ArchiveStatus } from '../../backup/archive/archiver.ts';
 import type { ForeignBackups } from '../../backup/foreign-backups.ts';
 import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
 import type { ProblemKind, ProblemName } from '../../jobs/problems/cluster-events.ts';
+import { UNREACHABLE_ADVICE } from '../../jobs/problems/cluster-kinds.ts';
 import { MAIL_SERVER, type ReceiverOutcome } from '../../messages/receiver-outcomes.ts';
 import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
@@ -108,7 +109,7 @@ function* clusterFindings({
 
 function* agentFindings({ neededAgents = [] }: WatchedFacts): Generator<Finding> {
   for (const name of neededAgents) {
-    const advice = `Start it. If it is gone for good, run carillon node drain ${name}.`;
+    const advice = `${UNREACHABLE_ADVICE} If it is gone for good, run carillon node drain ${name}.`;
     yield { kind: 'agent-down', subject: name, text: `agent ${name} is unreachable, and jobs need it`, advice };
   }
 }
@@ -143,7 +144,7 @@ function hasAllLinks({ reply }: WatchedServer): boolean {
 
 function* serverFindings({ name, alive, reply }: WatchedServer, { shortage }: WatchedFacts): Generator<Finding> {
   if (alive === false) {
-    const advice = `Start it. If its data is lost, run carillon cluster replace ${name}.`;
+    const advice = `${UNREACHABLE_ADVICE} If its data is lost, run carillon cluster replace ${name}.`;
     yield { kind: 'server-down', subject: name, text: `server ${name} is unreachable`, advice };
   }
   yield* damageFindings(name, [reply?.report.damage].flat().filter(isDamageReport));

@@ -101,6 +101,17 @@ test('a dead server and its return are each reported once, across failovers and 
   assert.equal(world.submissions, 2);
 });
 
+test('the advice for an unreachable server or agent allows for a frozen process and a network fault', async () => {
+  const world = new World();
+
+  world.servers.set('s2', 'down');
+  world.neededAgents = ['a1'];
+  await world.pass(70);
+
+  const advice = world.current.list().map((problem) => problem.advice?.split('. ')[0]);
+  assert.deepEqual(advice, Array(2).fill('Check its process and network, and restart it if it has stopped or hangs'));
+});
+
 test("another cluster's backups are a problem from level 15, until they are only leftovers", async () => {
   const world = new World();
   const { state } = world.machine;
