@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { readClosures } from '../formats/calendar-file.ts';
-import { OBSERVANCE_CHOICES, type Observances } from '../formats/icalendar.ts';
+import { endWarnings, OBSERVANCE_CHOICES, type Observances } from '../formats/icalendar.ts';
 import { addSuggestions } from './common/command-group.ts';
 import { table } from './common/output.ts';
 import { putCalendar, withEnd } from './common/put-calendar.ts';
@@ -44,12 +44,13 @@ export function calendarCommands(): Command {
       )
       .addHelpText(
         'after',
-        "\nAll-day events become closed days, other events closed hours. Recurring events are expanded for five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExamples:\n  carillon calendar put holidays holidays.ics\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
+        "\nAll-day events become closed days, other events closed hours. Events are imported for the next five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExamples:\n  carillon calendar put holidays holidays.ics\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
       ),
     async ({ ask, isJson, print, warn }, { ends, observances }, name = '', file = '-') => {
-      const { closed: read, warnings = [] } = await readClosures(file, observances);
+      const { closed: read, cutAfter, warnings = [] } = await readClosures(file, observances);
       for (const warning of warnings) warn(warning);
       const closed = ends === undefined ? read : withEnd(read, ends);
+      if (ends !== undefined) for (const warning of endWarnings(cutAfter, ends)) warn(warning);
       const reply = await putCalendar(ask, name, closed);
       const until = calendarEnd(closed);
       const count = closed.filter((line) => /^\s*[^\s#]/.test(line)).length;

@@ -26,6 +26,8 @@ export interface ExpandedCalendar {
   readonly closed: readonly string[];
   /** The calendar's last day; see `calendarEnd`. */
   readonly until: string;
+  /** The last day that was imported, if the file's events continue after it. */
+  readonly cutAfter?: string;
   /** What was ignored or assumed. */
   readonly warnings: readonly string[];
 }
@@ -98,6 +100,9 @@ export async function closuresOf(
   const listed = calendarEnd(closed) ?? dayText(toMs);
   const withoutPastRepeats = all.filter(({ event, endMs }) => endMs >= fromMs || !has(event, 'rrule'));
   const [until = listed] = [listed, lastFullDay ?? listed, listedYearsEnd(withoutPastRepeats, nowMs) ?? listed].sort();
+  // A rule is followed only up to `toMs`, so one that still occurs in the last year is taken to continue.
+  const continues = all.some(({ start, event }) => start.wallMs >= toMs - (has(event, 'rrule') ? 366 * DAY_MS : 0));
+  const cutAfter = lastFullDay ?? (continues ? dayText(toMs - DAY_MS) : undefined);
   return {
     closed: [
       ...closed,
@@ -105,8 +110,17 @@ export async function closuresOf(
       ...(until === listed ? [] : [`# ends: ${until}`]),
     ],
     until,
+    ...(cutAfter !== undefined && { cutAfter }),
     warnings: warnings.map((warning) => `${what}: ${warning}`),
   };
+}
+
+/** Warns if a declared end, a date or `never`, would hide that later events were not imported. */
+export function endWarnings(cutAfter: string | undefined, end: string): readonly string[] {
+  if (cutAfter === undefined || end <= cutAfter) return [];
+  return [
+    `the events after ${cutAfter} were not imported, so later days are open although the end is set to ${end}: remove that setting, and import the file regularly`,
+  ];
 }
 
 async function parse(text: string, what: string): Promise<readonly Component[]> {

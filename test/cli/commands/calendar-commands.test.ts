@@ -59,3 +59,24 @@ test('if an older cluster rejects a multi-day time range, `calendar put` splits 
   assert.deepEqual(oldCluster.stored()?.closed, ['2098-01-09 20:00-24:00 Z', '2098-01-10 00:00-06:00 Z']);
   assert.deepEqual(currentCluster.stored()?.closed, [period]);
 });
+
+test('`calendar put` and `apply` warn if the given end lies beyond the events that were imported', async () => {
+  const { cli, put } = await setup();
+  const year = new Date().getUTCFullYear();
+  const fileOf = (...events: string[]) =>
+    `BEGIN:VCALENDAR\n${events.map((event) => `BEGIN:VEVENT\n${event}\nEND:VEVENT\n`).join('')}END:VCALENDAR\n`;
+  const [near, far] = [`DTSTART;VALUE=DATE:${year + 1}1225`, `DTSTART;VALUE=DATE:${year + 9}1225`];
+  const hourly = `DTSTART:${year + 1}0101T000000\nDURATION:PT10M\nRRULE:FREQ=HOURLY;COUNT=3000`;
+  const warning = /events after (\d{4})-\d\d-\d\d were not imported/;
+  const lastYearOf = async (text: string, end: string) => warning.exec((await put(text, '--ends', end)).error)?.[1];
+
+  assert.equal(await lastYearOf(fileOf(near, far), `${year + 9}-12-31`), `${year + 5}`);
+  assert.equal(await lastYearOf(fileOf(near, far), `${year + 5}-12-31`), undefined);
+  assert.equal(await lastYearOf(fileOf(near), 'never'), undefined);
+  assert.equal(await lastYearOf(fileOf(`${near}\nRRULE:FREQ=YEARLY;COUNT=2`), 'never'), undefined);
+  assert.equal(await lastYearOf(fileOf(`${near}\nRRULE:FREQ=YEARLY`), 'never'), `${year + 5}`);
+  assert.equal(await lastYearOf(fileOf(hourly), `${year + 1}-12-31`), `${year + 1}`);
+
+  writeFileSync(join(directory, 'days.yaml'), '{kind: calendar, name: days, file: days.csv, ends: never}');
+  assert.match((await cli(['plan', '-f', join(directory, 'days.yaml')])).error, warning);
+});

@@ -8,7 +8,7 @@ import { calendarEnd, declaredEnd, isEnding } from '../../../jobs/schedule/calen
 import { monthWarnings } from '../../../jobs/schedule/time/month-warnings.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
-import { OBSERVANCE_CHOICES } from '../../formats/icalendar.ts';
+import { endWarnings, OBSERVANCE_CHOICES } from '../../formats/icalendar.ts';
 import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
 import { withEnd } from '../common/put-calendar.ts';
 import { declaresQueue } from '../job/put-documents.ts';
@@ -74,7 +74,8 @@ export async function readResource(
     try {
       const read = await readClosures(source, choice);
       document['closed'] = read.closed;
-      warnings.push(...(read.warnings ?? []).map((warning) => `calendar ${name}: ${warning}`));
+      const own = [...(read.warnings ?? []), ...(ends === null ? [] : endWarnings(read.cutAfter, String(ends)))];
+      warnings.push(...own.map((warning) => `calendar ${name}: ${warning}`));
     } catch (error) {
       if (!(error instanceof CodedError) || error.code === 'too-large') throw error;
       await fail('file', error.message);
