@@ -166,6 +166,31 @@ class GuessTest(unittest.TestCase):
             with self.subTest(type(handler).__name__):
                 self.assertEqual(run_handler(handler, 21).result, 43)
 
+    def test_a_class_that_does_more_than_forward_its_arguments_gets_the_context(self):
+        def context_in(arguments):
+            return arguments[1]
+
+        class WithHelper(Decorator):
+            def __call__(self, *arguments):
+                return self.function(arguments[0]) + context_in(arguments).attempt
+
+        class Searching(Decorator):
+            def __call__(self, *arguments):
+                return self.function(arguments[0]) + next(one.attempt for one in arguments if hasattr(one, "attempt"))
+
+        class Slicing(Decorator):
+            def __call__(self, *arguments):
+                return self.function(*arguments[:-1]) + 1
+
+        class Rebinding(Decorator):
+            def __call__(self, *arguments):
+                arguments = arguments[:-1]
+                return self.function(*arguments) + 1
+
+        for decorator in (WithHelper, Searching, Slicing, Rebinding):
+            with self.subTest(decorator.__name__):
+                self.assertEqual(run_handler(decorator(double), 21).result, 43)
+
     def test_a_forwarding_decorator_runs_once_for_each_attempt(self):
         counts = []
 

@@ -83,7 +83,7 @@ def _is_decorator_without_context(function: Any) -> bool:
 
 
 def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> bool | None:
-    """True if the source uses the argument at `position`, False if passing it would fail, and otherwise None."""
+    """True if the source may use the argument at `position`, False if passing it would fail, and otherwise None."""
     called = _called_function(function)
     try:
         signature = inspect.signature(called, follow_wrapped=False)
@@ -102,8 +102,9 @@ def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> boo
     nodes = list(ast.walk(definition))
     if index < 0 or _reads_item(nodes, rest, index):
         return True
-    if any(isinstance(node, ast.Name) and node.id == rest and type(node.ctx) is ast.Store for node in nodes):
-        return None
+    uses = [node for node in nodes if isinstance(node, ast.Name) and node.id == rest]
+    if any(type(node.ctx) is ast.Store for node in uses):
+        return True
     scope = {**variables.globals, **variables.nonlocals, names[0]: called.__self__}
     forwarded = {
         _uses_argument(target, len(node.args) - 1 + index, depth - 1)
@@ -111,7 +112,11 @@ def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> boo
         if isinstance(node, ast.Call) and node.args and ast.unparse(node.args[-1]) == f"*{rest}"
         if callable(target := _call_target(node.func, called.__self__, scope))
     }
-    return False if False in forwarded else True if True in forwarded else None
+    if False in forwarded:
+        return False
+    # Code that slices or searches the tuple, or gives it to a helper, may rely on its last item.
+    unpacked = [node.value for node in nodes if isinstance(node, ast.Starred)]
+    return True if True in forwarded or any(node not in unpacked for node in uses) else None
 
 
 def _call_target(callee: ast.expr, owner: object, scope: dict[str, Any]) -> Any:
