@@ -64,6 +64,9 @@ function rewoundRun(future: FalseFuture, before: RunRow): RunRow {
   if (beginsMs !== undefined)
     run.beginsMs =
       run.phase === 'delayed' ? future.deadline(beginsMs, delayStartMs(before)) : Math.min(beginsMs, nowMs);
+  // A restored delayed run counts its expiry from its due time, which may be in the real future.
+  if (run.beginsMs !== undefined && run.phase === 'delayed' && before.expiryFromMs === beginsMs)
+    run.expiryFromMs = run.beginsMs;
   if (startByMs !== undefined)
     run.startByMs = earlier(startByMs, (beginsMs ?? createdMs) - (run.beginsMs ?? run.createdMs));
   if (wait !== undefined) run.wait = rewoundWait(future, wait, before.attempt?.finishedMs);

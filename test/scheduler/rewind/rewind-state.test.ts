@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { NEVER_MS } from '../../../src/scheduler/state/model/rows.ts';
 import { kindOfTimer } from '../../../src/scheduler/state/model/timer-kinds.ts';
-import { restoreStep } from '../../helpers/job-restore.ts';
+import { restoredRun, restoreStep } from '../../helpers/job-restore.ts';
 import { test } from '../../helpers/slow.ts';
 import { allRows, busyState } from '../invariants/busy-state.ts';
 import { checkRows } from '../invariants.ts';
@@ -108,6 +108,24 @@ test('a run from the false future expires by the corrected clock', async () => {
   assert.deepEqual(
     expiries.map(([, atMs]) => atMs - NOON_MS),
     [MINUTE_MS, MINUTE_MS, 11 * MINUTE_MS - 1],
+  );
+});
+
+test('a restored delayed run does not expire before it is due', async () => {
+  const machine = new Machine();
+  const uid = machine.put({ executor: 'worker', executorConfig: {} });
+  const dueMs = NOON_MS + 30 * DAY_MS;
+  const run = restoredRun({ phase: 'delayed', dueMs, expiryFromMs: dueMs, options: { startWithinMs: MINUTE_MS } });
+  machine.submit({ type: 'restore-runs', name: 'job', ...restoreStep(uid, { runs: [run] }) });
+  machine.nowMs += DAY_MS;
+  machine.put({ name: 'later' });
+
+  await rewind(machine, NOON_MS + MINUTE_MS);
+
+  const expiries = machine.timers().filter(([id]) => kindOfTimer(id) === 'expiry');
+  assert.deepEqual(
+    expiries.map(([, atMs]) => atMs - dueMs),
+    [MINUTE_MS],
   );
 });
 
