@@ -114,6 +114,7 @@ function checkBackups(facts: Facts): readonly Result[] {
   const lacking = others.filter((server) => !unreadable.includes(server));
   const leader = scheduled.find(({ failure }) => failure !== undefined);
   const readError = unreadable[0]?.readError;
+  const retry = 'Fix the cause. The leader tries again every five minutes.';
   const share = 'Set backup-dir on all servers to the same S3 location, or to a directory that they all mount.';
   const describeLack = (names: string): Result => {
     if (recent.length > 0)
@@ -124,8 +125,7 @@ function checkBackups(facts: Facts): readonly Result[] {
         'Create a job, and run carillon doctor again.',
       );
     const lack = `there is no recent backup in the backup-dir of ${names}`;
-    if (leader?.failure)
-      return failed(`${lack}: ${leader.failure}`, 'Fix the cause. The leader tries again every five minutes.');
+    if (leader?.failure) return failed(`${lack}: ${leader.failure}`, retry);
     if (leader?.ageMs === 'none')
       return unknown('the leader has yet to finish a backup', 'Run carillon doctor again in a minute.');
     return failed(
@@ -161,6 +161,8 @@ function checkBackups(facts: Facts): readonly Result[] {
     ),
     // The advice to create a job would prevent a restore.
     ...(refusal !== undefined || (foreign?.isProblem === true && !facts.hasJobs) ? [] : about(lacking, describeLack)),
+    // The recent file may be the one that failed verification.
+    ...(leader?.failure && recent.includes(leader) ? [warning(leader.failure, retry)] : []),
     ...(foreign === undefined ? [] : [(foreign.isProblem ? failed : warning)(foreign.text, foreign.advice)]),
     ...(facts.cluster.problems ?? []).flatMap(({ kind, text, advice }) =>
       ARCHIVE_PROBLEMS.includes(kind) ? failed(text, advice) : [],

@@ -113,6 +113,12 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
   ],
   [
     'backups',
+    'warns if a recent file exists, but the leader reports a failure',
+    factsOf({ s2: backups({ failure: 'the newest backup is damaged' }) }),
+    /^ok: the newest backup is damaged$/,
+  ],
+  [
+    'backups',
     'fails if a server has no backup schedule',
     factsOf({ s3: { server: { backups: null } } }),
     /^failed: no backups are scheduled on s3$/,
