@@ -234,6 +234,7 @@ test('a running run returns as missed and a waiting one as waiting, but only if 
 
   assert.match(await cli('restore', store, '--job', 'busy'), /1 waiting run\n.*\n +1 run that may have run/);
   assert.match(await call('GET', 'jobs/busy/contents'), /"active_runs":1,.*"kept_failures":1/);
+  assert.match(await cli('run', 'list', '--job', 'busy', '--json'), /left its outcome unknown, so it may have run/);
 });
 
 // Last, because each later restore would replay these runs.

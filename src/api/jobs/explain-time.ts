@@ -274,7 +274,7 @@ function describeOutcome(
         return run === null
           ? `it did not run: ${FIRE_WORDS.expired}, or its run expired (start_within)`
           : runText(job, run, lacking);
-      return `it did not run: ${describeMiss(reason, lacking)}`;
+      return notRunText(reason, describeMiss(reason, lacking));
     case 'open':
     case 'ran':
       if (run !== null) return runText(job, run, lacking);
@@ -295,9 +295,13 @@ function movedText({ calendars, onClosed }: Job): string {
   return `; times on days excluded by ${calendars.join(', ')} move to the ${onClosed} business day`;
 }
 
+function notRunText(reason: string, why: string): string {
+  return reason === 'restored' ? why : `it did not run: ${why}`;
+}
+
 function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
   const { run, executions } = found;
-  if (run.state === 'missed') return `it did not run: ${describeMissedRun(run.reason, lacking)}`;
+  if (run.state === 'missed') return notRunText(run.reason, describeMissedRun(run.reason, lacking));
   if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was cancelled before it started';
   if (isFinished(run.state))
     return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}${describeExpiredRetry(run)}`;

@@ -21,7 +21,7 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
     'there was no leader, or no node was reachable, until it was more than a minute late; or the clock jumped past it',
   parents: 'a job that it depends on (after) did not finish with the required outcome in time',
   'no-target': 'no node had a free slot for it in time (start_within)',
-  restored: 'it may have run: it was due after the backup that was restored, or its run was waiting or running then',
+  restored: 'a restore or recovery left its outcome unknown, so it may have run',
   quarantined: 'the job was quarantined after an internal error',
   shed: 'too many runs were waiting, or disk space was low',
 };

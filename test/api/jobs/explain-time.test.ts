@@ -165,6 +165,22 @@ test('the explanation of a scheduled time that was missed for lack of nodes incl
   assert.equal(answer, `${expected}: 3 nodes matched, 1 full, 1 drained and 1 without its executor`);
 });
 
+test('the explanation of a run that a restore interrupted does not claim that it did not run', async () => {
+  const explain = await setupHourlyJob({ startWithinMs: 10 * MINUTE_MS }, (machine, uid) => {
+    machine.nowMs = NOON_MS + 60 * MINUTE_MS;
+    machine.fire(uid);
+    const run = machine.openRuns(uid)[0]?.id as string;
+    const restored = { backup: 'b', untilMs: machine.nowMs + SECOND_MS, keepsWaiting: true } as const;
+    machine.state.meta = { ...machine.state.meta, restored };
+    machine.nowMs += 20 * MINUTE_MS;
+    machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run, ordinal: null }] });
+  });
+
+  const { answer } = await explain();
+
+  assert.equal(answer, 'a restore or recovery left its outcome unknown, so it may have run');
+});
+
 test('the explanation of a time at which the job was not due gives the previous and next scheduled times', async () => {
   const explain = await setupHourlyJob({}, (machine, uid) => {
     machine.node('n1');
