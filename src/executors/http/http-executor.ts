@@ -228,22 +228,26 @@ class Exchange {
 
   #evaluate(status: number): void {
     const { codesExpected, bodyPattern } = this.#options;
-    const retryInMs = retryOfResponse(status, this.#response?.headers ?? {});
-    const extra = retryInMs === undefined ? {} : { retryInMs };
     if (codesExpected.length > 0 && !includesStatus(codesExpected, status))
-      return this.#end('failed', this.#reason(`status ${status}, expected ${codesExpected.join(' or ')}`), extra);
+      return this.#failResponse(status, `status ${status}, expected ${codesExpected.join(' or ')}`);
     if (bodyPattern !== null) {
       const match = matchesBody(bodyPattern, this.#bodyStart.text());
       if (match === 'too-slow') return this.#end('failed', 'expectBody takes too long');
       const limit =
         this.#bodyBytes > BODY_START_BYTES ? `, which checks only the first ${BODY_START_BYTES / 1024} KiB` : '';
-      if (!match) return this.#end('failed', this.#reason(`body does not match expectBody${limit}`), extra);
+      if (!match) return this.#failResponse(status, `body does not match expectBody${limit}`);
     }
     const { note, reason, result } = this.#result();
     if (note !== '') this.#write(`\n${note}`);
     const unchecked = codesExpected.length === 0 && status >= 400 ? uncheckedStatusNote(status) : '';
     // The result's reason comes first, where `isResultOmitted` looks for it.
     this.#end('succeeded', this.#reason(reason, unchecked), { result });
+  }
+
+  #failResponse(status: number, reason: string): void {
+    const { retryInMs, note } = retryOfResponse(status, this.#response?.headers ?? {});
+    if (note !== '') this.#write(`\n${note}\n`);
+    this.#end('failed', this.#reason(reason), retryInMs === undefined ? {} : { retryInMs });
   }
 
   /** Joins the notes on the final response, and adds the redirects that led to it. */

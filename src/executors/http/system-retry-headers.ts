@@ -9,10 +9,20 @@ interface RetryHeaders {
   readonly 'carillon-retry'?: string | string[] | undefined;
 }
 
-/** Returns the retry instruction in a response's headers, or undefined if there is none. */
-export function retryOfResponse(status: number, headers: RetryHeaders): RetryHint | undefined {
+export interface ResponseRetry {
+  /** Undefined if the response has no retry instruction. */
+  readonly retryInMs: RetryHint | undefined;
+  /** A line for the output of a failed attempt, or ''. */
+  readonly note: string;
+}
+
+export function retryOfResponse(status: number, headers: RetryHeaders): ResponseRetry {
   const hint = readRetryHint(headers['carillon-retry']);
-  if (hint !== undefined || !BUSY.has(status)) return hint;
-  const delayMs = retryAfterMs(headers['retry-after'], Date.now()) ?? 0;
-  return delayMs > 0 ? capRetryDelayMs(delayMs) : undefined;
+  if (hint !== undefined || !BUSY.has(status)) return { retryInMs: hint, note: '' };
+  const delayMs = Math.round(retryAfterMs(headers['retry-after'], Date.now()) ?? 0);
+  const cappedMs = capRetryDelayMs(delayMs);
+  return {
+    retryInMs: delayMs > 0 ? cappedMs : undefined,
+    note: cappedMs < delayMs ? 'http: the delay in Retry-After is shortened to its limit of one day' : '',
+  };
 }

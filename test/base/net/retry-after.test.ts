@@ -41,5 +41,5 @@ test('the HTTP executor reads an asctime date as UTC', (context) => {
   useTokyoTimeZone(context);
   context.mock.method(Date, 'now', () => NOW_MS);
 
-  assert.equal(retryOfResponse(503, { 'retry-after': 'Sat Nov  6 08:49:37 2060' }), 60_000);
+  assert.equal(retryOfResponse(503, { 'retry-after': 'Sat Nov  6 08:49:37 2060' }).retryInMs, 60_000);
 });

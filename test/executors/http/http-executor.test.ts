@@ -407,6 +407,14 @@ test('the Retry-After and Carillon-Retry response headers control the retry', as
   assert.equal(await retryDelayFor(409), 300_000);
 });
 
+test('the output of a failed request says if Retry-After was shortened', async () => {
+  const outputFor = async (status: number, expectCode = '200') => textOf(await call(`/busy/${status}`, { expectCode }));
+
+  assert.match(await outputFor(429), /^http: the delay in Retry-After is shortened to its limit of one day$/m);
+  assert.doesNotMatch(await outputFor(503), /shortened/);
+  assert.doesNotMatch(await outputFor(429, '429'), /shortened/);
+});
+
 test("with `result: true`, a JSON response becomes the run's result", async () => {
   const plain = await call('/json');
   const withResult = await call('/json', { result: 'true' });
