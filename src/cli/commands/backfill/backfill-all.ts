@@ -49,30 +49,50 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
     const advice = 'resume them (carillon job resume) and repeat the command, or backfill them by name';
     note(`${pausedJobs.length} of these jobs are paused and will be skipped: ${advice}`);
   }
+  const waves = wavesOf(lines.filter((line) => !pausedJobs.includes(line)));
+  const options = { parallel, waitWorkflow: flags.waitWorkflow ?? false, isMissingOnly: true };
+  return backfillWaves(session, waves, options, async (line) => {
+    const lacking = await unmetParents(session, line, flags);
+    if (lacking.length === 0) return recordedTimes(session, line, flags);
+    reportSkipped(line);
+    note(unmetParentsText(line.job, lacking));
+    return undefined;
+  });
+}
+
+interface WaveOptions {
+  readonly parallel: number;
+  readonly waitWorkflow: boolean;
+  readonly isMissingOnly: boolean;
+}
+
+/** Finishes each wave of jobs before it starts the next. `timesOf` returns undefined to skip a job. */
+export async function backfillWaves<Line extends { readonly job: string }>(
+  session: Session,
+  waves: readonly (readonly Line[])[],
+  { parallel, waitWorkflow, isMissingOnly }: WaveOptions,
+  timesOf: (line: Line) => Promise<readonly string[] | undefined>,
+): Promise<number> {
+  const { isJson, note, print } = session;
   let exitCode = 0;
-  const { waitWorkflow = false } = flags;
   let hasWorkflows = false;
   const onFinished = ({ workflow }: BackfillTimeJson): void => {
     hasWorkflows ||= workflow !== undefined;
   };
-  const backfillJob = async (line: MissedLine): Promise<void> => {
+  const backfillJob = async (line: Line): Promise<void> => {
     const { job: name } = line;
     try {
-      const lacking = await unmetParents(session, line, flags);
-      if (lacking.length > 0) {
-        reportSkipped(line);
-        return note(unmetParentsText(name, lacking));
-      }
-      const times = await recordedTimes(session, line, flags);
+      const times = await timesOf(line);
+      if (times === undefined) return;
       const check =
         times.length > 1
-          ? await checkBackfill(session, name, { times, missing: true, wait_workflow: waitWorkflow })
+          ? await checkBackfill(session, name, { times, missing: isMissingOnly, wait_workflow: waitWorkflow })
           : undefined;
       for (const warning of check?.warnings ?? []) session.warn(`job ${name}: ${warning}`);
       const outcome = await backfillTimes(session, name, times, {
         parallel: 1,
         waitWorkflow,
-        isMissingOnly: true,
+        isMissingOnly,
         onFinished,
       });
       const { succeeded, failed, left, waiting } = outcome;
@@ -87,7 +107,7 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
           ? `${JSON.stringify({ job: name, ...outcome })}\n`
           : `${name}  ${times.length === 0 ? 'already backfilled' : text}\n`,
       );
-      if (left > 0) note(stoppedText(name, outcome));
+      if (left > 0) note(stoppedText(name, outcome, isMissingOnly ? undefined : 'backfill them by name'));
     } catch (error) {
       if (!(error instanceof CodedError && isRequestError(error))) throw error;
       session.fail(
@@ -96,7 +116,7 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
       exitCode = CLIENT_FAILED;
     }
   };
-  for (const wave of wavesOf(lines.filter((line) => !pausedJobs.includes(line)))) {
+  for (const wave of waves) {
     const next = wave.values();
     const worker = async (): Promise<void> => {
       for (const line of next) await backfillJob(line);

@@ -107,8 +107,8 @@ export function skippedText(name: string, count: number): string {
   return `skipped ${pluralize(count, 'time')} of job ${name} that another repair has taken over`;
 }
 
-export function stoppedText(name: string, { left }: Outcome): string {
-  return `job ${name} was paused meanwhile, with ${pluralize(left, 'time')} left: repeat the command to continue`;
+export function stoppedText(name: string, { left }: Outcome, advice = 'repeat the command to continue'): string {
+  return `job ${name} was paused meanwhile, with ${pluralize(left, 'time')} left: ${advice}`;
 }
 
 async function runFor(

@@ -25,6 +25,7 @@ import {
 } from '../common/session.ts';
 import { withRetries } from '../run/wait.ts';
 import { backfillAll } from './backfill-all.ts';
+import { backfillPeriod } from './backfill-period.ts';
 import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedText } from './backfill-runs.ts';
 import { backfillMissing } from './backfill-schedules.ts';
 import { checkBackfill, localWarnings, refuseUnknown } from './check-backfill.ts';
@@ -41,6 +42,7 @@ interface BackfillFlags extends ClientFlags, MissedFlags {
   readonly detach?: boolean;
   readonly input?: readonly string[];
   readonly dryRun?: boolean;
+  readonly yes?: boolean;
   readonly waitWorkflow?: boolean;
 }
 
@@ -49,8 +51,8 @@ export function addBackfill(job: Command): void {
     .command('backfill')
     .description('run jobs for their scheduled times in a past period, oldest first')
     .argument('[name]', 'job name')
-    .option('--all', 'backfill all jobs; requires --missing')
-    .option('--label <name=value>', 'backfill jobs with this label; requires --missing')
+    .option('--all', 'backfill all jobs')
+    .option('--label <name=value>', 'backfill jobs with this label')
     .option(
       '--from <time>',
       'start of the period, inclusive: 24h (a day ago), yesterday or 18:00 (job time zone), or RFC 3339 (default with --missing: 24h)',
@@ -76,6 +78,7 @@ export function addBackfill(job: Command): void {
       collect,
     )
     .option('--detach', 'print the ID of the backfill and exit, while the cluster runs it; requires a job name')
+    .option('--yes', 'with --all or --label but no --missing: do not ask for confirmation; required without a terminal')
     .option('--dry-run', 'show what would run without running it')
     .addHelpText(
       'after',
@@ -91,6 +94,7 @@ Without --missing, every time in the job's current schedule is run, even if it h
 --missing also enqueues the missed times of queue schedules, however many, as ordinary runs, and does not wait for them.
 
 With --all or --label, parents run first, and jobs that are paused or have an unmet dependency (after) are skipped.
+Without --missing, they also skip disabled jobs, scheduled jobs with after, and times before a job was created.
 
 Each run gets its time in CARILLON_SCHEDULED_AT and has the lowest priority. Ctrl-C or pausing the job stops further runs.
 With --detach, a pause only suspends the backfill; see carillon backfill --help.
@@ -112,20 +116,23 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   if (flags.refuseUnknown && (missing !== true || name === undefined))
     throw new CodedError('invalid', '--refuse-unknown requires a job name and --missing');
   const query = { ...flags, name, from: from ?? '24h' };
+  const periodIn = (clock: WallClock): Period => {
+    const [fromMs, endMs] = [first(clock), last ? last(clock) : clock.nowMs];
+    if (endMs < fromMs) throw new CodedError('invalid', `--to ${to}: must not be before --from ${from}`);
+    return { fromMs, toMs: Math.min(endMs, clock.nowMs) };
+  };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');
     if (flags.input !== undefined) throw new CodedError('invalid', '--input requires a job name');
     if (missing === true) return backfillMissing(session, query, () => backfillAll(session, flags, parallel ?? 10));
-    throw new CodedError('invalid', '--all and --label require --missing');
+    return backfillPeriod(session, flags, periodIn, parallel ?? 10);
   }
-  const ownTimes = (): Promise<number> =>
-    backfillJob(session, name, flags, { first, last: last || undefined, parallel });
+  const ownTimes = (): Promise<number> => backfillJob(session, name, flags, { periodIn, parallel });
   return missing === true ? backfillMissing(session, query, ownTimes) : ownTimes();
 }
 
 interface ParsedFlags {
-  readonly first: (clock: WallClock) => number;
-  readonly last: ((clock: WallClock) => number) | undefined;
+  readonly periodIn: (clock: WallClock) => Period;
   readonly parallel: number | undefined;
 }
 
@@ -133,18 +140,16 @@ async function backfillJob(
   session: Session,
   name: string,
   flags: BackfillFlags,
-  { first, last, parallel }: ParsedFlags,
+  { periodIn, parallel }: ParsedFlags,
 ): Promise<number> {
-  const { missing, from, to } = flags;
+  const { missing } = flags;
   const document = answerOf(await session.ask({ operation: 'get', name }));
   const { zone, created_at: created } = document;
   const nowMs = Date.now();
   const clock = { nowMs, zone: openZones().table(String(zone)) ?? UTC };
   const shown = (instantMs: number) => formatTime(instantMs, String(zone));
-  const fromMs = first(clock);
-  const endMs = last ? last(clock) : nowMs;
-  if (endMs < fromMs) throw new CodedError('invalid', `--to ${to}: must not be before --from ${from}`);
-  const period = { fromMs, toMs: Math.min(endMs, nowMs) };
+  const period = periodIn(clock);
+  const { fromMs } = period;
   const periodText = `from ${shown(fromMs)} to ${shown(period.toMs)}`;
   const { times, others } =
     missing === true

@@ -131,7 +131,7 @@ test('`job backfill --all` skips a job with unmet dependencies, but backfilling 
   assert.deepEqual(submittedTimes(), ['12:04', '12:06']);
 });
 
-test('a multi-job backfill runs nothing if it covers too many scheduled times or lacks --missing', async () => {
+test('a multi-job backfill runs nothing if it covers too many scheduled times, or lacks both --missing and --yes', async () => {
   const { cli, backend, submittedTimes } = await setup();
   const { stretches, ...rest } = missedTimesAt(['12:04']);
   backend.missedTimes.set('a', { ...rest, stretches: stretches.map((range) => ({ ...range, count: 10_001 })) });
@@ -141,7 +141,7 @@ test('a multi-job backfill runs nothing if it covers too many scheduled times or
 
   assert.deepEqual([tooMany.code, withoutMissingFlag.code, submittedTimes()], [125, 125, []]);
   assert.match(tooMany.error, /1 jobs have 10001 times to backfill, but the limit is 10000; nothing was run/);
-  assert.match(withoutMissingFlag.error, /require --missing/);
+  assert.match(withoutMissingFlag.error, /nothing was run: add --missing .*, or --yes /);
 });
 
 test('`job backfill` starts no more runs once the job is paused', async () => {
