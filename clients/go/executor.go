@@ -72,9 +72,9 @@ func (x *executor) warner(run string, e *execution) func(kind, message string) {
 
 // execute returns how the attempt ended, and text to append to its output.
 func (x *executor) execute(ctx context.Context, task assignment, e *execution) (end *ending, output string) {
-	if task.TimeoutMs > 0 {
+	if !e.deadline.IsZero() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(task.TimeoutMs)*time.Millisecond)
+		ctx, cancel = context.WithDeadline(ctx, e.deadline)
 		defer cancel()
 	}
 	warn := x.warner(task.Run, e)

@@ -19,6 +19,8 @@ const (
 	startedMax = 10_000
 	// A smaller result is not what exceeds a proxy's body limit.
 	omittedBytesMin = 1_000
+	// How far the server's timer for an attempt is assumed to be ahead of the worker's, at most.
+	timerLeadMax = time.Second
 )
 
 // session is a worker's state, without any I/O: it builds calls and applies answers. An attempt is started at most
@@ -61,6 +63,9 @@ type session struct {
 type execution struct {
 	id     string
 	cancel context.CancelCauseFunc
+	// Both are zero if the attempt has no time limit.
+	timeout  time.Duration
+	deadline time.Time
 	// Closed when the handler has returned.
 	returned    chan struct{}
 	checkpoints *checkpoints
@@ -268,7 +273,7 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 		delete(s.executions, id)
 	}
 	for _, id := range answer.Stop {
-		if e := s.executions[id]; e != nil && e.end == nil {
+		if e := s.executions[id]; e != nil && e.end == nil && !e.isTimingOut() {
 			e.cancel(ErrStopped)
 		}
 	}
@@ -317,8 +322,18 @@ func (s *session) add(task assignment) *execution {
 		s.startedOrder = s.startedOrder[1:]
 	}
 	e := &execution{id: task.Execution, leased: task.Again, lease: task.lease()}
+	if task.TimeoutMs > 0 {
+		e.timeout = time.Duration(task.TimeoutMs) * time.Millisecond
+		e.deadline = time.Now().Add(e.timeout)
+	}
 	s.executions[e.id] = e
 	return e
+}
+
+// isTimingOut reports whether a stop should leave the attempt to its deadline. The server's timer starts before the
+// worker's, and its stop has no reason, so a handler would otherwise see a timeout as a cancellation.
+func (e *execution) isTimingOut() bool {
+	return e.timeout > 0 && time.Until(e.deadline) <= min(e.timeout/10, timerLeadMax)
 }
 
 // watchLease stops an attempt whose lease has expired, or else makes sure that it is checked again in time.
