@@ -51,6 +51,18 @@ const withSteps = (...steps: string[]) =>
     return attemptsOf(side, steps);
   };
 
+/** One run fails, and then ends with a step that is not retried. Another run uses up its retries. */
+const withFinalStep = (step: string) =>
+  async function run(side: Side) {
+    const early = await withSteps('boom()', step)(side);
+    await side.script('exhausted', 'boom()');
+    return [early, await side.finish(await side.enqueue('exhausted'))];
+  };
+const ENDED_EARLY_AND_EXHAUSTED = [
+  { state: 'failed', attempts: 2, waits: [180] },
+  { state: 'failed', waits: [180, 180, 180] },
+];
+
 await testGuide(
   join(projectRoot(), 'docs/clients/celery.md'),
   [celery, { ...driven('carillon', 'worker app:mail'), ...observeCarillon(node) }],
@@ -129,8 +141,8 @@ await testGuide(
       expected: { state: 'failed', attempts: 1, waits: [] },
     },
     'retry only some exceptions': {
-      run: withSteps('boom()', 'raise ValueError("no address")'),
-      expected: { state: 'failed', attempts: 2, waits: [180] },
+      run: withFinalStep('raise ValueError("no address")'),
+      expected: ENDED_EARLY_AND_EXHAUSTED,
     },
     'the number of retries so far': {
       async run(side, isCarillon) {
@@ -142,8 +154,8 @@ await testGuide(
       expected: [0, 1, 1, 2],
     },
     'a time limit, without a retry': {
-      run: withSteps('boom()', 'hang()'),
-      expected: { state: 'failed', attempts: 2, waits: [180] },
+      run: withFinalStep('hang()'),
+      expected: ENDED_EARLY_AND_EXHAUSTED,
     },
     'expire a task that has not started': {
       async run(side) {
