@@ -36,7 +36,8 @@ interface RemoteRun {
   readonly timers: Timer[];
   /** The requests whose responses carried the task; `received` once the attempt can no longer count as undelivered. */
   deliveries: readonly string[] | 'received';
-  hasTimeLimit: boolean;
+  /** When the time limit passes, or null until it has started. Monotonic. */
+  timesOutAtMs: number | null;
   /** The worker has sent output or progress, which only this server has. */
   hasReported: boolean;
   /** The worker had other attempts when it fell silent. */
@@ -300,6 +301,9 @@ export class RemoteRuns {
     if (end === null) return;
     const { result, omitted = NO_RESULT, error, retryInMs, isExact, excuse } = end;
     if (error !== null) {
+      // A worker with its own deadline can report the resulting error before the overdue timer has fired here.
+      const isOverdue = run.timesOutAtMs !== null && this.#clock.monotonic() >= run.timesOutAtMs;
+      if (isOverdue && run.terms.timeoutMs !== null) run.stop ??= timeLimitStop(run.terms.timeoutMs);
       const retry = definedFields({ retryInMs, isExact, excuse });
       const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
@@ -339,7 +343,7 @@ export class RemoteRuns {
       stop: null,
       timers: [],
       deliveries: task === null ? 'received' : [],
-      hasTimeLimit: false,
+      timesOutAtMs: null,
       hasReported: false,
       hadNeighbours: false,
     };
@@ -350,9 +354,9 @@ export class RemoteRuns {
   #limitTime(run: RemoteRun, elapsedMs = 0): void {
     const { execution } = run;
     const { timeoutMs, graceMs } = run.terms;
-    if (timeoutMs === null || run.hasTimeLimit) return;
-    run.hasTimeLimit = true;
+    if (timeoutMs === null || run.timesOutAtMs !== null) return;
     const leftMs = Math.max(0, timeoutMs - elapsedMs);
+    run.timesOutAtMs = this.#clock.monotonic() + leftMs;
     run.timers.push(this.#clock.after(leftMs, () => this.#stop(execution, timeLimitStop(timeoutMs), graceMs)));
   }
 

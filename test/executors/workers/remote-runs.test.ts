@@ -29,3 +29,20 @@ test('an attempt adopted from another server times out at its original deadline'
   assert.deepEqual([(await result).outcome, (await result).reason], ['timed-out', 'time limit of 60000 ms']);
   assert.equal(clock.now(), 60_000);
 });
+
+for (const [elapsedMs, outcome] of [
+  [59_999, 'failed'],
+  [60_000, 'timed-out'],
+] as const)
+  test(`an error after ${elapsedMs} of 60000 ms is ${outcome}, even if the server's timer is late`, async (context) => {
+    const clock = new VirtualClock(0);
+    const runs = new RemoteRuns(clock, () => {});
+    const result = new Promise<Ending>((resolve) =>
+      runs.follow({ execution: 'e', graceMs: 0, outputBytesMax: 100, startedAtMs: 0, timeoutMs: 60_000 }, resolve),
+    );
+    context.mock.method(clock, 'monotonic', () => elapsedMs);
+
+    runs.applyReport({ execution: 'e', output: '', progress: null, end: { result: null, error: 'deadline exceeded' } });
+
+    assert.equal((await result).outcome, outcome);
+  });
