@@ -37,6 +37,18 @@ for (const way of WAYS_BACK) {
     assert.deepEqual([at(json, 'items.length'), at(json, 'items.0.payload_preview')], [1, '"work-a"']);
   });
 
+  test(`after a purge, ${way} passes a run's key reservation to its copy`, SLOW, async (t) => {
+    const cluster = await UndoCluster.start(t);
+    const reserved = { key: 'ann', key_for: '24h' };
+    await cluster.enqueue(delayed('work-a', reserved));
+
+    await cluster.cli(printed(await cluster.cli('queue purge mail'), way));
+
+    assert.deepEqual(await cluster.drain(), ['work-a']);
+    await cluster.enqueue({ payload: 'work-b', ...reserved });
+    assert.deepEqual(await cluster.drain(), ['work-a']);
+  });
+
   test(`cancelling a purged run fails while ${way} has returned its work, and gives the new ID`, SLOW, async (t) => {
     const cluster = await UndoCluster.start(t);
     const [first, second] = await cluster.enqueue(delayed('work-a'), delayed('work-b'));

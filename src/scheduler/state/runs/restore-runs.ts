@@ -85,7 +85,8 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   const retries = statusRow(state, row.uid).purge?.retries ?? 0;
   const hasUnknownRetries = knowsLosses && (step.knownRetries ?? retries) !== retries;
   let { missed, skipped = 0 } = before;
-  for (const { original = '', isSettled, ...given } of added) {
+  for (const { isSettled, ...given } of added) {
+    const { original = '' } = given;
     const purged = knowsLosses && parseRunId(original)?.uid === row.uid ? findRun(state, original) : undefined;
     if ((knowsLosses && isSettled) || (purged !== undefined && !isLost(purged))) {
       skipped += 1;
@@ -145,7 +146,7 @@ function deletionTime({ state, loggedMs }: ApplyContext, { job }: JobRow, backup
 function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, reachesDeletion: boolean): RunRow {
   const { state, loggedMs } = applying;
   const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, ...rest } = given;
-  const { checkpoint, checkpointMayHaveSecret, ...request } = rest;
+  const { original, checkpoint, checkpointMayHaveSecret, ...request } = rest;
   const { cause, change, key } = request;
   const order = nextRunOrder(applying, row.uid);
   const requested: Run = {
@@ -160,7 +161,9 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
   if (phase !== 'waiting' && phase !== 'delayed')
     return keepFailure(applying, row, withAttempt(run, attempt), phase, reason);
   // Several runs of gathered events can have the empty key.
-  const isKeyTaken = key !== undefined && key !== '' && unpurgedRunWithKey(applying, row.uid, key) !== undefined;
+  const holder = key === undefined || key === '' ? undefined : unpurgedRunWithKey(applying, row.uid, key);
+  // A reservation by the purged run itself (`key_for`) passes to its copy.
+  const isKeyTaken = holder !== undefined && !(holder.id === original && hasFeature(state, 'faithful-restores'));
   const lacksPayload = admitPayload(applying, row, run.change) !== undefined;
   if (isKeyTaken || lacksPayload || mayHaveRun(given, reachesDeletion, loggedMs))
     return keepFailure(applying, row, run, 'missed', RESTORED);

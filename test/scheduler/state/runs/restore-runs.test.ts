@@ -151,6 +151,21 @@ for (const [knownRetries, phase] of [
     assert.equal(phases().at(-1), phase);
   });
 
+test('a purged run takes over its own key reservation, even after retention has dropped it', () => {
+  const { machine, uid, send, phases } = setup();
+  machine.put({ name: 'job', keepRuns: 1, keepResults: 0 });
+  machine.submit({ type: 'run-job', name: 'job', terms: { key: 'own', keyForMs: MINUTE_MS, delayMs: MINUTE_MS } });
+  const [original = ''] = [...machine.rows().values()].flatMap((row) => (row.type === 'run' ? row.id : []));
+  machine.submit({ type: 'purge-queue', name: 'job', only: null });
+  machine.submit({ type: 'run-job', name: 'job', terms: { delayMs: MINUTE_MS } });
+  machine.submit({ type: 'purge-queue', name: 'job', only: null });
+  assert.equal(machine.status(uid).finishedFirst, 1);
+
+  send({ runs: [restoredRun({ original, key: 'own', reservedMs: NOON_MS + MINUTE_MS })] });
+
+  assert.deepEqual(phases(), ['cancelled', 'waiting']);
+});
+
 test('a job that is disabled for its restore asks producers to retry', () => {
   const machine = machineWithPast();
   machine.put({ name: 'job', disabled: true, displayName: 'unfinished restore of 1-0@0' });
