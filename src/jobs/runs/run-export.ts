@@ -91,10 +91,13 @@ export class RunExport {
   }
 
   #row(run: Readonly<Record<string, unknown>>, members: ReadonlyMap<string, string> | undefined): string {
-    // A server of an earlier version has no `error_line`.
-    const cellOf = (column: string): unknown =>
-      run[column] ?? (column === 'error_line' ? (run['exception'] ?? run['last_line']) : undefined);
-    const texts = COLUMNS.map((column) => [cellOf(column) ?? ''].flat().join(' '));
+    const fallbacks: Readonly<Record<string, unknown>> = {
+      // A server of an earlier version has no `error_line`.
+      error_line: run['exception'] ?? run['last_line'],
+      // A run that waits to retry has the `why` and `error_line` of its last attempt here.
+      ...(run['last_error'] as object | undefined),
+    };
+    const texts = COLUMNS.map((column) => [run[column] ?? fallbacks[column] ?? ''].flat().join(' '));
     const values = members === undefined ? [] : JSON_COLUMNS.map((column) => members.get(column) ?? '');
     this.#hasLongCell ||= [...texts, ...values].some(({ length }) => length > SPREADSHEET_MAX.cellLength);
     return `${[...texts.map(csvCell), ...values.map(csvJsonCell)].join()}\r\n`;

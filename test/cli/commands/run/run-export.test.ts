@@ -37,6 +37,17 @@ test('a CSV export has the line that explains a failure, not the summary after i
   assert.match(row, /,exit code 1,tar: a\.tar: Cannot write: No space left on device$/);
 });
 
+test('a CSV export has the last error of a run that waits to retry', async () => {
+  const { cluster, ok, enqueue } = await virtualCli({ retries: 1 });
+  const output = 'Error: no route to db1\n';
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', output, outputBytes: output.length });
+  await enqueue({});
+
+  const [, row = ''] = linesOf(await ok('run list --job mail --format csv'));
+
+  assert.match(row, /,retrying,.*,exit code 1,Error: no route to db1$/);
+});
+
 test('a CSV export from a server of an earlier version has the exception or the last line', () => {
   const items = [{ last_line: 'at main', exception: 'Error: no disk' }, { last_line: 'exiting now' }];
 
