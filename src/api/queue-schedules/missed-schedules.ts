@@ -132,9 +132,12 @@ function selectedParts(
   fire: ScheduleFire,
   { isAsScheduled, onExcluded }: MissedSelector,
 ): readonly ScheduleFire[] {
-  const allowed = allowedPeriods(fire, () => source.timelineOf(row)).flatMap(
-    (ends) => partOf(source, row, fire, ...ends) ?? [],
-  );
+  // A time whose run expired has the same reason as one after the end of the schedule, but is not excluded by it.
+  const periods: ReturnType<typeof allowedPeriods> =
+    fire.reason === 'expired' && row.terms?.startWithinMs !== undefined
+      ? [[fire.firstMs, source.timelineOf(row).expiresAtMs ?? fire.lastMs]]
+      : allowedPeriods(fire, () => source.timelineOf(row));
+  const allowed = periods.flatMap((ends) => partOf(source, row, fire, ...ends) ?? []);
   if (isAsScheduled) return allowed;
   if (countTimes(allowed) < fire.count) onExcluded?.();
   return [fire];

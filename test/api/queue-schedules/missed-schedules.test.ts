@@ -226,3 +226,14 @@ test('a backfilled time whose run never starts is missed again, until either rep
   assert.deepEqual([await missed(), await attention(), (await backfill()).enqueued], [['a 12:30 5'], 5, 5]);
   assert.equal(at(await send('POST', '/v1/runs/retry?job=mail&phase=cancelled'), 'changed'), 0);
 });
+
+test('a backfill with `as_scheduled` includes a time whose run expired', async () => {
+  const { cluster, missed, backfill, runs } = await afterOutage([{ ...HOURLY, start_within: '10s' }], 0.5);
+  const selector = 'also=skipped&as_scheduled=true';
+  await cluster.runFor(15_000);
+  assert.deepEqual([await missed('also=skipped'), await missed(selector)], [['a 12:30 1'], ['a 12:30 1']]);
+
+  await backfill(selector);
+
+  assert.deepEqual(await runs(), ['a 12:30', 'a 12:30']);
+});
