@@ -2,6 +2,7 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { type Attributed, formatCaller } from '../../jobs/caller.ts';
+import type { Job } from '../../jobs/job.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuditedFields } from '../../scheduler/state/model/audit-rows.ts';
@@ -175,10 +176,18 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   if (response.status !== 201) return response;
   const undoesDeletion = (deleted ?? versions[0]?.deleted) !== undefined;
   return withWarnings(response, [
+    ...disabledWarnings(versions[0]?.job, job),
     ...remainsWarnings(context, { versions, version, live }),
     ...(versions[0]?.deleted === undefined ? [] : restartWarnings(job, versions[0].deleted.atMs, startedMs)),
     ...(undoesDeletion ? await restoreWarnings(context, request.name) : []),
   ]);
+}
+
+/** Disabling a job creates a version too, so undoing an edit can stop or restart the job. */
+function disabledWarnings(before: Job | undefined, { name, disabled }: Job): readonly string[] {
+  if (before === undefined || before.disabled === disabled) return [];
+  const [state, undo] = disabled ? ['disabled', 'enable'] : ['enabled', 'disable'];
+  return [`job ${name} is now ${state}, as it was in this version; to ${undo} it again: carillon job ${undo} ${name}`];
 }
 
 async function versionsOf({ backend }: ApiContext, { name }: ApiRequest) {

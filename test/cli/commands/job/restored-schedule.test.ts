@@ -35,3 +35,22 @@ test('restoring a definition warns if its single time is recent enough to run ag
   assert.match(await restoreAfter(1_000, ONCE), /even if it ran before/);
   assert.doesNotMatch(await restoreAfter(3 * MINUTE_MS, ONCE), /even if it ran before/);
 });
+
+test('rolling back an edit warns if it also disables or enables the job', SLOW, async () => {
+  const { cli, ok, post } = await virtualCli();
+  const currentVersion = async () => /^(\d+) .*current/m.exec(await ok('job versions a'))?.[1];
+  await post('/v1/jobs', JOB);
+  const enabled = await currentVersion();
+  await ok('job disable a');
+  const disabled = await currentVersion();
+  await ok('job update a --retries 3');
+  await ok('job enable a');
+
+  const disabling = await cli(`job restore-version a ${disabled}`);
+  const keeping = await cli(`job restore-version a ${disabled}`);
+  const enabling = await cli(`job restore-version a ${enabled}`);
+
+  assert.match(disabling.error, /^warning: job a is now disabled, .*: carillon job enable a\n$/);
+  assert.equal(keeping.error, '');
+  assert.match(enabling.error, /^warning: job a is now enabled, .*: carillon job disable a\n$/);
+});
