@@ -24,7 +24,7 @@ for (const readers of ['people', 'programs'] as const)
       const next = planReports({
         ...{ nowMs, readers, known: plan.tracked, members: plan.members, queued: [], separatesCauses: true },
         ...{ alerts: [...alertsOf(0, 'active', 0), ...later], isVisible: () => true, isInMaintenance: () => false },
-        ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }) },
+        ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }), expiredOf: () => ({}) },
       });
       plan = next;
       return [...reportIntents('ops', new Map(), next)].map((intent) => Buffer.byteLength(JSON.stringify(intent)));

@@ -87,7 +87,7 @@ function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf)
         readers: 'people',
       },
       ...{ isVisible: () => true, isInMaintenance: () => false },
-      ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }) },
+      ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }), expiredOf: () => ({}) },
     });
     plan = next;
     const text = reports.flatMap(({ changes }) => changes.map(({ change, key }) => `${change} ${key}`)).join(', ');

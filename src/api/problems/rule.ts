@@ -189,11 +189,11 @@ function problemOfBacklog(waiting: Backlog, circumstances: Circumstances): Probl
   const isOverdue = first !== undefined && (isExpiring || circumstances.nowMs - first.sinceMs >= UNATTENDED_MS);
   if (isOverdue && circumstances.blocker(first.run) === 'executor')
     return { kind: 'unattended-backlog', count, sinceMs: first.sinceMs, run: first.run, untakenTypes };
-  if (waitedMs < UNATTENDED_MS) return undefined;
   const blocker = circumstances.blocker(run) ?? undefined;
   if (isHeldBy(blocker) || blocker === 'purged' || blocker === 'parents') return undefined;
   if (blocker === 'node' || blocker === 'executor')
     return { ...backlog, kind: 'unattended-backlog', mayLackNode: true };
+  if (waitedMs < UNATTENDED_MS) return undefined;
   // A rate limit releases runs in bursts, which the last minute may just miss. The longer span is slow to show a repair.
   const growth = Math.min(circumstances.growth(MINUTE_MS), circumstances.growth(waitedMs));
   const isGrowing = waitedMs >= GROWING_MS && growth > 0;

@@ -1,6 +1,6 @@
 /** Reads a period of a queue's stored history as equal intervals, including the idle ones. */
 
-import { DAY_MS } from '../../base/time-units.ts';
+import { DAY_MS, HOUR_MS } from '../../base/time-units.ts';
 import {
   type Activity,
   type ActivityRow,
@@ -27,6 +27,8 @@ export interface ActivityPeriod {
 type Source = Pick<RowSource, 'get'>;
 
 const STEPS_MS = [1, 2, 5, 10, 30, 60, 120, 180, 360, 720].map((minutes) => minutes * 60_000);
+/** Enough for each period to be read at its finest stored resolution. */
+const HISTORY_POINTS = HISTORY_MS / HOUR_MS;
 
 /** Fits a period to what is stored, and chooses the shortest step that divides it into at most `points` parts. */
 export function activityPeriod(fromMs: number, toMs: number, points: number, nowMs: number): ActivityPeriod {
@@ -60,6 +62,12 @@ export function readActivity(
       intervals.push(own.reduce(mergeActivity, [atMs, depth, depth, [0, 0, 0], NO_LATENCY, NO_LATENCY]));
   }
   return intervals;
+}
+
+/** The number of runs that have missed their own `start_within` since the interval that contains `sinceMs`. */
+export function countExpired(source: Source, uid: string, sinceMs: number, nowMs: number): number {
+  const intervals = readActivity(source, uid, activityPeriod(sinceMs, nowMs, HISTORY_POINTS, nowMs));
+  return intervals.reduce((sum, [, , , [, , , expired = 0]]) => sum + expired, 0);
 }
 
 function storedIntervals(source: Source, uid: string, row: ActivityRow, resolution: Resolution): readonly Activity[] {

@@ -71,6 +71,7 @@ export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
     ...(host !== undefined && sorted.every((alert) => alert.host === host) && { host }),
     ...(sorted.some(({ isUndercounted }) => isUndercounted) && { isUndercounted: true }),
     ...(sorted.some(({ isEscalated }) => isEscalated) && { isEscalated: true }),
+    ...(sorted.some(({ hasExpiries }) => hasExpiries) && { hasExpiries: true }),
   };
 }
 

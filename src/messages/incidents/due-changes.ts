@@ -70,7 +70,14 @@ function newsOf(state: IncidentState): News | null {
   if (incident.isEscalated !== true && active.some(({ isEscalated }) => isEscalated)) return 'escalated';
   const hasJoined = active.some(({ job }) => job !== undefined && state.members.get(job)?.state === 'new');
   const approvals = active.reduce((sum, { kind, count }) => sum + (kind === 'pending-approval' ? count : 0), 0);
-  if (unsent === 'updated' || hasJoined || approvals > incident.count || untoldRecoveries(state).length > 0)
+  const startsExpiring = incident.hasExpiries !== true && active.some(({ hasExpiries }) => hasExpiries);
+  if (
+    unsent === 'updated' ||
+    hasJoined ||
+    startsExpiring ||
+    approvals > incident.count ||
+    untoldRecoveries(state).length > 0
+  )
     return 'grown';
   if (incident.kind === STRAY_FAILURES || incident.kind === DROPPED_FAILURES) return null;
   const remaining = [...state.members.values()].filter(({ isQuiet }) => !isQuiet).length;

@@ -3,7 +3,7 @@ import { MINUTE_MS } from '../../base/time-units.ts';
 import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
 import { describeLostAgent } from '../../jobs/runs/describe-wait.ts';
-import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
+import { writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { UTC } from '../../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../../jobs/values/field-types.ts';
 import { explainMiss, remedyOfMiss } from '../missed-cause.ts';
@@ -23,7 +23,7 @@ export interface ChangeText {
   readonly change: IncidentChange;
   readonly title: string;
   readonly detail: string;
-  /** Further lines: the jobs that have joined or recovered, and other errors. */
+  /** Further lines: expired runs, the jobs that have joined or recovered, and other errors. */
   readonly notes: readonly string[];
   readonly link: string;
   /** Empty once the incident has ended. */
@@ -80,8 +80,14 @@ export function namesLine(change: IncidentChange, namesMax: number = NAMES_MAX):
   return change.jobs < 2 ? '' : listOf(change, namesMax);
 }
 
-function notesOf({ jobs, joined, recovered, otherCauses = [] }: IncidentChange): readonly string[] {
+function expiryNote({ count, sinceMs }: NonNullable<IncidentChange['expired']>, job: string | undefined): string {
+  const command = `carillon run list ${job === undefined ? '' : `--job ${job} `}--phase missed --since ${writeInstant(sinceMs)}`;
+  return `${counted(count, 'run')} expired without starting (start_within): ${command}`;
+}
+
+function notesOf({ jobs, names, expired, joined, recovered, otherCauses = [] }: IncidentChange): readonly string[] {
   return [
+    ...(expired === undefined ? [] : [expiryNote(expired, jobs === 1 ? names[0] : undefined)]),
     ...(joined === undefined || jobs === 1 ? [] : [`New: ${listOf(joined, NAMES_MAX)}`]),
     ...(recovered === undefined ? [] : [`Affected earlier, but no longer: ${listOf(recovered, NAMES_MAX)}`]),
     ...otherCauses.map((cause) => `For example, ${cause}`),

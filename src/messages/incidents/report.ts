@@ -43,6 +43,8 @@ export interface Incident {
   readonly isEscalated?: true;
   /** The share of the first job's recent runs that failed with this error, if others succeeded. */
   readonly percent?: number;
+  /** Runs of its backlog have missed their own `start_within`. */
+  readonly hasExpiries?: true;
 }
 
 /** The failed runs of an ended incident's jobs. */
@@ -70,6 +72,8 @@ export interface IncidentChange extends Incident {
   /** Why its end is no recovery, such as `the job is paused` or `2 of the jobs have another incident`. */
   readonly caveat?: string;
   readonly leftovers?: Leftovers;
+  /** The runs of these jobs that have missed their own `start_within` during the incident. Absent if there are none. */
+  readonly expired?: { readonly count: number; readonly sinceMs: number };
   /** The description of its only job. Looked up when the report is sent, and never stored with it. */
   readonly description?: string;
 }

@@ -11,7 +11,15 @@ export function asUnsent(
   queued: IncidentChange,
   readers: Audience,
 ): TrackedIncident {
-  const { change, isPast, caveat: _caveat, leftovers: _leftovers, endedMs = queued.sinceMs, ...incident } = queued;
+  const {
+    change,
+    isPast,
+    caveat: _caveat,
+    leftovers: _leftovers,
+    expired: _expired,
+    endedMs = queued.sinceMs,
+    ...incident
+  } = queued;
   const tracked = stored ?? { ...unsentEnd(incident, endedMs, endedMs), destination: 'unknown' };
   const wasFirst = change === 'opened' || (change === 'resolved' && isPast === true);
   // A request without a response may have opened a page, which must be closed.

@@ -10,6 +10,7 @@ export interface Writing extends Pick<Knowledge, 'nowMs' | 'readers' | 'destinat
   /** Returns why an incident has ended without a repair, such as a pause. */
   readonly caveatOf: (incident: Incident) => string | undefined;
   readonly leftoversOf: (incident: Incident) => Leftovers;
+  readonly expiredOf: (incident: Incident) => Pick<IncidentChange, 'expired'>;
   /** By job: whether its only other trouble is stray failures. */
   readonly troubles: ReadonlyMap<string, boolean>;
 }
@@ -75,12 +76,14 @@ function writeOpen(
     incident: {
       ...withNames({ ...current, sinceMs }, [...failing, ...visibleJobs(members, writing)]),
       ...(known.isEscalated && { isEscalated: known.isEscalated }),
+      ...(known.hasExpiries && { hasExpiries: known.hasExpiries }),
     },
     change: {
       ...(active.length === 0
         ? { ...current, ...aftermathOf({ ...current, names: recovered }, writing), isPast: true }
         : withNames(current, [...joined, ...failing])),
       ...{ change, sinceMs, firstMs: current.sinceMs },
+      ...writing.expiredOf({ ...current, sinceMs, names: active.length === 0 ? recovered : failing }),
       ...(change !== 'opened' && joined.length > 0 && { joined: singledOut(joined) }),
       ...(active.length > 0 && recovered.length > 0 && { recovered: singledOut(recovered) }),
       ...(otherCauses.length > 0 && { otherCauses }),
@@ -110,6 +113,7 @@ function writeEnd({ tracked, members }: DueIncident, writing: Writing): Incident
   const otherCauses = toldMs === null || known.kind === STRAY_FAILURES ? otherCausesOf(alerts, latest) : [];
   return {
     ...{ ...whole, ...ended, names: firstNames(names) },
+    ...writing.expiredOf(whole),
     ...(toldMs === null && { isPast: true }),
     ...(isMerged ? { caveat: 'it continues as part of a larger incident' } : aftermathOf(whole, writing)),
     ...(otherCauses.length > 0 && { otherCauses }),

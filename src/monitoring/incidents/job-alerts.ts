@@ -7,9 +7,11 @@ import type { DiskReader } from '../../api/state/disk-reader.ts';
 import type { JobEntry } from '../../api/state/job-entry.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
+import { MINUTE_MS } from '../../base/time-units.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import type { ProblemName } from '../../jobs/problems/cluster-events.ts';
+import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { placementCauseOf } from '../../jobs/problems/placement-cause.ts';
 import { remedyOfCause } from '../../jobs/problems/problems.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
@@ -17,6 +19,7 @@ import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
 import { isInMaintenance } from '../../scheduler/state/core/acknowledgements.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
+import { startOfInterval } from '../../scheduler/state/model/activity-rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { SELDOM_MS } from '../../scheduler/state/notifications/failure-streak.ts';
@@ -84,7 +87,7 @@ export class JobAlerts {
     const drops = this.#drops.alerts(status, isAcknowledged, round.nowMs);
     const frequent = this.#frequent.find(status.told?.streak?.tallies ?? [], status.finishedNext, round.nowMs);
     const found = [...failedRuns(job, round, frequent, this.#uncounted), ...drops, ...pastMisses(job, round)];
-    for (const problem of others) found.push(...(await this.#ofProblem(problem, round)));
+    for (const problem of others) found.push(...(await this.#ofProblem(problem, status, round)));
     // The missed times of queue schedules stay listed for weeks, during which they must not hide other problems.
     const reported = found.filter(
       ({ kind, state }) => (state === 'active' || state === 'acknowledged') && (kind !== 'missed' || entry.isMissed),
@@ -107,7 +110,7 @@ export class JobAlerts {
     });
   }
 
-  async #ofProblem(problem: JobProblem, round: Round): Promise<readonly JobAlert[]> {
+  async #ofProblem(problem: JobProblem, { lastExpiredMs }: StatusRow, round: Round): Promise<readonly JobAlert[]> {
     const { kind, sinceMs, count, taken, lostNode } = problem;
     const described = await this.#describe(problem, round);
     if (described === undefined) return [];
@@ -123,10 +126,13 @@ export class JobAlerts {
       job: problem.job,
     });
     const advice = remedyOfCause(kind, key);
+    const hasExpiries =
+      JOB_PROBLEM_KINDS[kind].category === 'Backlog' && (lastExpiredMs ?? 0) >= expiriesSinceMs(sinceMs);
     return [
       {
         key,
         ...(advice && { advice }),
+        ...(hasExpiries && { hasExpiries }),
         state: taken !== undefined ? 'acknowledged' : isYoung || isEarly(round.reader, problem) ? 'pending' : 'active',
         ...{ kind, sinceMs, count, summary, cause, ...(run && { run }), ...(workflow && { workflow }) },
       },
@@ -245,4 +251,9 @@ function pastMisses({ status, problems }: TroubledJob, { nowMs }: Round): readon
       summary,
     },
   ];
+}
+
+/** A backlog begins with its oldest remaining run, so others may have expired while it was too young to be reported. */
+export function expiriesSinceMs(backlogSinceMs: number): number {
+  return startOfInterval(backlogSinceMs - 2 * MINUTE_MS, MINUTE_MS);
 }

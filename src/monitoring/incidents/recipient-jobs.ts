@@ -2,13 +2,21 @@
 import type { Survey } from '../../api/problems/attention-reader.ts';
 import type { DiskReader } from '../../api/state/disk-reader.ts';
 import type { JobEntry } from '../../api/state/job-entry.ts';
+import { countExpired } from '../../api/state/queue-activity.ts';
+import { STRAY_FAILURES } from '../../messages/incidents/alerts.ts';
 import type { Situation } from '../../messages/incidents/plan-reports.ts';
-import { DROPPED_FAILURES, type Incident, type Leftovers } from '../../messages/incidents/report.ts';
+import {
+  DROPPED_FAILURES,
+  type Incident,
+  type IncidentChange,
+  type Leftovers,
+} from '../../messages/incidents/report.ts';
 import { clusterRecipients, type Rules } from '../../messages/routing.ts';
 import { isInMaintenance } from '../../scheduler/state/core/acknowledgements.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import { idleReasonOf } from '../problems/incident-notes.ts';
 import type { AlertRouter, RoutedJob } from './alert-router.ts';
+import { expiriesSinceMs } from './job-alerts.ts';
 
 interface Sources {
   readonly survey: Survey;
@@ -28,7 +36,10 @@ export class RecipientJobs {
     this.#sources = sources;
   }
 
-  of(recipient: string, nowMs: number): Pick<Situation, 'isVisible' | 'isInMaintenance' | 'caveatOf' | 'leftoversOf'> {
+  of(
+    recipient: string,
+    nowMs: number,
+  ): Pick<Situation, 'isVisible' | 'isInMaintenance' | 'caveatOf' | 'leftoversOf' | 'expiredOf'> {
     return {
       isVisible: (name) => this.#find(name)?.recipients.includes(recipient) ?? true,
       isInMaintenance: (name) => {
@@ -37,6 +48,7 @@ export class RecipientJobs {
       },
       caveatOf: (incident) => this.#caveatOf(recipient, incident),
       leftoversOf: (incident) => this.#leftoversOf(recipient, incident),
+      expiredOf: (incident) => this.#expiredOf(recipient, incident, nowMs),
     };
   }
 
@@ -59,6 +71,17 @@ export class RecipientJobs {
     return sum;
   }
 
+  #expiredOf(recipient: string, incident: Incident, nowMs: number): Pick<IncidentChange, 'expired'> {
+    // These last for days, and have no backlog.
+    if (incident.kind === STRAY_FAILURES || incident.kind === DROPPED_FAILURES) return {};
+    const sinceMs = expiriesSinceMs(incident.sinceMs);
+    let count = 0;
+    for (const job of incident.names.map((name) => this.#find(name)))
+      if (job?.recipients.includes(recipient) && (job.status?.lastExpiredMs ?? 0) >= sinceMs)
+        count += countExpired(this.#sources.reader, job.entry.uid, sinceMs, nowMs);
+    return count === 0 ? {} : { expired: { count, sinceMs } };
+  }
+
   /** Says why a problem has disappeared without a repair. */
   #caveatOf(recipient: string, incident: Incident): string | undefined {
     if (incident.jobs === 0)
@@ -74,7 +97,12 @@ export class RecipientJobs {
     if (job === undefined) return 'deleted';
     if (!job.recipients.includes(recipient)) return UNSUBSCRIBED;
     const { hasUnresolvedFailure, lastSuccessMs } = job.entry;
-    const isUnproven = kind === 'failed-run' && (hasUnresolvedFailure || (lastSuccessMs ?? 0) < sinceMs);
+    const lacksSuccess = (lastSuccessMs ?? 0) < sinceMs;
+    // A backlog also disappears when its runs expire.
+    const isUnproven =
+      kind === 'failed-run'
+        ? hasUnresolvedFailure || lacksSuccess
+        : lacksSuccess && (job.status?.lastExpiredMs ?? 0) >= sinceMs;
     const { reader, meta } = this.#sources;
     return idleReasonOf(reader, meta, job.entry) ?? (isUnproven ? 'still without a successful run' : undefined);
   }

@@ -12,7 +12,7 @@ import type { Mutable, State } from '../core/state.ts';
 import {
   type Activity,
   depthOf,
-  type Flow,
+  flowOf,
   type Latency,
   mergeActivity,
   NO_LATENCY,
@@ -107,7 +107,7 @@ function activityOfEntry(
   const isSameDepth = unlogged.from === unlogged.to && from.every((count, at) => count === to[at]);
   if (tally === undefined && finished === 0 && isSameDepth) return undefined;
   const growth = after.openRuns + after.delayedRuns - before.openRuns - before.delayedRuns;
-  const flow: Flow = [finished + growth, finished, tally?.failed ?? 0];
+  const flow = flowOf(finished + growth, finished, tally?.failed ?? 0, after.expiredRuns - before.expiredRuns);
   return [loggedMs, from, peakOf(from, to), flow, tally?.wait ?? NO_LATENCY, tally?.duration ?? NO_LATENCY];
 }
 

@@ -7,7 +7,8 @@ import { runCounts } from './run-counts.ts';
 import type { StatusRow } from './status-row.ts';
 
 export type Depth = readonly [waiting: number, delayed: number, retrying: number, running: number];
-export type Flow = readonly [enqueued: number, finished: number, failedAttempts: number];
+/** `expired` is absent if it is 0, as it always is below feature level 17. */
+export type Flow = readonly [enqueued: number, finished: number, failedAttempts: number, expired?: number];
 export type Latency = readonly [count: number, sumMs: number, maxMs: number];
 
 /** A tuple, because a queue has hundreds. `before` is also the depth of the idle time that precedes `firstMs`. */
@@ -72,8 +73,8 @@ export function depthOf(status: StatusRow, unlogged = 0): Depth {
 }
 
 export function mergeActivity([firstMs, before, peak, flow, wait, duration]: Activity, later: Activity): Activity {
-  const [, , laterPeak, [enqueued, finished, failed], laterWait, laterDuration] = later;
-  const sum: Flow = [flow[0] + enqueued, flow[1] + finished, flow[2] + failed];
+  const [, , laterPeak, [enqueued, finished, failed, expired = 0], laterWait, laterDuration] = later;
+  const sum = flowOf(flow[0] + enqueued, flow[1] + finished, flow[2] + failed, (flow[3] ?? 0) + expired);
   return [
     firstMs,
     before,
@@ -82,6 +83,10 @@ export function mergeActivity([firstMs, before, peak, flow, wait, duration]: Act
     mergeLatency(wait, laterWait),
     mergeLatency(duration, laterDuration),
   ];
+}
+
+export function flowOf(enqueued: number, finished: number, failedAttempts: number, expired: number): Flow {
+  return expired === 0 ? [enqueued, finished, failedAttempts] : [enqueued, finished, failedAttempts, expired];
 }
 
 export function peakOf(one: Depth, other: Depth): Depth {
