@@ -19,6 +19,10 @@ export const FEATURES = {
   'cluster-problems': [14, "Notifications about the cluster's own problems"],
   'day-cycles': [17, 'Schedules of several days or weeks that keep their local time'],
   'deletion-gaps': [16, 'A deletion records the oldest scheduled time that was due but had no run'],
+  'discard-notices': [
+    17,
+    'Deletions and purges of active runs are notified, and the audit log counts deleted running runs',
+  ],
   'run-repairs': [12, 'Starting waiting runs now, and retrying a run with another payload'],
   'error-lines': [17, 'Error groups use the line that explains a failure, not a summary or warning after it'],
   'event-headers': [12, 'Runs receive the headers of NATS messages'],

@@ -145,6 +145,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'backup-problems',
   'cluster-problems',
   'deletion-gaps',
+  'discard-notices',
   'error-lines',
   'incident-causes',
   'event-headers',

@@ -104,7 +104,7 @@ export function firstNames(names: Iterable<string>, bytesMax: number = BYTES_MAX
   return first;
 }
 
-function firstBytes(text: string, bytesMax: number): string {
+export function firstBytes(text: string, bytesMax: number): string {
   if (Buffer.byteLength(text) <= bytesMax) return text;
   return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytesMax)).read);
 }

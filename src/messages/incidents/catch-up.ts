@@ -1,6 +1,7 @@
 /** Makes incidents due again for a recipient whose last word may differ from what the cluster has stored. */
 import { HOUR_MS } from '../../base/time-units.ts';
 import type { Audience } from '../subscriptions.ts';
+import { addDiscardNotice, type Discard } from './discard-notice.ts';
 import { RESTORE } from './report.ts';
 import type { TrackedIncident } from './track-incident.ts';
 import { unsentEnd } from './unsent-end.ts';
@@ -12,13 +13,15 @@ export interface Circumstances {
   readonly destination?: string | undefined;
   /** When the cluster was restored. It does not know what was sent between its backup and this time. */
   readonly restoredMs?: number | undefined;
+  readonly discards?: readonly Discard[] | undefined;
 }
 
 /** Differs from every alert's key: `restore` is the key of the scheduled times that a restore has missed. */
 const RESTORE_KEY = 'cluster-restored';
 
 export function catchUp(tracked: Map<string, TrackedIncident>, circumstances: Circumstances): void {
-  const { nowMs, destination, restoredMs } = circumstances;
+  const { nowMs, destination, restoredMs, discards = [] } = circumstances;
+  addDiscardNotice(tracked, discards, nowMs);
   // The restore's own row stays for a day, so it is reported only once.
   const isRestored = restoredMs !== undefined && restoredMs <= nowMs && nowMs - restoredMs < HOUR_MS;
   for (const [key, one] of tracked) {

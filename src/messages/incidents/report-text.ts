@@ -11,6 +11,7 @@ import { DUPLICATE_NOTE, oneLine, plainLines, truncate } from '../plain-text.ts'
 import { linkTo, type RenderContext } from '../template-variables.ts';
 import { withHost } from './alerts.ts';
 import {
+  DISCARDED_RUNS,
   DROPPED_FAILURES,
   type Incident,
   type IncidentChange,
@@ -26,7 +27,7 @@ export interface ChangeText {
   /** Further lines: expired runs, the jobs that have joined or recovered, and other errors. */
   readonly notes: readonly string[];
   readonly link: string;
-  /** Empty once the incident has ended. */
+  /** Empty once the incident has ended, unless it leaves work to do. */
   readonly command: string;
   /** The job's description, while an incident of one job is open. */
   readonly description: string;
@@ -54,6 +55,11 @@ export function describeReport(report: IncidentReport, mayBeRepeated: boolean, s
     const ended = { ...parts, command: '', description: '' };
     if (change.kind === RESTORE)
       return { ...ended, title: line(`Cluster ${sender.cluster} was restored at ${since}`), detail: RESTORE_DETAIL };
+    if (change.kind === DISCARDED_RUNS) {
+      const { count, summary, advice = '', command = '' } = change;
+      const title = `${counted(count, 'active run')} of ${jobsOf(change)} ${count === 1 ? 'was' : 'were'} discarded at ${since}: ${summary}`;
+      return { ...ended, command, title: line(title), detail: advice, link: `${sender.publicUrl}/ui` };
+    }
     const isPast = change.isPast === true && change.jobs > 0;
     if (change.change === 'resolved' && !isPast)
       return { ...ended, title: line(endTitle(change, sender.cluster)), detail: endDetail(change, since, atMs) };

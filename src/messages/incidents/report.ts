@@ -2,13 +2,22 @@
 import type { AttentionKind } from '../../jobs/attention.ts';
 import type { ProblemKind } from '../../jobs/problems/cluster-events.ts';
 
-export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures' | typeof DROPPED_FAILURES | typeof RESTORE;
+export type IncidentKind =
+  | AttentionKind
+  | ProblemKind
+  | 'stray-failures'
+  | typeof DROPPED_FAILURES
+  | typeof RESTORE
+  | typeof DISCARDED_RUNS;
 
 /** The kind and key of the incident that all jobs share whose limits drop failed runs. */
 export const DROPPED_FAILURES = 'dropped-failures';
 
 /** A restore is reported as an incident that has already ended, so that it opens no page. */
 export const RESTORE = 'restore';
+
+/** So are deletions and purges that discard active runs. */
+export const DISCARDED_RUNS = 'discarded-runs';
 
 /** The problems with one cause, as far as one recipient may see them. */
 export interface Incident {
@@ -37,6 +46,8 @@ export interface Incident {
   readonly runType?: string;
   /** The remedy of a cluster problem. */
   readonly advice?: string;
+  /** For discarded runs: the command that restores or lists them. */
+  readonly command?: string;
   /** The host that all of its jobs call, if they are HTTP jobs. */
   readonly host?: string;
   /** Jobs that failed only now and then now fail most of their runs, or `percent` of them. */

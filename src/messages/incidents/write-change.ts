@@ -3,7 +3,14 @@ import { type Alert, firstNames, incidentOf, otherCausesOf, STRAY_FAILURES } fro
 import { type DueIncident, untoldRecoveries } from './due-changes.ts';
 import { afterMessage, type Members } from './members.ts';
 import type { Knowledge } from './present-states.ts';
-import { DROPPED_FAILURES, type Incident, type IncidentChange, type Leftovers, RESTORE } from './report.ts';
+import {
+  DISCARDED_RUNS,
+  DROPPED_FAILURES,
+  type Incident,
+  type IncidentChange,
+  type Leftovers,
+  RESTORE,
+} from './report.ts';
 import type { TrackedIncident } from './track-incident.ts';
 
 export interface Writing extends Pick<Knowledge, 'nowMs' | 'readers' | 'destination' | 'isVisible'> {
@@ -94,7 +101,7 @@ function writeOpen(
 function writeEnd({ tracked, members }: DueIncident, writing: Writing): IncidentChange | undefined {
   const { incident: known, toldMs, goneMs, destination, isMerged } = tracked;
   const ended = { change: 'resolved', endedMs: goneMs ?? writing.nowMs } as const;
-  if (known.kind === RESTORE) return { ...known, ...ended };
+  if (known.kind === RESTORE || known.kind === DISCARDED_RUNS) return { ...known, ...ended };
   const isSameReader = destination === undefined || destination === writing.destination;
   const hasHeard = toldMs !== null && (isSameReader || [...members.keys()].every(writing.isVisible));
   const jobs = [...members].filter(([job, { state }]) => state !== 'left' && (hasHeard || writing.isVisible(job)));

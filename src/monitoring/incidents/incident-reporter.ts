@@ -19,10 +19,11 @@ import { type ApiContext, clusterNow } from '../../api/request.ts';
 import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { startRounds, surveyIntervalMs } from '../rounds.ts';
 import { AlertRouter } from './alert-router.ts';
+import { DiscardLog } from './discard-log.ts';
 import { RecipientJobs } from './recipient-jobs.ts';
 import { reportIntents } from './report-intents.ts';
 
-export interface ReporterOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
+export interface ReporterOptions extends Pick<ApiContext, 'clock' | 'makeRequestId' | 'archiveLocation'> {
   readonly backend: Pick<ApiContext['backend'], 'isLeading' | 'submit' | 'cluster'> & {
     readonly attention: AttentionReader;
     readonly clusterProblems: Pick<CurrentProblems, 'isEnding'>;
@@ -38,6 +39,7 @@ const INTERVAL_MS_MAX = 10_000;
 export class IncidentReporter {
   readonly #options: ReporterOptions;
   #router = new AlertRouter();
+  #discards = new DiscardLog();
   /** By recipient and key. */
   #members = new Map<string, ReadonlyMap<string, Members>>();
   #intervalMs = surveyIntervalMs(0);
@@ -56,6 +58,7 @@ export class IncidentReporter {
     const meta = backend.isLeading() ? reader.get(keys.meta) : undefined;
     if (meta === undefined || !hasFeature({ meta }, 'incident-reports') || isRestoring({ meta })) {
       this.#router = new AlertRouter();
+      this.#discards = new DiscardLog();
       this.#members = new Map();
       this.#intervalMs = surveyIntervalMs(0);
       return;
@@ -72,7 +75,7 @@ export class IncidentReporter {
   }
 
   async #report(survey: Survey, rules: Rules, meta: MetaRow): Promise<void> {
-    const { backend, reader, clock } = this.#options;
+    const { backend, reader, clock, archiveLocation: archive } = this.#options;
     const stored = await readIncidents(reader);
     const separatesCauses = hasFeature({ meta }, 'incident-causes');
     const isEarlier = ({ tracked }: IncidentRow): boolean => !tracked.isResolved && tracked.openedMs === undefined;
@@ -83,15 +86,18 @@ export class IncidentReporter {
       // A workflow's steps may belong to other teams than its subscribers, so none is named.
       describe: async (problem) => (await backend.attention.describe([problem], { fits: () => false }))[0],
     });
+    const discards = await this.#discards.read({ reader, rules, meta, archive, nowMs: clusterNow(this.#options) });
     const queued = meta.messages?.due ? await readQueuedReports(reader) : undefined;
     const jobs = new RecipientJobs({ survey, rules, meta, reader, router: this.#router });
-    const names = new Set([...alerts.keys(), ...stored.keys(), ...(queued?.keys() ?? [])]);
+    const names = new Set([...alerts.keys(), ...discards.keys(), ...stored.keys(), ...(queued?.keys() ?? [])]);
     for (const name of this.#members.keys()) if (!names.has(name)) this.#members.delete(name);
     for (const name of names) {
       await pause();
       const [rows = new Map<string, IncidentRow>(), members = new Map()] = [stored.get(name), this.#members.get(name)];
       const isRemoved =
-        !alerts.has(name) && (name.includes('@') ? rules.ownersOn.length === 0 : !rules.receivers.has(name));
+        !alerts.has(name) &&
+        !discards.has(name) &&
+        (name.includes('@') ? rules.ownersOn.length === 0 : !rules.receivers.has(name));
       const plan = isRemoved
         ? { tracked: new Map(), members: new Map(), reports: [], outdated: [] }
         : planReports({
@@ -99,6 +105,7 @@ export class IncidentReporter {
             readers: (rules.receivers.get(name) ?? EMAIL_DEFAULTS).readers,
             destination: rules.receivers.get(name)?.destination,
             restoredMs: meta.restored?.untilMs,
+            discards: discards.get(name),
             known: new Map([...rows].map(([key, { tracked }]) => [key, tracked])),
             alerts: alerts.get(name) ?? [],
             queued: queued?.get(name) ?? [],

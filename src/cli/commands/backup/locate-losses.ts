@@ -14,7 +14,7 @@ import { UNKNOWN_RETRIES } from '../../../scheduler/state/model/job-restore.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
-import { undoPurgeCommand } from '../common/undo-purge.ts';
+import { undoPurgeCommand } from '../../../jobs/runs/undo-purge.ts';
 import { type ArchiveFlags, isArchive } from './backup-argument.ts';
 import {
   LAG_POLL_MS,

@@ -7,7 +7,7 @@ import { bulkAction, DRY_RUN } from '../common/bulk-action.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { awaitPurge, purgeText, startPurge } from '../common/purge.ts';
 import { answerOf, type ClientFlags, type Session, sessionAction } from '../common/session.ts';
-import { undoPurgeCommand } from '../common/undo-purge.ts';
+import { undoPurgeCommand } from '../../../jobs/runs/undo-purge.ts';
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;

@@ -5,6 +5,7 @@ import { type Job, type ShortJob, shortJob } from '../../../jobs/job.ts';
 import { hasPauseEnded, type Pause } from '../../../jobs/pause.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
 import { hasPayload } from '../../../jobs/run.ts';
+import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { acknowledgedKinds } from '../core/acknowledgements.ts';
 import { jobNamed, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -39,8 +40,10 @@ export function changesOf(
   { operation, before, result }: { readonly operation: string; readonly before: Before; readonly result: Result },
 ): readonly AuditRecord[] {
   if (command.type === 'delete-job' && result.type === 'job') {
-    const { cancelledRuns, deletedFailures: failed = 0 } = result.job;
-    const lost = Object.entries({ ...cancelledRuns, failed }).filter(([, runs]) => runs > 0);
+    const { cancelledRuns, deletedFailures: failed = 0, contents } = result.job;
+    const active = hasFeature(state, 'discard-notices') ? (contents?.activeRuns ?? 0) : 0;
+    const running = active - (cancelledRuns === undefined ? 0 : sizeOfBacklog(cancelledRuns));
+    const lost = Object.entries({ ...cancelledRuns, running, failed }).filter(([, runs]) => runs > 0);
     if (lost.length > 0) return [{ operation: 'delete', about: command.name, before: Object.fromEntries(lost) }];
   }
   if (result.type === 'backfill') {

@@ -1,4 +1,4 @@
-import { shellQuote } from '../../../jobs/options/split-words.ts';
+import { shellQuote } from '../options/split-words.ts';
 
 /** The command that retries all runs of a job that were cancelled in a period. */
 export function undoPurgeCommand(name: string, since: string, until?: string): string {
