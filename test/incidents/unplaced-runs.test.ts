@@ -100,3 +100,16 @@ test('a paused backlog is no problem at level 15, where older servers would appl
 
   assert.deepEqual(await scene.shown(), []);
 });
+
+test('a pause without an end that skips scheduled times is no incident, but doctor warns of it', async () => {
+  const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
+  for (const name of ['forgotten', 'timed']) await scene.job({ schedule: '*/3 * * * *' }, name);
+  await scene.job({}, 'manual');
+  for (const path of ['forgotten/pause', 'timed/pause?until=1h', 'manual/pause'])
+    await scene.ok(`POST /v1/jobs/${path}`);
+
+  await scene.pass(20);
+
+  assert.deepEqual(scene.sent, []);
+  assert.match((await scene.call('GET /v1/doctor')).text, /skips the scheduled times of: forgotten"/);
+});

@@ -66,6 +66,8 @@ export interface Reply {
 export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
   readonly isQueue: boolean;
   readonly hasQueueSchedules?: boolean;
+  /** It has a schedule, and a pause without an end time. */
+  readonly skipsIndefinitely?: boolean;
   readonly defaultRisks?: readonly DefaultRisk[];
   readonly hasTimeLimit: boolean;
   /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */

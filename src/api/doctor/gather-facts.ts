@@ -1,7 +1,7 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
 
 import { levelOf } from '../../base/features.ts';
-import { isQueue, type Job } from '../../jobs/job.ts';
+import { isQueue, isScheduledJob, type Job } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { CLUSTER_PROBLEMS, unreportedJobProblems } from '../../messages/coverage.ts';
@@ -100,7 +100,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
     total = page.total;
     const enabled = page.items.filter(({ job }) => !job.disabled && job.name !== EXEC_JOB_NAME);
     const risks = await context.backend.jobs.defaultRisks(enabled);
-    for (const { job, queueSchedules } of enabled) {
+    for (const { job, queueSchedules, paused } of enabled) {
       const { name, tags, executor } = job;
       const onFailure =
         channelWarnings(job, context.messages).length > 0 ? 'unknown-channel' : whoHears(job, subscriptions);
@@ -114,6 +114,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
         unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions, hasIncidents) : [],
         defaultRisks: risks.get(name) ?? [],
         hasQueueSchedules: queueSchedules !== undefined,
+        skipsIndefinitely: paused?.untilMs === null && (isScheduledJob(job) || queueSchedules !== undefined),
       });
     }
   }

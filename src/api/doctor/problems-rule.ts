@@ -11,8 +11,9 @@ interface ListedProblem {
 
 /** With more kinds of advice, as for many lost agents, the problems share one line and the general remedy. */
 const LINES_PER_KIND_MAX = 2;
+const PAUSE_ADVICE = 'Resume these jobs, pause them with --until, or disable them. See carillon job list --paused.';
 
-export function checkProblems({ cluster, jobProblems = [] }: Facts): readonly Result[] {
+export function checkProblems({ cluster, jobs, jobProblems = [] }: Facts): readonly Result[] {
   const ofCluster = (cluster.problems ?? []).map(({ kind, text, advice }) => ({ kind, name: text, advice }));
   const all: readonly ListedProblem[] = [...ofCluster, ...jobProblems];
   const results = [...PROBLEM_TABLE].flatMap(([kind, { title }]) => {
@@ -24,5 +25,10 @@ export function checkProblems({ cluster, jobProblems = [] }: Facts): readonly Re
       about(listed, (names) => warning(`${title}: ${names}`, adviceFor({ kind, advice }, 'doctor'))),
     );
   });
-  return unlessAny(results, 'no job needs attention, and no cluster problem has been reported');
+  // Skipped times are no incident, so nothing else reminds of such a pause.
+  const paused = about(
+    jobs.filter(({ skipsIndefinitely }) => skipsIndefinitely),
+    (names) => warning(`a pause without an end time skips the scheduled times of: ${names}`, PAUSE_ADVICE),
+  );
+  return unlessAny([...results, ...paused], 'no job needs attention, and no cluster problem has been reported');
 }
