@@ -1,6 +1,8 @@
 /** Runs that miss their own `start_within` open no incident, but the incidents of their queue count them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { incidentFields, renderReport } from '../../src/messages/incidents/render-report.ts';
 import { at } from '../api/http-transport.ts';
 import { Scene, TEAM_AND_PAGER } from './scene.ts';
 
@@ -34,6 +36,10 @@ test('an incident reports the first expired runs in one update, and all of them 
   assert.ok(since, end);
   const listed = await scene.ok(`GET /v1/runs?job=work&phase=missed&since=${since}`);
   assert.equal(at(listed, 'items.length'), 17);
+  const { message } = scene.sent.findLast(({ to }) => to === 'pager') ?? assert.fail();
+  const sender = { cluster: 'main', nodeName: 's1', publicUrl: 'https://s1', zones: createIntlZones() };
+  const { report, variables } = renderReport(message, message.report ?? assert.fail(), sender);
+  assert.equal(at(incidentFields(report, variables), 'incident.expired'), 17);
 });
 
 test('a queue without a worker is reported although its runs expire before they have waited a minute', async () => {

@@ -66,7 +66,7 @@ export function incidentFields(report: ReportText, variables: Variables): object
   const first = report.changes[0];
   if (first === undefined) return {};
   const { change, kind, sinceMs, endedMs, summary, cause, jobs, names, count, advice, caveat, runType } = first.change;
-  const { host, isPast, otherCauses, recovered } = first.change;
+  const { host, isPast, otherCauses, recovered, expired } = first.change;
   return {
     kind,
     incident: {
@@ -78,6 +78,7 @@ export function incidentFields(report: ReportText, variables: Variables): object
       ...(isPast && { is_past: true }),
       ...(otherCauses && { other_causes: otherCauses }),
       ...(recovered && { recovered: recovered.names }),
+      ...(expired && { expired: expired.count }),
       ...(runType !== undefined && { run_type: runType }),
       command: first.command || null,
       advice: advice || null,
