@@ -1,5 +1,6 @@
 """Calls that are accepted although something is shortened or lost."""
 
+import dataclasses
 import unittest
 from unittest import mock
 
@@ -62,6 +63,28 @@ class WarningTest(ServerTest):
 
         self.assertTrue(run["output"].startswith("carillon: earlier output was dropped"))
         self.assertIn("run run-a of mail: output was dropped", logs.output[0])
+
+    def test_a_checkpoint_with_keys_that_are_not_strings(self):
+        def output(value):
+            return run_handler(lambda _, context: [context.save(value) for _ in "ab"] and None, None).output
+
+        cursor = dataclasses.make_dataclass("Cursor", ["offsets"])
+        with self.assertNoLogs("carillon"):
+            self.assertEqual(output({"1": [2, {"null": 3}]}), "")
+        with self.assertLogs("carillon", "WARNING") as logs:
+            outputs = [output(value) for value in ({1: 2}, {"a": [{None: 2}]}, cursor({0: 7}))]
+
+        self.assertEqual([text.count("gets them as strings") for text in (*outputs, *logs.output)], [1, 1, 1, 1])
+
+    @unittest.skipUnless(pydantic, "needs Pydantic")
+    def test_a_checkpoint_with_a_masked_secret(self):
+        model = pydantic.create_model("Cursor", token=(pydantic.SecretStr, ...), offsets=(dict[int, int], ...))
+
+        with self.assertLogs("carillon", "WARNING") as logs:
+            run_handler(lambda _, context: context.save(model(token="a", offsets={1: 2})) and None, None)
+
+        [warning] = logs.output
+        self.assertIn("checkpoint: Pydantic masks a secret", warning)
 
     def test_keys_that_are_equal_in_json(self):
         with self.assertNoLogs("carillon"):

@@ -17,6 +17,7 @@ from ._codec import dumps, parse_datetime
 from ._errors import Cancelled, CarillonError, Fail, Snooze
 from ._level import upgrade_error
 from ._options import Duration, to_seconds
+from ._round_trip import check_checkpoint
 from ._warnings import warn_once
 
 # Servers keep no more than this.
@@ -254,6 +255,7 @@ class Context:
         if len(data) > _CHECKPOINT_BYTES_MAX:
             message = f"checkpoint: has {len(data)} bytes; allowed: {_CHECKPOINT_BYTES_MAX} bytes of JSON"
             raise CarillonError(message, "invalid", 400)
+        check_checkpoint(value, data, self._warn)
         saver = self._saver()
         saver.save(data)
         if wait:

@@ -41,6 +41,23 @@ def check_payload(value: object, data: bytes, kind: Any) -> None:
     json.loads(data, object_pairs_hook=_warn_about_equal_keys, parse_int=str)
 
 
+def check_checkpoint(value: object, data: bytes, warn: Callable[[str, str], None]) -> None:
+    """`data` is the JSON of `value`. A checkpoint has no declared type that could restore its keys."""
+    if _MASK in data and _has_masked_secret(value):
+        warn("checkpoint-secret", "checkpoint: Pydantic masks a secret, so the next attempt gets only asterisks")
+    if _CONVERTED_KEY.search(data) and _has_converted_key(value):
+        message = 'some keys are not strings, but the next attempt gets them as strings, such as "1" for 1'
+        warn("checkpoint-keys", f"checkpoint: {message}; use string keys")
+
+
+def _has_converted_key(value: Any) -> bool:
+    """Skips Pydantic models, whose validation restores their keys."""
+    parts = _fields_of(value) if dataclasses.is_dataclass(value) else value
+    if isinstance(parts, Mapping):
+        return any(not isinstance(key, str) or _has_converted_key(item) for key, item in parts.items())
+    return isinstance(parts, list | tuple) and any(map(_has_converted_key, parts))
+
+
 def _has_masked_secret(value: Any) -> bool:
     if hasattr(value, "get_secret_value"):
         return True
