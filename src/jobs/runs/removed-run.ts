@@ -9,7 +9,7 @@ export function removedRunMessage(run: string): string {
   return `run ${run} was made, and is no longer kept`;
 }
 
-/** For a run that went with its job. It may never have started, so callers must not report the work as accepted. */
+/** For a run whose job a user deleted. It may never have started, so callers must not report the work as accepted. */
 export function deletedRunMessage(run: string): string {
   return `the request was accepted earlier as run ${run}, but its job has been deleted since, so it may not have run: check whether it ran or has been restored before you send the request with a new key`;
 }

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acceptedEvent, startByEvents } from '../../../src/api/runs/start-by-event.ts';
 import { connect } from '../../../src/client/connect.ts';
+import type { Job } from '../../../src/jobs/job.ts';
 import { KEPT_BACKFILLS_MAX } from '../../../src/jobs/runs/backfill.ts';
+import { RESPONSE_RETENTION_MS } from '../../../src/scheduler/state/core/response-expiry.ts';
 import { serve } from '../../cli/cli.ts';
 import { at } from '../http-transport.ts';
 import { BEARER, webhookFixture } from '../webhook-job.ts';
@@ -11,8 +13,8 @@ import { workflowFixture } from '../workflow-fixture.ts';
 
 const KEY = { 'idempotency-key': 'may' };
 
-function setupJob() {
-  const hook = webhookFixture({ keepRuns: 1, keepResults: 1 });
+function setupJob(fields: Partial<Job> = {}) {
+  const hook = webhookFixture({ keepRuns: 1, keepResults: 1, ...fields });
   const finishAndRemove = async (...runs: readonly string[]) => {
     for (const run of [...runs, (await hook.deliver('newer')).run]) {
       hook.start(run);
@@ -186,4 +188,51 @@ test('the client and the CLI fail to repeat a single request whose run was delet
   assert.deepEqual([enqueued.code, enqueued.out], [125, '']);
   await assert.rejects(client.start('deploy', {}, { requestId: 'may' }), /its job has been deleted since/);
   await client.start('deploy', {}, { requestId: 'another' });
+});
+
+test('repeated requests count as accepted after their ephemeral job has deleted itself', async () => {
+  const hook = webhookFixture({ ephemeral: true });
+  const { job } = hook.machine.job(hook.uid);
+  const sendBatch = async () => (await hook.call('POST', '/v1/jobs/deploy/runs', [{}], KEY)).json;
+  const sendSingle = () => hook.call('POST', '/v1/jobs/deploy/run?wait=false', undefined, KEY);
+  const deliver = () => hook.deliver('a', { ...BEARER, 'idempotency-key': 'june' });
+  const id = String(at(await sendBatch(), 'runs.0.id'));
+  for (const run of [id, String(at((await sendSingle()).json, 'run.id')), (await deliver()).run]) {
+    hook.start(run);
+    hook.end(run, 'succeeded');
+  }
+  assert.equal(hook.machine.uid('deploy'), undefined);
+  hook.machine.nowMs += RESPONSE_RETENTION_MS - 1;
+  hook.machine.put(job);
+
+  const [batch, single, delivery] = [await sendBatch(), await sendSingle(), await deliver()];
+
+  assert.deepEqual([at(batch, 'runs'), at(batch, 'refused')], [[{ id }], 0]);
+  assert.deepEqual([single.status, at(single.json, 'reason')], [404, 'expired']);
+  assert.deepEqual([delivery.status, delivery.repeated], [200, true]);
+});
+
+test('a repeated request is refused if its ephemeral job was deleted before it had run', async () => {
+  const hook = setupJob({ ephemeral: true });
+  const send = async () => (await hook.call('POST', '/v1/jobs/deploy/runs', [{}], KEY)).json;
+  await send();
+  recreate(hook);
+  const { run } = await hook.deliver('a');
+  const { job } = hook.machine.job(hook.machine.uid('deploy') ?? '');
+  hook.start(run);
+  hook.end(run, 'succeeded');
+  hook.machine.put(job);
+
+  assert.match(JSON.stringify(at(await send(), 'runs.0')), /not-found.*its job has been deleted since/);
+});
+
+test('an ephemeral job leaves no record of its deletion below feature level 17', async () => {
+  const hook = webhookFixture({ ephemeral: true }, 16);
+  const { run } = await hook.deliver('a');
+  hook.start(run);
+  const before = hook.machine.state.meta.requests;
+
+  hook.end(run, 'succeeded');
+
+  assert.deepEqual([hook.machine.uid('deploy'), hook.machine.state.meta.requests], [undefined, before]);
 });

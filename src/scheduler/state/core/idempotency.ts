@@ -29,7 +29,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { hasEnded } from '../model/run-row.ts';
 import { type ApplyContext, jobRow } from './apply-context.ts';
-import { putHeldResponse, putResponse, unexpiredRow } from './response-expiry.ts';
+import { hasDeletedItself, putHeldResponse, putResponse, unexpiredRow } from './response-expiry.ts';
 import type { State } from './state.ts';
 
 export const REUSED_ID: Refusal = {
@@ -164,8 +164,8 @@ function rebuild(
   const [uid, key] = partsOfRun(answer.run);
   const run = state.get(keys.run(uid, key));
   const job = jobRow(state, uid) as JobRow | undefined;
-  if (job === undefined) return notFound(describeDeleted(answer.run));
-  if (run === undefined) return notFound(removedRunMessage(answer.run));
+  if (job === undefined && !hasDeletedItself(state, uid)) return notFound(describeDeleted(answer.run));
+  if (job === undefined || run === undefined) return notFound(removedRunMessage(answer.run));
   const isCopy = answer.callId === callId;
   return { type: 'run', job: jobView(state, job), run: runView(run), ...(isCopy ? {} : { isRepeated: true }) };
 }
@@ -173,7 +173,7 @@ function rebuild(
 function rebuildRun(state: State, kept: { readonly run: string; readonly isRepeated?: true }): RunOutcome {
   const [uid, key] = partsOfRun(kept.run);
   // A deleted job's runs are removed gradually, so the row may still exist.
-  if (!state.has(keys.job(uid))) return notFound(deletedRunMessage(kept.run));
+  if (!state.has(keys.job(uid)) && !hasDeletedItself(state, uid)) return notFound(deletedRunMessage(kept.run));
   const run = state.get(keys.run(uid, key));
   if (run === undefined) return { ...notFound(removedRunMessage(kept.run)), removedRun: kept.run };
   return { ...kept, type: 'run', run: runView(run) };

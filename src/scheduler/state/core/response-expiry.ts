@@ -119,6 +119,24 @@ export function abandonResponse(applying: ApplyContext, scope: string): void {
   else if (row?.isAside === true) applying.state.delete(keys.request(scope));
 }
 
+/**
+ * Records that an ephemeral job has deleted itself, so its accepted runs have all ended. The row expires like a response,
+ * and so no earlier than the responses of those runs.
+ */
+export function recordSelfDeletion({ state, loggedMs }: ApplyContext, uid: string): void {
+  if (!hasFeature(state, 'faithful-restores')) return;
+  const row = { type: 'request', bodyHash: '', atMs: loggedMs, newer: null, answer: { type: 'noted' } } as const;
+  putResponse(state, selfDeletionScope(uid), row);
+}
+
+export function hasDeletedItself(state: State, uid: string): boolean {
+  return state.has(keys.request(selfDeletionScope(uid)));
+}
+
+function selfDeletionScope(uid: string): string {
+  return `ephemeral-${uid}`;
+}
+
 /** Takes over a backup's response if it refers to runs or a backfill, since those are restored too. */
 export function restoreResponse({ state, loggedMs }: ApplyContext, key: string, row: RequestRow): void {
   if (!isRestorable(state, row) || state.has(key)) return;

@@ -8,6 +8,7 @@ import { isRequestedCause } from '../../../jobs/run.ts';
 import { dropVersions } from '../audit/audit.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import { listAsPurging } from '../core/purged-runs.ts';
+import { recordSelfDeletion } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -59,4 +60,5 @@ function removeEphemeral(applying: ApplyContext, row: JobRow): void {
   // No audit row records this deletion, so audit retention would never drop the versions.
   if (row.generation > 1) dropVersions(applying.state, row.job.name, applying.index);
   removeJob(applying, row);
+  recordSelfDeletion(applying, row.uid);
 }
