@@ -13,6 +13,7 @@ import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import { catchRemovedRun } from '../jobs/runs/removed-run.ts';
+import { UNUSED_RETRY_WARNING } from '../jobs/runs/retry.ts';
 import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
 import { type BatchOptions, type BatchRun, type StartedBatch, startBatch } from './batches.ts';
 import { checkOptions } from './check-options.ts';
@@ -112,6 +113,8 @@ export class Connection {
         // The other warnings summarise the outcomes, which each call gets itself.
         const text = warningOf(reply)?.match(/[^; ][^;]* for months/)?.[0];
         if (text !== undefined) this.#warnOnce({ kind: 'capital M', text: `enqueue: ${text}` });
+        if (warningOf(reply)?.includes(UNUSED_RETRY_WARNING))
+          this.#warnOnce({ kind: 'unused retry', text: `enqueue: ${UNUSED_RETRY_WARNING}` });
         return reply;
       },
       requireLevel: (option) => this.#requireLevel(option),

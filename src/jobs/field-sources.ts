@@ -3,6 +3,7 @@
  * table. It describes the scheduler without controlling it: `test/api/jobs/field-sources.test.ts` compares the two.
  */
 import { type Job, queuesAllRuns } from './job.ts';
+import { UNUSED_RETRY_WARNING } from './runs/retry.ts';
 import { isJoin, triggersOf } from './triggers.ts';
 
 /** `runs` is how a warning refers to the source. */
@@ -109,7 +110,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   catchUpWithinMs: FIRING,
   retry: {
     ...ALL,
-    prerequisite: (job) => neverRetries(job) && 'retry has no effect without retries: set retries to 1 or more',
+    prerequisite: (job) => neverRetries(job) && UNUSED_RETRY_WARNING,
   },
   pauseAfter: ALL,
   timeoutMs: ALL,

@@ -1,7 +1,7 @@
 /** Handlers that enqueue a list of runs. */
 
 import type { Writable } from '../../base/defined-fields.ts';
-import { OptionGate } from './check-options.ts';
+import { hasUnusedRetry, OptionGate } from './check-options.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
@@ -10,6 +10,7 @@ import { pause } from '../../base/system-clock.ts';
 import { equivalentOf } from '../../base/text/foreign-names.ts';
 import type { Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
+import { UNUSED_RETRY_WARNING } from '../../jobs/runs/retry.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { Intent, ListedOutcome, ManyRuns } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
@@ -70,21 +71,27 @@ interface SubmittedList {
   readonly retainedMax: number;
   /** False if a later part was refused. */
   readonly isWhole: boolean;
+  readonly warnings: readonly string[];
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { batch, runs, followUp, retainedMax, isWhole } = await submitList(context, request, {});
+  const { batch, runs, followUp, retainedMax, isWhole, warnings: ofRuns } = await submitList(context, request, {});
   const skipped = followUp === undefined ? '' : `, and '${followUp}' will not start`;
-  const warnings = isWhole ? [] : [`batch ${batch} is incomplete: it stays open for an hour${skipped}`];
+  const warnings = isWhole ? ofRuns : [`batch ${batch} is incomplete: it stays open for an hour${skipped}`];
   if (followUp === undefined) return listResponse(context.metrics, runs, { batch }, warnings);
   const tooMany = `job '${request.name}' retains only ${retainedMax} results, so '${followUp}' will not find all of them: raise keep_results`;
   const fields = { batch, follow_up: followUp };
-  return listResponse(context.metrics, runs, fields, isWhole && runs.length > retainedMax ? [tooMany] : warnings);
+  return listResponse(
+    context.metrics,
+    runs,
+    fields,
+    isWhole && runs.length > retainedMax ? [tooMany, ...warnings] : warnings,
+  );
 }
 
 async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { runs } = await submitList(context, request, { isUnbatched: true });
-  const response = listResponse(context.metrics, runs, {});
+  const { runs, warnings } = await submitList(context, request, { isUnbatched: true });
+  const response = listResponse(context.metrics, runs, {}, warnings);
   return { ...response, headers: { ...response.headers, [LEADER_HEADER]: String(context.backend.isLeading()) } };
 }
 
@@ -112,7 +119,20 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
   const isWhole = list.parts.length === 1 || (await submitLaterParts(context, request, list, batch));
   const { keepRuns = JOB_DEFAULTS.keepRuns, keepResults = JOB_DEFAULTS.keepResults } = job;
   const retainedMax = Math.max(keepRuns, keepResults);
-  return { batch, runs: list.answers, followUp: followUp?.wanted.name, retainedMax, isWhole };
+  return {
+    batch,
+    runs: list.answers,
+    followUp: followUp?.wanted.name,
+    retainedMax,
+    isWhole,
+    warnings: retryWarnings(list),
+  };
+}
+
+function retryWarnings({ found, runs }: RunList): readonly string[] {
+  const job = fullJobOf(found);
+  for (const { terms } of runs.values()) if (hasUnusedRetry(job, terms)) return [UNUSED_RETRY_WARNING];
+  return [];
 }
 
 /** Returns false if a part is refused. The parts after it are then refused too, so that no run overtakes it. */

@@ -44,6 +44,11 @@ function longerBackoff(job: Job, { delayMs = 0, maxDelayMs = delayMs }: Partial<
   return `a retry delay above the job's ${formatDuration(limitMs)}, during which other runs wait,`;
 }
 
+/** Whether the run has a retry policy of its own, but no retries. */
+export function hasUnusedRetry(job: Job, options: EnqueueOptions | undefined): boolean {
+  return options?.retry !== undefined && (options.retries ?? job.retries) === 0;
+}
+
 /** Returns undefined for an object without parts. */
 export function readRetryParts(given: Json): EnqueueOptions['retry'] {
   const faults: ValidationError[] = [];

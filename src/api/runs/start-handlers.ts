@@ -1,6 +1,6 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
-import { OptionGate } from './check-options.ts';
+import { hasUnusedRetry, OptionGate } from './check-options.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -10,6 +10,7 @@ import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
+import { UNUSED_RETRY_WARNING } from '../../jobs/runs/retry.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
@@ -135,7 +136,7 @@ async function runWithOverrides(
     },
     { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
-  return withWarnings(response, warnings);
+  return withWarnings(response, hasUnusedRetry(job, terms.terms) ? [...warnings, UNUSED_RETRY_WARNING] : warnings);
 }
 
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */

@@ -45,6 +45,8 @@ export function isRetriedAfterStop(job: RetryFields, attempt: number): boolean {
   return isRetriedWhenLost(job, attempt) || decideRetry({ ...job, outcome: 'failed', attempt }).type === 'retry';
 }
 
+export const UNUSED_RETRY_WARNING = 'retry has no effect without retries: set retries to 1 or more';
+
 /** Whether no retry follows if the attempt fails. */
 export function isLastAttempt({ retries, retry }: RetryFields, attempt: number): boolean {
   return attempt > Math.min(retries, RETRIES_MADE_MAX) || !(retry ?? DEFAULT_RETRY).on.includes('failed');

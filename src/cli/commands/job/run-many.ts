@@ -80,7 +80,7 @@ async function runMany(
     else if (!session.isJson) session.print(`${id}\n`);
   }
   if (followUp !== '' && next === undefined) throw new CodedError('conflict', ignoredFollowUp(batch));
-  const warning = next === undefined ? undefined : warningOf(reply);
+  const warning = next === undefined && refused.length > 0 ? undefined : warningOf(reply);
   if (warning !== undefined || refused.length > 0) session.warn(warning ?? describeRefusals(refused, made.length));
   const condition = flags.thenOnlyIf === undefined ? '' : ', if all its runs were accepted and have succeeded';
   if (next !== undefined) session.note(`job ${next} starts when batch ${batch} has ended${condition}`);
