@@ -174,6 +174,19 @@ test('a maintenance period silences a job, and a failure that outlasts it is rep
   assert.deepEqual([during, told(scene)], [[], ['opened broken']]);
 });
 
+test('a job that has succeeded, and then failed with another error, is failing again', async () => {
+  const scene = await start();
+  await failingJobs(scene, ['work'], 'no database');
+  await scene.pass(1);
+
+  await scene.runWith(undefined);
+  await scene.runWith('disk full');
+  await scene.pass(7);
+
+  const closed = scene.changes().find(({ change }) => change === 'resolved');
+  assert.equal(closed?.caveat, 'the job is failing again');
+});
+
 test('an acknowledgement does not silence another error', async () => {
   const scene = await start();
   await failingJobs(scene, ['work'], 'no database');

@@ -97,13 +97,12 @@ export class RecipientJobs {
     if (job === undefined) return 'deleted';
     if (!job.recipients.includes(recipient)) return UNSUBSCRIBED;
     const { hasUnresolvedFailure, lastSuccessMs } = job.entry;
-    const lacksSuccess = (lastSuccessMs ?? 0) < sinceMs;
-    // A backlog also disappears when its runs expire.
-    const isUnproven =
-      kind === 'failed-run'
-        ? hasUnresolvedFailure || lacksSuccess
-        : lacksSuccess && (job.status?.lastExpiredMs ?? 0) >= sinceMs;
     const { reader, meta } = this.#sources;
-    return idleReasonOf(reader, meta, job.entry) ?? (isUnproven ? 'still without a successful run' : undefined);
+    const idleReason = idleReasonOf(reader, meta, job.entry);
+    if (idleReason !== undefined) return idleReason;
+    // A backlog also disappears when its runs expire.
+    const needsSuccess = kind === 'failed-run' || (job.status?.lastExpiredMs ?? 0) >= sinceMs;
+    if (needsSuccess && (lastSuccessMs ?? 0) < sinceMs) return 'still without a successful run';
+    return kind === 'failed-run' && hasUnresolvedFailure ? 'failing again' : undefined;
   }
 }
