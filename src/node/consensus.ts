@@ -117,7 +117,12 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   let { storage, name: storageName } = opened;
   const state = new State(opened.storage, self.knownLevel);
   const meta = stateMeta(opened.storage);
-  const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
+  const beforeCut = (remainder: LogStore): void => {
+    if (!isOnlyVoter(remainder, self.node)) return;
+    warnOfCorruption(logDamage, true, system.log);
+    throw onlyVoterError(`${remainder.woundText}. The log has not been cut yet`, remainder, meta);
+  };
+  const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta, node: self.node, beforeCut });
   warnOfCorruption(logDamage, logStore.isWounded, system.log);
   checkDataLoss(logStore, meta, self.node, system.log);
   const logCause = logDamage[0]?.where ?? logStore.woundText ?? undefined;
@@ -340,25 +345,31 @@ function lostLogError(directory: string, name: string): CodedError {
 
 /** Warns of data lost from the log or the state. Throws if there is no other voter to recover it from. */
 function checkDataLoss(logStore: LogStore, state: SnapshotMeta, node: string, log: Log): void {
-  const { woundText, base, configurations } = logStore;
+  const { woundText, base } = logStore;
   const stateText =
     state.index < base.index
       ? `the state ends at entry ${state.index}, and the log begins after entry ${base.index}`
       : null;
   const found = woundText ?? stateText;
-  const newest = configurations.at(-1)?.configuration;
-  if (found !== null && newest !== undefined && votesAlone(newest, node)) {
-    const recovery =
-      stateText === null && state.index > 0
-        ? 'to continue from its state, copy the data directory and run carillon cluster recover --data-dir DIRECTORY. If that fails, '
-        : '';
-    throw new CodedError(
-      'directory-unusable',
-      `${found}. This server is the only voter, so no other has the lost data: ${recovery}${RESTORE_REMEDY}`,
-    );
-  }
+  if (found !== null && isOnlyVoter(logStore, node)) throw onlyVoterError(found, logStore, state);
   if (woundText !== null)
     log.warn(`${woundText}. This server will not vote until it has recovered the log from its peers`);
   if (stateText !== null)
     log.warn(`${stateText}. This server cannot lead until it has received a snapshot from the leader`);
+}
+
+function isOnlyVoter({ configurations }: LogStore, node: string): boolean {
+  const newest = configurations.at(-1)?.configuration;
+  return newest !== undefined && votesAlone(newest, node);
+}
+
+function onlyVoterError(found: string, { base }: LogStore, state: SnapshotMeta): CodedError {
+  const recovery =
+    state.index >= base.index && state.index > 0
+      ? 'to continue from its state, copy the data directory and run carillon cluster recover --data-dir DIRECTORY. If that fails, '
+      : '';
+  return new CodedError(
+    'directory-unusable',
+    `${found}. This server is the only voter, so no other has the lost data: ${recovery}${RESTORE_REMEDY}`,
+  );
 }

@@ -89,7 +89,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   // False if an interrupted recovery has already rewritten the state.
   const isStateOld = recovered !== clusterUuid;
   const store = isStateOld
-    ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage) })
+    ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage), node: oldNode })
     : undefined;
   if (store !== undefined) await applyAll(state, store, disk);
   if (isRestoring(state) && state.meta.restoring?.isComplete !== true)

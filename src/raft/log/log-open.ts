@@ -15,6 +15,7 @@ import {
   type LogHead,
   readHead,
 } from './log-head.ts';
+import { planSalvage, type Salvage } from './log-salvage.ts';
 import { durable, type LogContent, LogStore } from './log-store.ts';
 import { assessLog, type LogAssessment, LogVerifier, unrecoverableLogError } from './log-verification.ts';
 import { RECORD_PREFIX, recordKey } from './stable-entries.ts';
@@ -26,6 +27,10 @@ export interface LogStoreOptions {
   readonly clusterUuid: string;
   /** The last entry that the state machine has durably applied; index 0 if there is none. */
   readonly state: SnapshotMeta;
+  /** This server. If it is the only voter, damage to applied entries is skipped (`log-salvage.ts`). */
+  readonly node?: string;
+  /** Sees what would remain of a log before its intact records are discarded, and may throw to leave it unchanged. */
+  readonly beforeCut?: (remainder: LogStore) => void;
   /** Default 4 MiB. */
   readonly cacheBytesMax?: number;
 }
@@ -110,26 +115,44 @@ export async function openLogStore(options: LogStoreOptions): Promise<LogStore> 
       `${lostEnd ?? 'its head is lost'}, and the ballot file cannot be read: its vote may be lost`,
     );
   }
-  const reader = new LogVerifier(encoder.cluster, head, state, options.cacheBytesMax ?? CACHE_BYTES_MAX);
-  for (const key of journal.keys(RECORD_PREFIX)) reader.take(key, journal.get(key) ?? NOTHING);
-  reader.finish();
+  const found = verify(options, encoder, head);
+  const salvage = planSalvage(found, { journal, encoder, ballot, state, node: options.node });
+  const reader = salvage === undefined ? found : verify(options, encoder, salvage.head, salvage.puts);
   const markerBytes = journal.get(INSTALL_MARKER_KEY);
   const note = markerBytes === undefined ? undefined : decodeInstallMarker(markerBytes);
   const verdict = assessLog(reader, { state, note, lostEnd, configurations: ballot?.configurations ?? null });
   const content = contentAfter(reader, verdict, ballot, state);
   const gone = verdict.reset === null ? [] : reader.records.map(({ first }) => recordKey(first));
   const deletes = [...gone, ...reader.unverified].map((key): Write => ({ type: 'delete', key }));
+  const store = new LogStore(journal, file, encoder, content);
+  // A lost end must be recorded at once: the journal has started a new segment, which can hide it from the next start.
+  if (verdict.wound !== null && deletes.length > 0 && lostEnd === null) options.beforeCut?.(store);
   const isChanged = content.head !== head || deletes.length > 0 || journal.damage.length > 0;
   if (isChanged || isFresh) {
     const value = encodeHead(encoder.cluster, content.head);
-    await writeAll(journal, [...deletes, { type: 'put', key: HEAD_KEY, value }]);
+    await writeAll(journal, [...deletes, ...(salvage?.puts ?? []), { type: 'put', key: HEAD_KEY, value }]);
   }
   const { term, vote } = content.head;
   const ballotNow = encodeBallot(encoder.cluster, { term, vote, configurations: content.configurations });
   // Written after the head: a ballot file without a head would look like a lost log.
   if (ballotBytes === undefined || !ballotNow.equals(ballotBytes))
     await durable((done) => file.replace(ballotNow, done));
-  return new LogStore(journal, file, encoder, content);
+  return store;
+}
+
+/** Verifies the journal's records, together with those that `puts` would add. */
+function verify(
+  { journal, state, cacheBytesMax = CACHE_BYTES_MAX }: LogStoreOptions,
+  { cluster }: BlockEncoder,
+  head: LogHead | null,
+  puts: Salvage['puts'] = [],
+): LogVerifier {
+  const reader = new LogVerifier(cluster, head, state, cacheBytesMax);
+  const added = new Map(puts.map(({ key, value }) => [key, value]));
+  for (const key of [...journal.keys(RECORD_PREFIX), ...added.keys()].sort())
+    reader.take(key, added.get(key) ?? journal.get(key) ?? NOTHING);
+  reader.finish();
+  return reader;
 }
 
 /** Where a server can rebuild a lost state from: its own log, a snapshot from its peers, or nowhere (`nobody`). */

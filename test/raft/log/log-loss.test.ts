@@ -11,12 +11,13 @@ import type { TestContext } from 'node:test';
 import { type BallotFile, ballotFileOn } from '../../../src/raft/log/ballot.ts';
 import { bootstrapLog, openLogStore } from '../../../src/raft/log/log-open.ts';
 import type { LogStore } from '../../../src/raft/log/log-store.ts';
+import { RECORD_PREFIX } from '../../../src/raft/log/stable-entries.ts';
 import { NO_CONFIGURATION } from '../../../src/raft/model/configuration.ts';
 import type { SnapshotMeta } from '../../../src/raft/model/raft-protocol.ts';
 import type { AppendWork, HardState, LogEntry, LogReset } from '../../../src/raft/model/types.ts';
 import type { RowLocation } from '../../../src/store/segment-index.ts';
 import { RECORD_MAGIC } from '../../../src/store/segment-record.ts';
-import { SegmentReplay } from '../../../src/store/segment-replay.ts';
+import { readSegment, SegmentReplay } from '../../../src/store/segment-replay.ts';
 import type { Journal, JournalDamage, Row } from '../../../src/store/storage.ts';
 import { openSystemDisk } from '../../../src/store/system-disk.ts';
 import { openSystemJournal } from '../../../src/store/system-journal.ts';
@@ -71,10 +72,10 @@ function allEntries(store: LogStore) {
 }
 
 /** Writes nine entries in five batches, including one conflict, to 400-byte segments. */
-async function writeSampleLog(path: string) {
+async function writeSampleLog(path: string, voters = ['a', 'b', 'c']) {
   const journal = await openSystemJournal(path, { segmentBytes: 400 });
   const ballot = new MemoryBallot();
-  await bootstrapLog(journal, ballot, UUID, ['a', 'b', 'c']);
+  await bootstrapLog(journal, ballot, UUID, voters);
   const store = await openLogStore({ journal, ballot, clusterUuid: UUID, state: NO_STATE });
   const termOneEntries = entriesOf([1, 1, 1, 1, 1], 2, store.chain(1));
   await append(store, termOneEntries.slice(0, 3), { term: 1, vote: 'a', commit: 1 });
@@ -94,6 +95,10 @@ async function writeSampleLog(path: string) {
 
 /** Opens the log that these segments hold, without touching a disk. */
 async function openFrom(files: readonly Buffer[], ballotContent: Uint8Array | undefined, state: SnapshotMeta) {
+  return openLogStore(await optionsFrom(files, ballotContent, state));
+}
+
+async function optionsFrom(files: readonly Buffer[], ballotContent: Uint8Array | undefined, state: SnapshotMeta) {
   const replay = new SegmentReplay((number) => `segment ${number}`);
   for (const [position, bytes] of files.entries()) replay.take(position + 1, bytes);
   replay.finish();
@@ -104,7 +109,7 @@ async function openFrom(files: readonly Buffer[], ballotContent: Uint8Array | un
   const ballot = new MemoryBallot();
   ballot.content = ballotContent;
   const journal = await journalOf(rows, replay.damage);
-  return openLogStore({ journal, ballot, clusterUuid: UUID, state });
+  return { journal, ballot, clusterUuid: UUID, state, node: 'a' };
 }
 
 async function journalOf(rows: readonly Row[], damage: readonly JournalDamage[]): Promise<Journal> {
@@ -150,6 +155,41 @@ test('after a bit flip at any byte, the log opens intact, or enters recovery and
   }
   assert.ok(counts.recovering > 500 && counts.intact > 50, JSON.stringify(counts));
 });
+
+for (const voters of [['a'], ['a', 'b', 'c']])
+  test(`with the voters ${voters}, a damaged record is skipped only by a sole voter that has applied a later one`, async (context) => {
+    const { files, ballot, intact } = await writeSampleLog(await setup(context), voters);
+    const records = files.flatMap((bytes, position) =>
+      [...readSegment(bytes, 1)].flatMap((part) => (part.type === 'record' ? { bytes, position, ...part } : [])),
+    );
+    const states = [...intact.entries.map(({ index, term }) => ({ index, term })), { index: 8, term: 2 }];
+    const skipped: string[] = [];
+    for (const { bytes, position, record } of records) {
+      const put = record.operations.find((one) => one.type === 'put' && one.key.startsWith(RECORD_PREFIX));
+      if (put?.type !== 'put') continue;
+      const damaged = files.with(position, Buffer.from(bytes).fill(0x55, record.end - 20, record.end - 10));
+      const applied: number[] = [];
+      for (const state of states) {
+        const options = await optionsFrom(damaged, ballot, state);
+
+        const [first, second] = [await openLogStore(options), await openLogStore(options)];
+
+        assert.equal(second.isWounded, first.isWounded);
+        if (first.isWounded || first.base.index === 0) continue;
+        applied.push(state.index);
+        for (const store of [first, second]) {
+          assert.deepEqual(allEntries(store), intact.entries.slice(state.index));
+          assert.deepEqual(store.hardState, { ...intact.hardState, commit: Math.max(7, state.index) });
+          assert.deepEqual(store.configurations.at(-1)?.configuration.voters, voters);
+        }
+      }
+      if (applied.length > 0) skipped.push(`${Number(put.key.slice(RECORD_PREFIX.length))}: ${applied}`);
+    }
+
+    // Without record 5, the entries 5 and 6 that it overwrote are back, and contradict a state at 6.
+    const expected = ['1: 2,3,4,5,6,7,8,9', '2: 5,6,7,8,9', '5: 7,8,9', '6: 8,9'];
+    assert.deepEqual(skipped, voters.length === 1 ? expected : []);
+  });
 
 test('a last write that is torn at any byte is dropped, leaving a valid log', { slow: true }, async (context) => {
   const { files, ballot, intact, beforeLast } = await writeSampleLog(await setup(context));
