@@ -47,7 +47,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const stored = change && orderedPayload(wanted, change);
   const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const config = wanted.executor === 'http' ? httpConfigFor(knownLevelOf(state, row.node), options) : options;
-  const expiryMs = expiryOf(run);
+  const expiryMs = expiryOf(run, state.meta.loggedMs);
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
   const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];

@@ -363,6 +363,34 @@ for (const end of ['accepted', 'corrected'] as const)
     await world.verify();
   });
 
+for (const end of ['accepted', 'corrected', 'followed by a restart'] as const)
+  test(`a run that is enqueued after a jump keeps its whole \`start_within\` if the jump is ${end}`, async () => {
+    const { cluster, world, enqueue, runOf } = await afterJump();
+    await world.call('PUT', '/v1/queues/mail', {});
+    const add = (body: object) => enqueue({ start_within: '1h', ...body }, 'mail');
+    const ids = [await add({}), await add({ delay: '2s' }), await add({ delay: '2m' })];
+    ids.push(await add({ concurrency_key: 'k' }), await add({ concurrency_key: 'k' }));
+    ids.push(await add({ key: 'a', start_within: undefined }), await add({ key: 'b' }), await add({ delay: '5h' }));
+    await world.call('POST', `/v1/runs/${ids.at(-1)}/now`);
+    await cluster.runFor(6_000);
+    await add({ key: 'a', on_same_key: 'update' });
+    await add({ key: 'b', on_same_key: 'postpone', delay: '2m' });
+    await world.verify();
+
+    if (end === 'corrected') cluster.server.skewMs = 0;
+    if (end === 'followed by a restart') await world.reboot(8 * HOUR_MS);
+    await cluster.runFor(MINUTE_MS + 10_000);
+    const expired: number[] = [];
+    for (const minutes of [0, 5, 52, 5]) {
+      cluster.jump(minutes * MINUTE_MS);
+      await cluster.runFor(6_000);
+      expired.push(ids.filter((id) => runOf(id)?.reason === 'expired').length);
+      await world.verify();
+    }
+
+    assert.deepEqual(expired, [0, 0, 0, ids.length]);
+  });
+
 /** A cluster with a kept failure, an ended batch, two workflow runs and audit records, which all expire within 100 days. */
 async function withHistory(level?: number) {
   const { cluster } = await setup(level);

@@ -5,13 +5,13 @@ import { onBackfillTimer } from './backfills/apply-backfills.ts';
 import { type ApplyContext, jobRow } from './core/apply-context.ts';
 import { contain, containUnlessSuspended } from './core/quarantine.ts';
 import type { State } from './core/state.ts';
-import { markDelayed } from './core/transitions.ts';
+import { keepPhase, markDelayed } from './core/transitions.ts';
 import { onTriggerTimer } from './dependencies/trigger-lists.ts';
 import { COMMAND_ITEMS_MAX, type Command } from './model/command.ts';
 import { missedUntilMs, RESTORED } from './model/meta-fields.ts';
-import { shiftOf } from './model/pending-jump.ts';
+import { settleTimeOf, shiftOf } from './model/pending-jump.ts';
 import { keys } from './model/row-keys.ts';
-import { expiryOf, expiryStartOf } from './model/run-expiry.ts';
+import { expiryOf, expiryStartOf, withExpiryJump, withSettledExpiry } from './model/run-expiry.ts';
 import { parseWaitId, partsOfTimer, timerEntry } from './model/run-index.ts';
 import { findRun } from './model/run-lookup.ts';
 import { isBackoff, type RunRow } from './model/run-row.ts';
@@ -85,7 +85,7 @@ function endDelay(applying: ApplyContext, id: string): void {
   if (beginsMs <= missedUntilMs(state.meta)) return endRun(applying, run, 'missed', RESTORED);
   if (expireIfStale(applying, run)) return;
   // Admission may delay it again, which must not put off its expiry.
-  const timed = expiryOf(run) === undefined ? run : { ...run, expiryFromMs: expiryStartOf(run) };
+  const timed = expiryOf(run, loggedMs) === undefined ? run : { ...run, expiryFromMs: expiryStartOf(run) };
   const due = run.line === undefined ? timed : { ...timed, linedUpMs: beginsMs };
   followAdmission(applying, row, due, admit(applying, row, due, { isAccepted: true }));
 }
@@ -93,7 +93,9 @@ function endDelay(applying: ApplyContext, id: string): void {
 function onExpiryTimer(applying: ApplyContext, timer: string): void {
   const [uid, key] = partsOfTimerId(timer);
   const run = jobRow(applying.state, uid) && settleDelay(applying, `${uid}-${key}`);
-  if (run !== undefined && !cancelIfPurged(applying, run)) expireIfStale(applying, run);
+  if (run === undefined || cancelIfPurged(applying, run) || expireIfStale(applying, run)) return;
+  const settled = withSettledExpiry(run, applying.loggedMs);
+  if (settled !== undefined) keepPhase(applying, settled);
 }
 
 function onJumpTimer(applying: ApplyContext, timer: string): void {
@@ -114,7 +116,9 @@ function settleDelay(applying: ApplyContext, id: string): RunRow | undefined {
   const shiftMs = shiftOf(pendingJump, beginsMs, loggedMs);
   if (shiftMs === undefined) return run;
   if (cancelIfPurged(applying, run)) return undefined;
-  return markDelayed(applying, { ...settled, delayFromMs: pendingJump.sinceMs + shiftMs }, beginsMs + shiftMs);
+  // A short delay ends before the jump is decided, which leaves the jump pending for the run's expiry.
+  const timed = loggedMs < settleTimeOf(pendingJump) ? withExpiryJump(settled, pendingJump) : settled;
+  return markDelayed(applying, { ...timed, delayFromMs: pendingJump.sinceMs + shiftMs }, beginsMs + shiftMs);
 }
 
 /** Earlier timers have normally fired, so there are none to examine. */

@@ -1,5 +1,5 @@
 /**
- * Keeps the length of delays, backoffs and key reservations that start before cluster time has followed a clock jump.
+ * Keeps the length of delays, backoffs, key reservations and run expiries that start before cluster time follows a clock jump.
  * They count from cluster time, which is right if the clock is corrected. Their row records the jump, and a timer settles it:
  * if that timer is long overdue, cluster time has followed, and the end moves too. This needs nothing but the row, so it
  * survives a restart or a failover.

@@ -9,7 +9,7 @@ import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
 import { padded } from './key-parts.ts';
 import { settleTimeOf } from './pending-jump.ts';
 import { keys } from './row-keys.ts';
-import { expiryOf } from './run-expiry.ts';
+import { expiryTimerOf } from './run-expiry.ts';
 import {
   deadlineOf,
   hasEnded,
@@ -49,7 +49,7 @@ export type Listing =
   | { readonly index: 'lane'; readonly entry: string; readonly lane: string };
 
 export function listingsOfRun(run: RunRow): readonly Listing[] {
-  const expiryMs = run.phase === 'running' || hasEnded(run) ? undefined : expiryOf(run);
+  const expiryMs = run.phase === 'running' || hasEnded(run) ? undefined : expiryTimerOf(run);
   if (expiryMs === undefined) return listingsOfPhase(run);
   const entry = timerEntry(timerId('expiry', ...partsOfRun(run.id)), expiryMs);
   return [...listingsOfPhase(run), { index: 'timers', entry }];

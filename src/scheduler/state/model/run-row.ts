@@ -32,6 +32,8 @@ export interface RunRequest extends Attributed {
   readonly options?: RunOptions;
   /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). From feature level 17. */
   readonly expiryFromMs?: number;
+  /** The jump that was pending when its own `start_within` began, until it is settled. From feature level 17. */
+  readonly expiryJump?: PendingJump;
   /** Priority among the job's waiting runs. */
   readonly priority?: number;
   /** Deduplication key, unique among the job's active runs. Empty for gathered events. */

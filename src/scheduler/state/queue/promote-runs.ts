@@ -15,6 +15,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import type { PromoteRuns, PromotionCursor } from '../model/promotion.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { expiryStartOf, withExpiryJump } from '../model/run-expiry.ts';
 import { parseWaitId, partsOfTimer, timerEntry } from '../model/run-index.ts';
 import { attemptOf, findRun, waitOf } from '../model/run-lookup.ts';
 import { hasEnded, isBackoff, type RunRow, type Wait } from '../model/run-row.ts';
@@ -126,7 +127,8 @@ function earliestMs({ state, loggedMs }: ApplyContext): number {
 /** Like the next one, returns false if there is nothing to change. */
 function shortenDelay(applying: ApplyContext, { pendingJump: _pendingJump, ...run }: RunRow, dueMs: number): boolean {
   if ((run.beginsMs ?? 0) <= dueMs) return false;
-  markDelayed(applying, (run.expiryFromMs ?? 0) > dueMs ? { ...run, expiryFromMs: dueMs } : run, dueMs);
+  const moved = (run.expiryFromMs ?? 0) > dueMs ? { ...run, expiryFromMs: dueMs } : run;
+  markDelayed(applying, expiryStartOf(run) > dueMs ? withExpiryJump(moved, applying.pendingJump) : moved, dueMs);
   return true;
 }
 

@@ -85,7 +85,8 @@ export function settleTarget(
     (run.startByMs ?? NEVER_MS) > applying.loggedMs
   )
     requeue(applying, job, run, run.beginsMs ?? run.createdMs);
-  else if ((expiryOf(run) ?? NEVER_MS) <= applying.loggedMs) endRun(applying, run, 'missed', EXPIRED);
+  else if ((expiryOf(run, applying.loggedMs) ?? NEVER_MS) <= applying.loggedMs)
+    endRun(applying, run, 'missed', EXPIRED);
   else endRun(applying, run, 'missed', outcome === 'refused' ? 'window-passed' : 'no-target');
 }
 

@@ -41,6 +41,7 @@ import { hasUnknownRetry, isRerun, workOfRun, workOfTime } from '../model/owed-w
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { withExpiryJump } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { RunNotes, RunRequest, RunRow } from '../model/run-row.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
@@ -387,7 +388,8 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
   if (parents !== undefined) run.parents = parents;
   if (place !== undefined) run.isFilling = true;
   if (terms.startWithinMs !== undefined && dueMs !== undefined && dueMs < applying.loggedMs) run.expiryFromMs = dueMs;
-  return Object.assign(run, runOptionsOf(terms));
+  Object.assign(run, runOptionsOf(terms));
+  return startMs > applying.loggedMs || dueMs !== undefined ? run : withExpiryJump(run, applying.pendingJump);
 }
 
 function createRequestedRun(

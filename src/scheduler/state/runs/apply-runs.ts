@@ -92,7 +92,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const { row, run, wait } = found;
   if (expireIfStale(applying, run)) return;
   // The run's other targets have attempts, but none has reported a start.
-  if ((expiryOf(run) ?? NEVER_MS) <= loggedMs) return abandonWait(applying, found);
+  if ((expiryOf(run, loggedMs) ?? NEVER_MS) <= loggedMs) return abandonWait(applying, found);
   const { ordinal, tries, untilMs, endMs = 0 } = wait;
   const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };

@@ -8,7 +8,7 @@ import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import type { Refusal } from '../model/intent.ts';
 import { runView } from '../model/reader.ts';
 import type { JobRow } from '../model/rows.ts';
-import { expiryStartOf } from '../model/run-expiry.ts';
+import { expiryStartOf, withExpiryJump } from '../model/run-expiry.ts';
 import { type RunRow, stateOf, type Wait } from '../model/run-row.ts';
 import type { RunView } from '../model/views.ts';
 import { setWait } from '../queue/job-queue.ts';
@@ -69,15 +69,18 @@ export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, requ
   const ranked = priority === undefined ? {} : { priority };
   // The reason why no node took the run may not apply to its new tags.
   const { lack: _lack, ...placeable } = runRow(state, run.id);
-  const updated: RunRow = {
+  const changed: RunRow = {
     ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
     ...(kept === undefined ? {} : { change: kept }),
     ...ranked,
     ...options,
-    // The request's `start_within` must not be used up by the time that the run has waited already.
-    ...(startWithinMs !== undefined && !isPostponed && expiryStartOf(run) < loggedMs && { expiryFromMs: loggedMs }),
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
+  // The request's `start_within` must not be used up by the time that the run has waited already.
+  const restartsExpiry = startWithinMs !== undefined && !isPostponed && expiryStartOf(run) <= loggedMs;
+  const updated = restartsExpiry
+    ? withExpiryJump({ ...changed, expiryFromMs: loggedMs }, applying.pendingJump)
+    : changed;
   // Its lane depends on its priority and its nodes, and it joins another lane at the back.
   const { wait } = updated;
   const changesLane =
@@ -115,6 +118,7 @@ function postpone(
     delayFromMs: _delayFromMs,
     pendingJump: _pendingJump,
     expiryFromMs: _expiryFromMs,
+    expiryJump: _expiryJump,
     ...rest
   } = run;
   const delayed = delayFromMs === undefined ? rest : { ...rest, delayFromMs, ...(pendingJump && { pendingJump }) };

@@ -183,3 +183,16 @@ test("the job's start_within applies too, and makes a kept failure if it passes 
 
   assert.deepEqual([ids.map(hasExpired), machine.status(uid).failedRuns], [[false, true], 1]);
 });
+
+test('a run that was enqueued during a pending clock jump can start after it, before its timer has fired', () => {
+  const { machine, enqueue, assign } = queue();
+  const apply = machine.apply.bind(machine);
+  machine.apply = (command) => apply({ ...command, pendingJumpMs: 2 * HOUR_MS });
+  const id = enqueue({ startWithinMs: HOUR_MS });
+  machine.apply = apply;
+
+  machine.nowMs += 2 * HOUR_MS + MINUTE_MS;
+  assign(id);
+
+  assert.equal(machine.run(id)?.state, 'running');
+});
