@@ -67,3 +67,17 @@ test('runs that keep expiring in a working queue send nothing', async () => {
   assert.ok(Number(at(await scene.ok('GET /v1/queues/work'), 'expired')) > 50);
   assert.deepEqual(scene.reports(), []);
 });
+
+test('a worker has a minute to restart, also if runs expire meanwhile', async () => {
+  const scene = await start();
+  const worker = scene.worker();
+  scene.activities.add(() => scene.enqueue(1, { start_within: '10s' }));
+  await scene.pass(1);
+
+  worker.mode = 'dead';
+  await scene.pass(0.75);
+  const early = await scene.shown();
+  await scene.pass(0.5);
+
+  assert.deepEqual([early, await scene.shown()], [[], ['unattended-backlog']]);
+});

@@ -38,6 +38,7 @@ interface Backlog extends Symptom {
   readonly run: string;
   readonly types?: readonly WaitingType[];
   readonly lastExpiredMs?: number | null;
+  readonly lastSuccessMs?: number | null;
 }
 
 export interface Symptoms {
@@ -178,7 +179,7 @@ function incompleteBackfill({ backfill }: Symptoms, nowMs: number): Symptom | un
 }
 
 function problemOfBacklog(waiting: Backlog, circumstances: Circumstances): Problem | undefined {
-  const { types = [], lastExpiredMs = null, ...backlog } = waiting;
+  const { types = [], lastExpiredMs = null, lastSuccessMs = null, ...backlog } = waiting;
   const { count, sinceMs, run } = backlog;
   const waitedMs = circumstances.nowMs - sinceMs;
   // Runs with a short `start_within` expire before they have waited long.
@@ -189,6 +190,9 @@ function problemOfBacklog(waiting: Backlog, circumstances: Circumstances): Probl
   const isOverdue = first !== undefined && (isExpiring || circumstances.nowMs - first.sinceMs >= UNATTENDED_MS);
   if (isOverdue && circumstances.blocker(first.run) === 'executor')
     return { kind: 'unattended-backlog', count, sinceMs: first.sinceMs, run: first.run, untakenTypes };
+  // A worker that was working a moment ago may be restarting.
+  const wasWorking = lastSuccessMs !== null && circumstances.nowMs - lastSuccessMs < UNATTENDED_MS;
+  if (waitedMs < UNATTENDED_MS && wasWorking) return undefined;
   const blocker = circumstances.blocker(run) ?? undefined;
   if (isHeldBy(blocker) || blocker === 'purged' || blocker === 'parents') return undefined;
   if (blocker === 'node' || blocker === 'executor')

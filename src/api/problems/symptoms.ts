@@ -225,5 +225,6 @@ async function backlog(reader: DiskReader, uid: string, status: StatusRow): Prom
   const { oldest, types } = await readWaiting(reader, uid);
   if (!oldest?.waitingSinceMs) return undefined;
   if (causeOfRun(oldest.id) === CAUSE.backfill && waiting <= status.backfills) return undefined;
-  return { count: waiting, sinceMs: oldest.waitingSinceMs, run: oldest.id, types, lastExpiredMs: status.lastExpiredMs };
+  const { lastExpiredMs, lastSuccessMs } = status;
+  return { count: waiting, sinceMs: oldest.waitingSinceMs, run: oldest.id, types, lastExpiredMs, lastSuccessMs };
 }
