@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { DAY_MS, HOUR_MS } from '../../src/base/time-units.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { incidentFields, renderReport } from '../../src/messages/incidents/render-report.ts';
+import { VERSIONS_MAX } from '../../src/scheduler/state/audit/audit.ts';
 import { at } from '../api/http-transport.ts';
 import { Scene, TEAM_AND_PAGER } from './scene.ts';
 
@@ -129,6 +130,21 @@ test("a receiver learns only of its own jobs, by the deleted job's labels", asyn
   await scene.pass(1);
 
   assert.deepEqual([told(scene, 'shop'), told(scene, 'bank')], [['resolved discarded-runs: 2 of 1'], []]);
+});
+
+test('a deleted job whose versions are gone is not reported to the next owner of its name', async () => {
+  const scene = await start({
+    receivers: { all: { on: 'incident' }, bank: { on: 'incident', labels: { team: 'bank' } } },
+  });
+  await scene.queue({ metadata: { team: 'shop' } });
+  await scene.enqueue(2);
+
+  await scene.ok('DELETE /v1/jobs/work');
+  for (let edit = 0; edit <= VERSIONS_MAX; edit += 1)
+    await scene.queue({ metadata: { team: 'bank', edit: `${edit}` } });
+  await scene.pass(1);
+
+  assert.deepEqual([told(scene, 'all'), told(scene, 'bank')], [['resolved discarded-runs: 2 of 1'], []]);
 });
 
 test('a purge or deletion that discards no active run sends nothing', async () => {

@@ -3,6 +3,7 @@ import { rowsBefore } from '../../api/audit/list-audit.ts';
 import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { readVersions } from '../../api/state/job-versions.ts';
 import { byCallerSuffix } from '../../jobs/caller.ts';
+import { fullJob } from '../../jobs/job.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { PURGED_KINDS } from '../../jobs/runs/queue-purge.ts';
 import { undoPurgeCommand } from '../../jobs/runs/undo-purge.ts';
@@ -68,9 +69,8 @@ function discardedRuns({ operation, before, after }: AuditRow): number {
 
 /** The job's labels and `notify` of that time decide, because another job may have its name by now. */
 function recipientsAt({ about, index }: AuditRow, { reader, rules }: Sources): readonly string[] {
-  const versions = readVersions(reader, about);
-  const { job } = versions.find((version) => version.index <= index) ?? versions.at(-1) ?? {};
-  if (job === undefined) return [];
+  // Once that version is pruned, only the name remains.
+  const job = readVersions(reader, about).find((version) => version.index <= index)?.job ?? fullJob({ name: about });
   return recipientsOf(rules, { happening: 'incident', job: summarizeJob({ job, zone: 'UTC' }) });
 }
 
