@@ -5,9 +5,9 @@ import { fullJob } from '../../jobs/job.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { ApiContext } from '../request.ts';
-import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import { REPEATS_WARNING_START, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { hasForgottenTimes } from '../jobs/deletion-gap.ts';
-import { missingWarnings, RERUN_WARNING } from '../runs/repair-warnings.ts';
+import { missingWarnings } from '../runs/repair-warnings.ts';
 import type { BackfillPlan } from './read-request.ts';
 import type { Overlap, Reruns } from './reads.ts';
 
@@ -49,7 +49,7 @@ export async function rerunWarnings(
   return count === 0
     ? []
     : [
-        `this backfill repeats ${pluralize(count, 'time')} that already ran or started: to skip those, use --missing (missing in the API)`,
+        `${REPEATS_WARNING_START} ${pluralize(count, 'time')} that already ran or started: to skip those, use --missing (missing in the API)`,
       ];
 }
 

@@ -4,9 +4,6 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { describeRepair, isClaimed, type Work } from '../../jobs/runs/work-state.ts';
 import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
 
-/** Omits the time, so that a command prints it once. */
-export const RERUN_WARNING = 'a time that has already run or is in progress is run again';
-
 export function repeatWarnings(subject: string, work: Work | undefined): readonly string[] {
   if (work === undefined) return [];
   if (isClaimed(work)) return [`${subject} is already ${describeRepair(work)}, so its work runs twice`];

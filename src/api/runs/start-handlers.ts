@@ -8,7 +8,7 @@ import { LARGE_JUMP_MS } from '../../base/jump-guard.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
-import { UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import { RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { UNUSED_RETRY_WARNING } from '../../jobs/runs/retry.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -46,7 +46,7 @@ import {
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
-import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
+import { missingWarnings } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { requireCancelled } from './require-cancelled.ts';
 import { storeInOrder, storePayload } from './store-payload.ts';

@@ -38,6 +38,12 @@ export function describeProgress(
   return parts.flatMap(([count, label]) => (count === 0 ? [] : `${count} ${label}`)).join(', ');
 }
 
+/** Omits the job and the time, so that a command prints it once. */
+export const RERUN_WARNING = 'a time that has already run or is in progress is run again';
+
+/** `job backfill --all` omits the warnings that start with this text, and prints only `RERUN_WARNING`. */
+export const REPEATS_WARNING_START = 'this backfill repeats';
+
 /** `job backfill --refuse-unknown` looks for this exact text in a server's warnings. */
 export const UNKNOWN_RESULT_WARNING =
   'work whose earlier run is no longer kept, or cannot be found, is run again, although it may already be done';

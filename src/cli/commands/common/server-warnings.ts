@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
 import { sectionPath, warningSection } from '../../../jobs/manual-sections.ts';
+import { RERUN_WARNING } from '../../../jobs/runs/backfill.ts';
 import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
 import { monthWarnings } from '../../../jobs/schedule/time/month-warnings.ts';
 
@@ -38,8 +39,9 @@ export function warningPrinter(
   uiRoot?: string,
 ): (call: ClientCall, reply: ClientReply, subject?: string) => void {
   let previous = '';
-  const surprises = new Set<string>();
-  const isNew = (part: string): boolean => surprisesIn(part).length === 0 || surprises.size < surprises.add(part).size;
+  const printed = new Set<string>();
+  const isGeneral = (part: string): boolean => part === RERUN_WARNING || surprisesIn(part).length > 0;
+  const isNew = (part: string): boolean => !isGeneral(part) || printed.size < printed.add(part).size;
   const linked = new Set<string>();
   const linkTo = (section: string | undefined): string =>
     uiRoot && section && linked.size < linked.add(section).size ? `\n  see ${uiRoot}${sectionPath(section)}` : '';

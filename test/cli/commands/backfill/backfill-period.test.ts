@@ -71,3 +71,21 @@ test('a backfill of a period runs nothing as a dry run, without --yes, or with a
   assert.match(unconfirmed.error, /nothing was run: add --missing .*, or --yes /);
   assert.match(paused.error, /--paused, --restored and --skipped require --missing/);
 });
+
+test('a backfill of a period warns of repeated times once, however many jobs have them', async () => {
+  const { backfill, backend } = await setup({ a: {}, b: {}, c: {} });
+  let count = 0;
+  Object.assign(backend.backfills, { reruns: async () => ({ count: ++count, unknown: 0, doneTimes: [] }) });
+  const submit = backend.submit.bind(backend);
+  backend.submit = async (...args) => {
+    const result = await submit(...args);
+    return result.type === 'run' ? { ...result, run: { ...result.run, isRerun: true } } : result;
+  };
+
+  const { code, error } = await backfill('--all', ...PERIOD, '--yes');
+
+  assert.deepEqual([code, count], [0, 3], error);
+  assert.deepEqual(error.match(/^warning: .*/gm), [
+    'warning: a time that has already run or is in progress is run again',
+  ]);
+});
