@@ -37,7 +37,7 @@ const KINDS = {
   },
   'unattended-backlog': {
     title: 'runs without a worker or node',
-    meaning: 'a run has waited for a minute, and no worker or node can run it, or no worker takes its type',
+    meaning: 'a run has waited for a minute or expired, and no worker or node can run it, or no worker takes its type',
     remedy:
       'For a worker job, start a worker that takes the type of the runs, or check its log for a refused token. For other jobs, check the tags, and start an agent that matches them.',
     command: 'queue show JOB',
