@@ -13,7 +13,7 @@ import { attemptsOf, drain, errorAndKills, orderOf, passTime, pileOf, seenBy, sp
 import type { Progress, Side, System } from './side.ts';
 
 const DRIVERS = join(projectRoot(), 'test/migration/drivers');
-const STATES: Record<string, Progress['state']> = { SUCCESS: 'succeeded', FAILURE: 'failed', REVOKED: 'expired' };
+const STATES: Record<string, Progress['state']> = { SUCCESS: 'succeeded', FAILURE: 'failed' };
 
 const program = (await findRedis()) ?? assert.fail('Redis is neither installed nor available from Debian');
 const python = join(await celeryEnvironment(), 'python');
@@ -32,6 +32,7 @@ const driven = (system: string, worker: string) => ({
 const celery: System = {
   ...driven('celery', '--app app worker --concurrency 1 --without-mingle --without-gossip'),
   async advance(side, id) {
+    if ((await side.read('expired')).includes(id)) return { state: 'expired' };
     const state = STATES[await side.evaluate<string>(`app.AsyncResult("${id}").state`)];
     if (state === undefined) return { state: 'active' };
     const waits = await side.read<[string, number]>('waits');

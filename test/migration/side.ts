@@ -43,7 +43,7 @@ export class Side {
   async open(options = ''): Promise<void> {
     const { directory } = this.#group;
     const { producer, environment } = this.#system;
-    for (const file of ['attempts', 'seen', 'script', 'waits']) await writeFile(join(directory, file), '');
+    for (const file of ['attempts', 'expired', 'seen', 'script', 'waits']) await writeFile(join(directory, file), '');
     this.#environment = { ...process.env, ...environment, QUEUE: this.queue, FOLDER: directory, OPTIONS: options };
     const { process: child } = this.#group.start('producer', producer, { env: this.#environment, stdio: 'pipe' });
     if (child.stdout) onLines(child.stdout, (line) => this.#replies.shift()?.(line));

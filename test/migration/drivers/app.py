@@ -73,6 +73,12 @@ if os.environ["SYSTEM"] == "celery":
             append("waits", [headers["id"], round(datetime.fromisoformat(headers["eta"]).timestamp() - time.time())])
             headers["eta"] = None
 
+    @signals.task_revoked.connect
+    def record_expiry(request, expired, **_):
+        """The result backend may lose this state: the previous attempt can still overwrite it with RETRY."""
+        if expired:
+            append("expired", request.id)
+
     def enqueue(payload, **options):
         return send.apply_async([payload], **options).id
 
