@@ -152,7 +152,7 @@ const EXTENDED = {
   },
   benchmarks: { about: 'the benchmark programs', items: testsOf('benchmarks'), debian: SYSTEM_TOOLS },
   year: {
-    about: 'a real cluster through a year of clock steps',
+    about: 'a real cluster through two years of clock steps',
     items: [program('year', 'node dist/test/year/main.js')],
     debian: ['libfaketime'],
   },

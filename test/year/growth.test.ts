@@ -20,3 +20,16 @@ test('slow leaks are reported, but the warm-up, noise and longer IDs are not', (
 
   assert.deepEqual(names, ['monthly', 'swelling', 's1/output', 'late', 's2/reserve']);
 });
+
+test('statistics may grow only until their pages are dropped', () => {
+  const problemsWith = (pagesMax: number) =>
+    growthProblems(
+      Array.from({ length: 105 }, (_, week) => ({
+        day: 7 * week,
+        sizes: { 'statistics rows': 14 * Math.min(pagesMax, Math.ceil((7 * week) / 50)) },
+      })),
+    );
+
+  assert.deepEqual(problemsWith(10), []);
+  assert.equal(problemsWith(Infinity).length, 1);
+});

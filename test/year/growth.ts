@@ -1,10 +1,13 @@
 /** Decides from weekly samples whether anything keeps growing. */
+import { PAGE_DAYS, PAGES_MAX } from '../../src/scheduler/state/model/statistics-rows.ts';
 import type { Sample } from './measure.ts';
 
-/** By then, every retention period and count of the workload has been reached. */
+/** By then, every retention period and count of the workload has been reached, except that of job statistics. */
 const WARM_UP_DAYS = 42;
-/** With fewer samples, noise looks like a trend. */
-export const GROWTH_DAYS_MIN = 182;
+/** By then, even a monthly job has dropped its first page. */
+const STATISTICS_WARM_UP_DAYS = (PAGES_MAX + 1) * PAGE_DAYS;
+/** With fewer samples after the warm-up, noise looks like a trend. */
+export const GROWTH_DAYS_MIN = STATISTICS_WARM_UP_DAYS + 3 * PAGE_DAYS;
 /** These folders shrink only by whole segments or compactions, of which this workload causes too few for a trend. */
 const STORE = /^\w+\/(log\.journal|state|output|node) /;
 const STORE_MAX = { bytes: 64 * 1024 * 1024, files: 40 };
@@ -13,10 +16,10 @@ const RESERVE = /^\w+\/reserve bytes$/;
 const RESERVE_BYTES_MAX = 48 * 1024 * 1024;
 
 export function growthProblems(samples: readonly Sample[]): readonly string[] {
-  const steady = samples.filter(({ day }) => day >= WARM_UP_DAYS);
-  const names = new Set(steady.flatMap(({ sizes }) => Object.keys(sizes)));
+  const names = new Set(samples.flatMap(({ sizes }) => Object.keys(sizes)));
   return [...names].flatMap((name) => {
-    const values = steady.map(({ sizes }) => sizes[name] ?? 0);
+    const warmUpDays = name.startsWith('statistics') ? STATISTICS_WARM_UP_DAYS : WARM_UP_DAYS;
+    const values = samples.filter(({ day }) => day >= warmUpDays).map(({ sizes }) => sizes[name] ?? 0);
     return isBounded(name, values) ? [] : [`${name} grow: ${values.join(' ')}`];
   });
 }

@@ -1,4 +1,4 @@
-/** A year without an operator, one clock step a day. See README.md. */
+/** Two years without an operator, one clock step a day. See README.md. */
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ import { CUSTOMERS, expectedOutcomes, JOBS, type Outcome } from './schedules.ts'
 import { STEPS, setUp, submitDay } from './workload.ts';
 import { AGENT, BACKUPS_KEPT, YearCluster } from './year-cluster.ts';
 
-const DAYS = Number(process.env['CARILLON_YEAR_DAYS'] ?? 366);
+const DAYS = Number(process.env['CARILLON_YEAR_DAYS'] ?? 731);
 assert.ok(Number.isInteger(DAYS) && DAYS >= 14, 'CARILLON_YEAR_DAYS must be a whole number, at least 14');
 /** In the future, so that nats-server accepts the certificates. */
 const START_MS = Date.UTC(new Date().getUTCFullYear() + 1, 0, 1, 12);

@@ -18,7 +18,7 @@ const HOUR_MS = 3_600_000;
 const SHORT_HOUR_MS = 500;
 const { setInterval } = globalThis;
 
-// Old output files are deleted hourly, and the whole year takes less than a real hour.
+// Old output files are deleted hourly, and the whole test takes less than a real hour.
 Object.assign(globalThis, {
   setInterval: (callback: () => void, ms: number, ...rest: []) =>
     setInterval(callback, ms === HOUR_MS ? SHORT_HOUR_MS : ms, ...rest),
