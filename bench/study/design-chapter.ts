@@ -47,7 +47,7 @@ export async function writeDesign(results: Results, limits: LimitLevels, seconds
   const svg = await plot({ vconcat: plots });
   return {
     summary: summaryOf(analyses),
-    text: textOf(analyses, limits, seconds, describeCrashes(results)),
+    text: textOf(analyses, limits, seconds, describeCrashes(results) + describeOutages(results)),
     plots: new Map([['effects.svg', svg]]),
   };
 }
@@ -175,6 +175,12 @@ function describeCrashes(results: Results): string {
   const failing = [...results].filter(([, all]) => all.some(({ load }) => failedPercent(load.calls) > 0));
   const isCause = failing.length > 0 && failing.every(([name]) => names.includes(name));
   return `A node ran out of memory in ${names.join(', ')}${isCause ? '; requests failed only in those clusters' : ''}.`;
+}
+
+function describeOutages(results: Results): string {
+  const names = [...results].filter(([, all]) => all.some(({ isOutage }) => isOutage)).map(([name]) => name);
+  if (names.length === 0) return '';
+  return ` In ${names.join(', ')} every server died, so only the manual runs whose results reached a client are counted.`;
 }
 
 function failedPercent(calls: WorkloadResult['load']['calls']): number {

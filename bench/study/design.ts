@@ -28,7 +28,7 @@ function configOf({ servers, agents, cpus, memory }: Levels) {
 }
 
 function optionsOf({ onDemand, concurrency }: Levels) {
-  return { stageSeconds: STAGE_SECONDS, onDemand, concurrency };
+  return { stageSeconds: STAGE_SECONDS, onDemand, concurrency, allowsOutage: true };
 }
 
 function keyOf({ name }: Levels, repetition: number): string {

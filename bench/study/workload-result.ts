@@ -1,6 +1,6 @@
 /** Runs the study's workload on one cluster, and collects latencies, run outcomes and resource usage. */
 
-import type { ClusterConfig } from '../cluster-config.ts';
+import { type ClusterConfig, nodeNames } from '../cluster-config.ts';
 import type { SystemUnderTest } from '../harness.ts';
 import { allProcesses, processTree } from '../processes.ts';
 import { type Load, type LoadOptions, runLoad } from './load.ts';
@@ -12,6 +12,8 @@ export interface WorkloadResult {
   readonly load: Load;
   /** Scheduled and manual runs that had succeeded when the load ended. */
   readonly runs: number;
+  /** Every server died, so `runs` has only the manual runs whose results reached a client. */
+  readonly isOutage?: true;
   /** By node name, including nats-server. */
   readonly nodes: Readonly<Record<string, NodeUsage>>;
   /** Present only with `readsOutcomes`. */
@@ -35,10 +37,13 @@ export async function measureLoad(
   config: ClusterConfig,
   {
     readsOutcomes = false,
+    allowsOutage = false,
     ...options
   }: LoadOptions & {
     /** Only Carillon records them. */
     readonly readsOutcomes?: boolean;
+    /** The death of every server is a result instead of a failed measurement. */
+    readonly allowsOutage?: boolean;
   },
 ): Promise<WorkloadResult> {
   const system = await study.start(side, config);
@@ -46,6 +51,9 @@ export async function measureLoad(
     const usage = watchUsage(system);
     const load = await runLoad(system.urls, options, study.progress);
     const nodes = usage();
+    if (allowsOutage && nodeNames(config).servers.every((name) => nodes[name]?.ended)) {
+      return { load, nodes, runs: load.calls.run.count, isOutage: true };
+    }
     const runs = await countRuns(side, system);
     return { load, nodes, runs, ...(readsOutcomes ? { outcomes: await readOutcomes(system) } : {}) };
   } finally {

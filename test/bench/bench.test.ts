@@ -310,3 +310,20 @@ test('the performance study records a duration for every stage of a run', { time
   for (const [stage, ms] of Object.entries(stagesMs)) assert(ms > 0, `${stage}: ${ms} ms`);
   assert((load?.times['s1 consensus']?.busyMs ?? 0) > 0);
 });
+
+test('the factorial experiment records a cluster whose servers all died', { timeout: 120_000 }, async () => {
+  const start = async (_side: unknown, config: ClusterConfig) => {
+    const system = await startCluster(config);
+    setTimeout(() => void system.children?.kill('s1'), 2_000);
+    return system;
+  };
+
+  const { load, runs, isOutage } = await measureLoad(
+    { progress: silentProgress, start },
+    'Carillon',
+    { servers: 1, agents: 0 },
+    { stageSeconds: 1, allowsOutage: true },
+  );
+
+  assert.deepEqual([isOutage, runs], [true, load.calls.run.count]);
+});

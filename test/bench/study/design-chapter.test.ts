@@ -33,6 +33,16 @@ test('the design chapter lists the clusters in which a node ran out of memory', 
   assert.match(withCrash.text, /A node ran out of memory in run-1\./);
 });
 
+test('the design chapter says which clusters lost every server, and what was counted there', async () => {
+  const results = cells().map(({ name }, index) => {
+    return [name, [{ ...resultOf(1_000 + index), ...(name === 'run-4' && { isOutage: true as const }) }]] as const;
+  });
+
+  const { text } = await writeDesign(new Map(results), LIMITS, 30);
+
+  assert.match(text, /In run-4 every server died, so only the manual runs whose results reached a client are counted\./);
+});
+
 function resultOf(runs: number): WorkloadResult {
   const timing = { count: 10, failed: 0, p50Ms: 1, p95Ms: 2, maxMs: 3 };
   return {
