@@ -24,6 +24,7 @@ import {
 } from '../../jobs/runs/enqueue-options.ts';
 import { withRunOverrides } from '../../jobs/runs/payload-options.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
+import { isRunType } from '../../jobs/runs/run-type.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -210,8 +211,10 @@ export function readEnqueueOptions(
   job: Job,
   rights?: ApiRequest['rights'],
 ): EnqueueOptions {
+  // The usual run of a typed queue has no other option.
+  const { type } = wanted;
+  if (isRunType(type) && Object.keys(wanted).length === 1) return { type };
   const mentioned = OPTIONS.filter(([, { json }]) => wanted[json] !== undefined);
-  // Parsing only these saves time for runs that have just a type.
   const parsers: Record<string, (typeof ENQUEUE_PARAMS)[EnqueueField]> = {};
   for (const [, { json }] of mentioned) parsers[json] = ENQUEUE_PARAMS[json as EnqueueField];
   const given: Record<string, unknown> = readFields(parsers, wanted);

@@ -153,16 +153,22 @@ export const KEPT_OPTIONS = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filte
   keyof RunOptions,
   KeptOption,
 ][];
+const KEPT_NAMES = KEPT_OPTIONS.map(([name]) => name);
 
 /** Returns a run's `options` field, with those of a request added to any that it has. */
 export function runOptionsOf(requested: EnqueueOptions = {}, before?: RunOptions): { readonly options?: RunOptions } {
-  const given = KEPT_OPTIONS.filter(([name]) => requested[name] !== undefined).map(([name]) => [name, requested[name]]);
-  if (given.length === 0) return {};
+  let options: Record<string, unknown> | undefined;
+  for (const name of KEPT_NAMES) {
+    if (requested[name] === undefined) continue;
+    options ??= { ...before };
+    options[name] = requested[name];
+  }
+  if (options === undefined) return {};
   const { headers = {} } = requested;
   // Tracing a request must not change its effect, so a trace context alone does not replace the run's headers.
   if (before?.headers !== undefined && isOnlyTrace(headers))
-    given.push(['headers', withTraceHeaders(before.headers, headers)]);
-  return { options: { ...before, ...Object.fromEntries(given) } };
+    options['headers'] = withTraceHeaders(before.headers, headers);
+  return { options };
 }
 
 type Headers = Readonly<Record<string, string>>;

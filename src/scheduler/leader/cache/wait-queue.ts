@@ -86,9 +86,12 @@ export class WaitQueue {
   /** `fromMs` is when the lane's new or first run began to wait. */
   open({ uid, id, fromMs }: Lane & Pick<Wait, 'fromMs'>): void {
     const lane = { uid, id: commonLaneOf(id) };
-    if (lane.id !== id && !this.#typed.has(keyOf(lane)))
-      this.#typed.set(keyOf(lane), new TypeLanes(this.#state, uid, lane.id));
-    if (this.#typesOf(lane)?.add(typeOfLane(id), timeText(fromMs))) this.#countType(uid, 1);
+    let types = this.#typesOf(lane);
+    if (types === undefined && lane.id !== id) {
+      types = new TypeLanes(this.#state, uid, lane.id);
+      this.#typed.set(keyOf(lane), types);
+    }
+    if (types?.add(typeOfLane(id), timeText(fromMs))) this.#countType(uid, 1);
     this.#wake(lane);
   }
 
@@ -107,7 +110,7 @@ export class WaitQueue {
   }
 
   #wake(lane: Lane): void {
-    if (this.#asleep.has(keyOf(lane))) return;
+    if (this.#asleep.size > 0 && this.#asleep.has(keyOf(lane))) return;
     const priority = priorityOf(lane);
     const jobs = this.#awake.get(priority) ?? new Map<string, Set<string>>();
     this.#awake.set(priority, jobs.set(lane.uid, (jobs.get(lane.uid) ?? new Set<string>()).add(lane.id)));
