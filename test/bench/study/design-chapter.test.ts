@@ -40,7 +40,10 @@ test('the design chapter says which clusters lost every server, and what was cou
 
   const { text } = await writeDesign(new Map(results), LIMITS, 30);
 
-  assert.match(text, /In run-4 every server died, so only the manual runs whose results reached a client are counted\./);
+  assert.match(
+    text,
+    /In run-4 every server died, so only the manual runs whose results reached a client are counted\./,
+  );
 });
 
 function resultOf(runs: number): WorkloadResult {
