@@ -185,23 +185,34 @@ export class Placing {
     let left = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.queues);
     let failedStreak = 0;
     let pauseMs = NEXT_LANES_MS;
-    for (const head of waiting.heads(priority)) {
+    let hasOfferedSlots = false;
+    const offer = (uid: string): boolean => {
+      if (search.isAnyDue || search.jobs.has(uid)) return false;
+      const { slots } = search;
+      const isOffered = quarantine.containUnlessSuspended(uid, 'place', () => this.offers.offer(search, uid));
+      hasOfferedSlots = search.slots > slots;
+      return isOffered === true;
+    };
+    for (const head of waiting.heads(priority, offer)) {
       const { lane } = head;
       if (failedStreak > FAILED_STREAK_MAX) {
         search.fruitless += 1;
         if (nowMs < this.#fromMs) return;
       }
-      const offered = search.slots;
-      const found =
-        quarantine.containUnlessSuspended(lane.uid, 'place', () => this.#try(head, priority, search)) ?? 'quarantined';
-      if (typeof found !== 'string') {
-        failedStreak = 0;
-        if (found.isOutOfTurn) waiting.yieldTurn(head);
-        yield found;
-      } else if (SLEEPS[found]) {
-        waiting.sleep(lane);
-        pauseMs = AFTER_SLEEP_MS;
-      } else failedStreak = search.slots > offered ? 0 : failedStreak + 1;
+      // An offered lane has all the slots that it can use.
+      if (head.wait === undefined) failedStreak = hasOfferedSlots ? 0 : failedStreak + 1;
+      else {
+        const tryHead = (): Placement | Blocker => this.#try(head, priority, search);
+        const found = quarantine.containUnlessSuspended(lane.uid, 'place', tryHead) ?? 'quarantined';
+        if (typeof found !== 'string') {
+          failedStreak = 0;
+          if (found.isOutOfTurn) waiting.yieldTurn(head);
+          yield found;
+        } else if (SLEEPS[found]) {
+          waiting.sleep(lane);
+          pauseMs = AFTER_SLEEP_MS;
+        } else failedStreak += 1;
+      }
       left -= 1;
       if (left > 0) continue;
       waiting.continueAfter(lane);
@@ -213,9 +224,7 @@ export class Placing {
   /** Places a wait, or another one that its worker prefers. Otherwise returns what blocks it. */
   #try(head: Head, priority: number, search: PlacementPass): Placement | Blocker {
     const { cache } = this.#options;
-    const { uid, job } = head.job;
-    // The lane gets all the slots that it can use in one offer, and so lacks further ones.
-    if (!search.isAnyDue && !search.jobs.has(uid) && this.offers.offer(search, uid)) return 'slot';
+    const { job } = head.job;
     const found = this.#targetsOf(head, search);
     // The lane must stay awake for its other types, whose workers may only be busy.
     if (found === 'node' && cache.waiting.countTypes(head.lane) > 0 && cache.roster.hasTypedWorker(job)) return 'slot';

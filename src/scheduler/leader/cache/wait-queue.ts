@@ -40,6 +40,12 @@ export interface Head {
   readonly wait: Wait;
 }
 
+/** A lane that was not read, because its job's slots were offered (`slot-offers.ts`). */
+export interface OfferedLane {
+  readonly lane: Lane;
+  readonly wait?: undefined;
+}
+
 export interface OpenLane extends Head {
   readonly rank: number;
   readonly rest: Iterator<WaitId, undefined>;
@@ -155,12 +161,17 @@ export class WaitQueue {
   /**
    * Yields the head of each lane. If the caller reserves the wait and calls `endTurn`, the lane's next wait follows in
    * the job's next turn. Otherwise the lane is blocked, and is skipped for the rest of the pass, apart from
-   * types whose workers still have slots.
+   * types whose workers still have slots. `offer` is tried before a job's lanes are read.
    */
-  *heads(priority: number): Generator<Head, undefined> {
+  *heads(priority: number, offer?: (uid: string) => boolean): Generator<Head | OfferedLane, undefined> {
     const started = new Map<string, OpenLane[]>();
     // A job whose turn has ended moves to the end of the map, where this loop reaches it again.
     for (const [uid, ids] of this.#awake.get(priority) ?? []) {
+      if (!started.has(uid) && offer?.(uid) === true) {
+        started.set(uid, []);
+        yield { lane: { uid, id: ids.values().next().value as string } };
+        continue;
+      }
       const lanes = started.get(uid) ?? [];
       for (let unread = started.has(uid) ? 0 : ids.size; lanes.length > 0 || unread > 0; ) {
         if (lanes.length === 0) {
