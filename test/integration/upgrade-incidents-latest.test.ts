@@ -29,6 +29,8 @@ test('an upgrade and a rollback after SIGKILL lose and repeat no work, and neith
   const { cluster, workload, inbox } = await startRelease(t, RELEASE, 'incident', { a1: 'role=worker' });
   await startOutage(cluster);
   await inbox.expect(RECEIVERS, /20 jobs have been failing.*refused/, /token deploy/, /mail has.*invalid address/);
+  // A notification is sent again if its sender stops before the delivery is recorded.
+  await inbox.untilDelivered();
   for (const receiver of RECEIVERS) inbox.take(receiver);
 
   const upgradeMs = Date.now();

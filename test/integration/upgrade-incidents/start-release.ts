@@ -18,11 +18,13 @@ export async function startRelease(
   on: string,
   agents: Readonly<Record<string, string>> = {},
 ) {
+  // A server that is killed during a run would lose it, and rightly report that.
+  const slots = Object.keys(agents).length > 0 ? ['--slots', '0'] : [];
   const cluster = await Cluster.start({
     command: [process.execPath, await releasedMain(release)],
     agents,
     token: randomBytes(32).toString('hex'),
-    serverArgs: ['--backup-dir', ARCHIVE, '--backup-continuous'],
+    serverArgs: ['--backup-dir', ARCHIVE, '--backup-continuous', ...slots],
   });
   const clock = new FakeClock(cluster.path('clock'), Date.now() + 100);
   const server = await startWebReceiver();
