@@ -33,10 +33,11 @@ function setup(job: Partial<Job> = {}) {
         { execution, number: Number(input), type },
         ...alike.map((order) => ({ execution: order[0], number: Number(order[3]), type: order[6] })),
       ]);
-  const connect = (node: string, slots: number, types?: readonly string[], jobs = PATHS.offers): void => {
+  const connect = (node: string, slots: number, types?: readonly string[], jobs = PATHS.offers, boot = 1): void => {
     const declared = types && { types: [['mail', types] as const] };
     server.hello(node, {
       via: 'host',
+      boot,
       knownLevel: KNOWN_LEVEL,
       slots,
       executors: jobs.map(workerExecutorName),
@@ -133,6 +134,33 @@ test('the entry that records a result starts the next typed run, and one order l
     server.sentTo('w', 'execute').map(({ items }) => items.length),
     [1, 1],
   );
+});
+
+test('slots offered while all waiting runs are reserved start no run twice, and remain free for another queue', () => {
+  const { server, connect, enqueue, sentTo, drain } = setup();
+  connect('other', 1, ['b'], PATHS.placement);
+  enqueue(['a', 'a']);
+  server.isHolding = true;
+  connect('w', 4, ['a']);
+  connect('other', 1, undefined, ['sms'], 2);
+  // Only `w` is registered. `other` still serves both queues, so placement reserves the two runs.
+  server.releaseSome(1);
+
+  // Now `other` serves only `sms`, which allows an offer before the placement is committed.
+  server.releaseSome(1);
+  server.advance(1_000, ['w', 'other']);
+  server.release();
+  const started = drain('w').map(({ number }) => number);
+  const assignments = server.commands('assign').map(({ items, offers = [] }) => [items.length, offers.length]);
+  connect('w', 4, undefined, ['sms'], 2);
+  enqueue(numbered(6), {}, 'sms');
+
+  assert.deepEqual(started, [0, 1]);
+  assert.equal(sentTo('w').length - started.length, 4, 'the other queue gets all four slots');
+  assert.deepEqual(assignments, [
+    [2, 0],
+    [0, 1],
+  ]);
 });
 
 test('a higher priority goes first within its type, although an older run of that priority waits for a full worker', () => {
