@@ -312,18 +312,22 @@ test('the performance study records a duration for every stage of a run', { time
 });
 
 test('the factorial experiment records a cluster whose servers all died', { timeout: 120_000 }, async () => {
-  const start = async (_side: unknown, config: ClusterConfig) => {
-    const system = await startCluster(config);
-    setTimeout(() => void system.children?.kill('s1'), 2_000);
-    return system;
+  const config = { servers: 1, agents: 0 };
+  const system = await startCluster(config);
+  let iterations = 0;
+  // The load reports its progress after each iteration.
+  const detail = () => {
+    iterations += 1;
+    if (iterations === 1) void system.children?.kill('s1');
   };
 
   const { load, runs, isOutage } = await measureLoad(
-    { progress: silentProgress, start },
+    { progress: { ...silentProgress, detail }, start: async () => system },
     'Carillon',
-    { servers: 1, agents: 0 },
+    config,
     { stageSeconds: 1, allowsOutage: true },
   );
 
   assert.deepEqual([isOutage, runs], [true, load.calls.run.count]);
+  assert(runs > 0);
 });
