@@ -9,6 +9,12 @@ import type { Cluster } from '../../helpers/cluster.ts';
 import { type ProcessResult, startDevNode, temporaryDirectory, until } from '../../helpers/dev-node.ts';
 import type { Workload } from './workload.ts';
 
+interface Period {
+  readonly from: string;
+  readonly first_index: number;
+  readonly last_index: number;
+}
+
 export const ARCHIVE = await temporaryDirectory();
 /** Long enough for the leader to look for problems, and to ship its log. */
 export const ROUND_MS = 11_000;
@@ -36,8 +42,11 @@ export async function checkArchive(
   assert.deepEqual([copy.head, copy.end], [head, end]);
   await succeed(cluster.cli('backup', 'show', replayed, '--verify'));
   const listing = await succeed(cluster.cli('backup', 'list', ARCHIVE, '--verify', '--json'));
-  const { timelines } = JSON.parse(listing) as { timelines: readonly { periods: readonly { from: string }[] }[] };
-  const starts = timelines.flatMap(({ periods }) => periods.map(({ from }) => Date.parse(from)));
+  const { timelines } = JSON.parse(listing) as { timelines: readonly { periods: readonly Period[] }[] };
+  const periods = timelines.flatMap((timeline) => timeline.periods);
+  // A new cluster's first scheduled backup is a period of its own if shipping starts while it is being written.
+  if (periods[0]?.first_index === periods[0]?.last_index) periods.shift();
+  const starts = periods.map(({ from }) => Date.parse(from));
   assert.ok(starts.length === 1 && Math.min(...starts) < upgradeMs, `the archive has a gap: ${listing}`);
   await succeed(target.cli('restore', ARCHIVE));
   await workload.assertExactlyOnce(target);
