@@ -12,7 +12,7 @@ const PACKAGES = [
   'redis==8.2.1',
 ];
 
-/** Returns the `bin` folder. */
-export function celeryEnvironment(): Promise<string> {
-  return pythonEnvironment('celery', PACKAGES);
+/** Returns the `bin` folder. Each call reinstalls the library, so tests that may run concurrently need different names. */
+export function celeryEnvironment(name = 'celery'): Promise<string> {
+  return pythonEnvironment(name, PACKAGES);
 }

@@ -16,7 +16,7 @@ const DRIVERS = join(projectRoot(), 'test/migration/drivers');
 const STATES: Record<string, Progress['state']> = { SUCCESS: 'succeeded', FAILURE: 'failed' };
 
 const program = (await findRedis()) ?? assert.fail('Redis is neither installed nor available from Debian');
-const python = join(await celeryEnvironment(), 'python');
+const python = join(await celeryEnvironment('celery-guide'), 'python');
 const [redis, node] = await Promise.all([startRedis(program), startDevNode()]);
 after(() => redis.close());
 
