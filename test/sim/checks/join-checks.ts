@@ -161,10 +161,11 @@ export class JoinChecks {
     if (child === undefined || job === row.job || state === 'cancelled' || hasExpired) return;
     if (!this.#graph.isUnedited(job, index) || !this.#graph.followsOnly(job, row.job)) return;
     if (step.mark !== undefined || [...child.parents.keys()].some((name) => rerun.has(name))) return;
-    const parentOutcomes = [...child.parents].map(([name, required]) => ({
-      required,
-      end: outcomeOf(steps.get(stepName(name, step))),
-    }));
+    const parentOutcomes = [...child.parents].map(([name, required]) => {
+      const parent = steps.get(stepName(name, step));
+      // A step that a restore has ended may have run in the lost cluster, so it satisfies no dependency.
+      return { required, end: parent?.reason === 'restored' ? 'restored' : outcomeOf(parent) };
+    });
     // An additional branch need not reach all parents.
     if (step.opensBranch || (step.branch !== undefined && parentOutcomes.some(({ end }) => end === undefined))) return;
     const satisfiedOutcomes = parentOutcomes.filter(({ required, end }) => fits(required, end));
