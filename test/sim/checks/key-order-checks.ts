@@ -55,7 +55,9 @@ export class KeyOrderChecks {
     // The order of runs from a backup is unknown.
     if (!queue.has(row.id) && row.createdMs !== loggedMs) return;
     this.#writes += 1;
-    const run = queue.get(row.id) ?? { row, dueMs: loggedMs, created: this.#writes, delayedMs: null, released: null };
+    // An undo returns a run to its former position, which only the new row records.
+    const dueMs = Math.min(loggedMs, row.linedUpMs ?? loggedMs);
+    const run = queue.get(row.id) ?? { row, dueMs, created: this.#writes, delayedMs: null, released: null };
     queue.set(row.id, Object.assign(run, { row }));
     if (row.phase === 'delayed') Object.assign(run, { dueMs: row.beginsMs, delayedMs: loggedMs });
     if (row.phase === 'delayed' || waitsOn(row, 'key')) run.released = null;

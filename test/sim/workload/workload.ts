@@ -283,7 +283,8 @@ function effectOf(
 function isDefiniteFailure(answer: SubmitAnswer): boolean {
   if (answer.type === 'failed') return answer.code !== 'outcome-unknown';
   // These rejections mean that the request succeeded, but its result has since been deleted.
-  return answer.result.type === 'refused' && !/^done,|^run .* was made/.test(answer.result.message);
+  const accepted = /^done,|^run .* was made|^the request was accepted earlier/;
+  return answer.result.type === 'refused' && !accepted.test(answer.result.message);
 }
 
 /** For a list of jobs, failed items may since have succeeded, and saved ones may have been deleted. */
