@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RunsStep, readJobRestoreStep } from '../../../../src/api/backup/job-restore-step.ts';
 import { restoreSourceOf } from '../../../../src/scheduler/state/model/job-restore.ts';
+import { waitsOn } from '../../../../src/scheduler/state/model/run-row.ts';
 import { machineWithPast } from '../../../helpers/cluster-past.ts';
 import { restoredRun, restoreStep } from '../../../helpers/job-restore.ts';
 import { checkState } from '../../invariants.ts';
@@ -41,6 +42,20 @@ test('restored runs are held, pass the backlog limit, and are added once althoug
 
   assert.deepEqual(phases(), ['failed', 'waiting', 'waiting', 'delayed', 'delayed']);
   assert.equal(machine.status(uid).paused?.isHolding, true);
+});
+
+test('of two restored runs with one concurrency key, the one that was due first gets the turn', () => {
+  const { machine, send } = setup();
+  const dueAgo = (key: string, agoMs: number) => restoredRun({ key, line: 'a', dueMs: machine.nowMs - agoMs });
+  machine.nowMs += MINUTE_MS;
+
+  send({ runs: [dueAgo('later', 1_000), dueAgo('earlier', 2_000)] });
+
+  const runs = [...machine.rows().values()].flatMap((row) => (row.type === 'run' ? row : []));
+  assert.deepEqual(Object.fromEntries(runs.map((run) => [run.key, waitsOn(run, 'key')])), {
+    earlier: false,
+    later: true,
+  });
 });
 
 test("runs that may have run since the backup become kept failures, whatever the job's limit", () => {
