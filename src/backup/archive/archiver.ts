@@ -108,10 +108,10 @@ export class Archiver {
     this.#timer?.cancel();
     const { clock, log, store } = this.#options;
     const ending = new AbortController();
-    const shipping = this.#shipRest(ending.signal).catch((error: unknown) =>
-      log.warn(`continuous backup to ${store.place}: this server did not ship its last entries: ${messageOf(error)}`),
-    );
-    await Promise.race([shipping, pauseOn(clock, STOP_MS)]);
+    const timeout = pauseOn(clock, STOP_MS).then(() => `timed out after ${STOP_MS / 1_000} s`);
+    const failure = await Promise.race([this.#shipRest(ending.signal).catch(messageOf), timeout]);
+    if (failure !== undefined)
+      log.warn(`continuous backup to ${store.place}: this server did not ship its last entries: ${failure}`);
     ending.abort();
     this.#leadership?.ending.abort();
   }

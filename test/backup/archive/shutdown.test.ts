@@ -1,6 +1,7 @@
 /** When all servers stop at once, the leadership changes during the shutdown. No acknowledged write may stay unshipped. */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { silentLog } from '../../../src/base/telemetry.ts';
 import { test } from '../../helpers/slow.ts';
 import { ArchivedCluster } from './archived-cluster.ts';
 
@@ -67,4 +68,15 @@ test('a server that led long ago ships nothing when it stops', SLOW, async (t) =
   await archiver.stop();
 
   assert.deepEqual(archived.files('log'), files);
+});
+
+test('a stopping leader warns if it cannot ship the rest in time', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const warnings: string[] = [];
+  const log = { ...silentLog, warn: (text: string) => void warnings.push(text) };
+  const archiver = archived.newArchiver({ log, exportLog: () => new Promise(() => {}) });
+
+  await archiver.stop();
+
+  assert.match(warnings.join(), /did not ship its last entries: timed out after 2 s$/);
 });
