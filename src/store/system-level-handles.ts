@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { sha256Hex } from '../base/hash.ts';
+import { closeBeforeExit } from '../base/process/system-native-work.ts';
 
 interface Handle {
   open(): Promise<void>;
@@ -53,7 +54,10 @@ export async function openHandle<Level extends Handle>(
     const level = create();
     await level.open();
     const forget = claim(id);
+    // An exit ends the first handle's thread, which stops a running compaction only if no other handle is open.
+    const cancelClosing = isFirst ? undefined : closeBeforeExit(() => level.close());
     const close = async (): Promise<void> => {
+      cancelClosing?.();
       const release = await lock(id, () => !isFirst || count(id) === 1);
       if (release !== null) await level.close().then(forget).finally(release);
     };

@@ -8,6 +8,7 @@
 import { ignoringStopped, stackOf } from '../errors.ts';
 
 const inFlight = new Set<Promise<unknown>>();
+const closers = new Set<() => Promise<void>>();
 let isExiting = false;
 
 /** Returns false once the process is about to exit. */
@@ -37,11 +38,21 @@ export async function untilNoNativeWork(): Promise<void> {
   }
 }
 
+/** Has `exitWithCode` call `close` once this thread's native calls have ended. Returns a function that cancels this. */
+export function closeBeforeExit(close: () => Promise<void>): () => void {
+  closers.add(close);
+  return () => void closers.delete(close);
+}
+
 export function exitWithCode(code: number): void {
   // Timers keep running during the wait, and the storage refuses their reads. A crash would end the wait early.
   if (!isExiting) process.on('uncaughtException', ignoringStopped(printError));
   isExiting = true;
-  void untilNoNativeWork().then(() => process.exit(code));
+  void untilNoNativeWork().then(async () => {
+    for (const close of closers) void trackNativeWork(close());
+    await untilNoNativeWork();
+    process.exit(code);
+  });
 }
 
 /** Unlike a plain write, the console ignores a broken stream, which would raise another exception. */
