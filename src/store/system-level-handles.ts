@@ -57,9 +57,8 @@ export async function openHandle<Level extends Handle>(
     // An exit ends the first handle's thread, which stops a running compaction only if no other handle is open.
     const cancelClosing = isFirst ? undefined : closeBeforeExit(() => level.close());
     const close = async (): Promise<void> => {
-      cancelClosing?.();
       const release = await lock(id, () => !isFirst || count(id) === 1);
-      if (release !== null) await level.close().then(forget).finally(release);
+      if (release !== null) await level.close().then(forget).then(cancelClosing).finally(release);
     };
     return { level, close };
   } finally {

@@ -111,7 +111,7 @@ export class Archiver {
     const timeout = pauseOn(clock, STOP_MS).then(() => `timed out after ${STOP_MS / 1_000} s`);
     const failure = await Promise.race([this.#shipRest(ending.signal).catch(messageOf), timeout]);
     if (failure !== undefined)
-      log.warn(`continuous backup to ${store.place}: this server did not ship its last entries: ${failure}`);
+      log.warn(`continuous backup to ${store.place}: this server may not have shipped its last entries: ${failure}`);
     ending.abort();
     this.#leadership?.ending.abort();
   }

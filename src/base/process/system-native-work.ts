@@ -2,7 +2,7 @@
  * Tracks this thread's pending calls to native add-ons. LevelDB is shared between threads but owned by the first to
  * open it. If that thread exits while another is reading, the process dies with SIGSEGV instead of its exit code. So
  * before a thread or the process exits, it waits for pending calls and starts no new ones. The wait is bounded, since a
- * disk may hang.
+ * disk may hang. LevelDB's own wait for a running compaction, when its last handle closes, is not.
  */
 
 import { ignoringStopped, stackOf } from '../errors.ts';

@@ -78,5 +78,5 @@ test('a stopping leader warns if it cannot ship the rest in time', SLOW, async (
 
   await archiver.stop();
 
-  assert.match(warnings.join(), /did not ship its last entries: timed out after 2 s$/);
+  assert.match(warnings.join(), /may not have shipped its last entries: timed out after 2 s$/);
 });

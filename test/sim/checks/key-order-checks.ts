@@ -1,7 +1,8 @@
 /**
  * Runs with the same concurrency key start in the order in which they were enqueued or became due. The expected order
  * comes from when each run was first written, and from its delay. The product's indexes, timers, run numbers and key
- * rows are not consulted. A run's `line` is its concurrency key, and a turn is one of that key's slots.
+ * rows are not consulted, except for the position that a new row claims after an undo. A run's `line` is its
+ * concurrency key, and a turn is one of that key's slots.
  */
 import { partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
