@@ -47,6 +47,12 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
     replace: 'timeText(1e14 - linedUpMs)',
   },
   {
+    name: 'a new run of a concurrency key claims an earlier position without an undo',
+    file: 'scheduler/state/runs/apply-enqueue.js',
+    find: 'const stored = { ...admitted };',
+    replace: 'const stored = { ...admitted, linedUpMs: applying.loggedMs - (applying.loggedMs % 60_000) * 2 };',
+  },
+  {
     name: 'delayed runs of a concurrency key are ordered by creation instead of due time',
     file: 'scheduler/state/apply-timers.js',
     find: 'linedUpMs: beginsMs',

@@ -226,7 +226,8 @@ export class Invariants {
       const isSelfDeletion = event.type === 'job-deleted' && command?.type !== 'delete-job';
       if (isSelfDeletion) this.payloads.deletedItself(event.uid);
     }
-    this.#keyOrder.applied(writes, meta.loggedMs, (uid) => jobRow(state, uid)?.job);
+    const subcommands = commands.map(([subcommand]) => subcommand);
+    this.#keyOrder.applied(writes, subcommands, meta.loggedMs, (uid) => jobRow(state, uid)?.job);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones') for (const { closing } of command.jobs) this.ledger.replan(state, closing.uid);
     return hash;

@@ -7,6 +7,7 @@
 import { partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { placementKey } from '../../../src/jobs/runs/run-executor.ts';
+import type { Command } from '../../../src/scheduler/state/model/command.ts';
 import { hasEnded, type RunRow, waitsOn } from '../../../src/scheduler/state/model/run-row.ts';
 import type { Write } from './row-writes.ts';
 import { check } from './violation.ts';
@@ -32,13 +33,19 @@ export class KeyOrderChecks {
   #writes = 0;
 
   /** `jobOf` covers the jobs that came from a backup. */
-  applied(writes: readonly Write[], loggedMs: number, jobOf: (uid: string) => Job | undefined): void {
+  applied(
+    writes: readonly Write[],
+    commands: readonly Command[],
+    loggedMs: number,
+    jobOf: (uid: string) => Job | undefined,
+  ): void {
+    const isUndo = commands.some((command) => command.type === 'restore-runs' || 'isAsScheduled' in command);
     for (const { row } of writes) {
       if (row.type === 'job') this.#recordJob(row.uid, row.job);
       if (row.type !== 'run' || row.line === undefined) continue;
       const [uid] = partsOfRun(row.id);
       const job = this.#jobs.get(uid)?.job ?? jobOf(uid);
-      if (job !== undefined) this.#recordRun(row, loggedMs, job, this.#recordJob(uid, job));
+      if (job !== undefined) this.#recordRun(row, loggedMs, isUndo, job, this.#recordJob(uid, job));
     }
   }
 
@@ -48,7 +55,7 @@ export class KeyOrderChecks {
     return turnsMax;
   }
 
-  #recordRun(row: RunRow, loggedMs: number, job: Job, turnsMax: number): void {
+  #recordRun(row: RunRow, loggedMs: number, isUndo: boolean, job: Job, turnsMax: number): void {
     const name = `${partsOfRun(row.id)[0]} ${row.line}`;
     const queue = this.#queues.get(name) ?? new Map<string, QueuedRun>();
     this.#queues.set(name, queue);
@@ -57,7 +64,7 @@ export class KeyOrderChecks {
     if (!queue.has(row.id) && row.createdMs !== loggedMs) return;
     this.#writes += 1;
     // An undo returns a run to its former position, which only the new row records.
-    const dueMs = Math.min(loggedMs, row.linedUpMs ?? loggedMs);
+    const dueMs = isUndo ? Math.min(loggedMs, row.linedUpMs ?? loggedMs) : loggedMs;
     const run = queue.get(row.id) ?? { row, dueMs, created: this.#writes, delayedMs: null, released: null };
     queue.set(row.id, Object.assign(run, { row }));
     if (row.phase === 'delayed') Object.assign(run, { dueMs: row.beginsMs, delayedMs: loggedMs });
