@@ -228,6 +228,7 @@ export class Invariants {
     }
     const subcommands = commands.map(([subcommand]) => subcommand);
     this.#keyOrder.applied(writes, subcommands, meta.loggedMs, (uid) => jobRow(state, uid)?.job);
+    this.#policies.checkUsage(state);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones') for (const { closing } of command.jobs) this.ledger.replan(state, closing.uid);
     return hash;

@@ -67,6 +67,18 @@ export class PolicyChecks {
     this.#checkLimits(state, row, run);
   }
 
+  /** After each entry, a limit counts at least the units of the runs whose attempts are still running. */
+  checkUsage({ meta }: State): void {
+    for (const { name, used } of meta.limits ?? []) {
+      const holders = [...this.#acquiredUnits].filter(([run, units]) => name in units && this.#attempts.has(run));
+      const held = holders.reduce((sum, [, units]) => sum + (units[name] ?? 0), 0);
+      check(
+        used >= held,
+        () => `the limit '${name}' counts ${used} units, but ${held} are held by ${holders.map(([run]) => run)}`,
+      );
+    }
+  }
+
   /** Whether the job is paused or disabled, so that only newer manual runs may start. */
   isHeld(state: State, row: JobRow): boolean {
     return row.job.disabled || pausesOn(state, row).length > 0;
