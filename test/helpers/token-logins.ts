@@ -2,7 +2,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect, headers as createHeaders, type NatsConnection } from 'nats';
-import { derivedUserOf } from '../../src/api/access/token-logins.ts';
+import { loginIdOf } from '../../src/api/access/token-logins.ts';
+import { sha256Hex } from '../../src/base/hash.ts';
 import { readLogins } from '../../src/startup/nats/token-accounts.ts';
 import { Cluster } from './cluster.ts';
 import { carillon, temporaryDirectory, until } from './dev-node.ts';
@@ -48,14 +49,15 @@ export async function startForLogins(
     ...{ cluster, servers, admin, caFile, start, dial },
     /** Waits for the reloads that add a new token, because they close the logins that overlap them (decision 0054). */
     async logIn(options: ConnectionOptions): Promise<NatsConnection> {
+      const loginId = loginIdOf(sha256Hex(options.pass ?? ''));
       for (const [server, address] of cluster.addresses)
         if ([options.servers ?? servers].flat().includes(address))
           await until(`${server} has added the login`, async () => {
             // A server writes this file after the reloads.
             const logins = await readLogins(await cluster.directoryOf(server));
-            return logins.find(({ id, name }) => options.user === name || options.user === derivedUserOf(id));
+            return logins.find(({ id }) => id === loginId);
           });
-      return until('NATS accepts the login', () => dial(options).catch(() => undefined));
+      return dial(options);
     },
     async createToken(user: string, body: object): Promise<Login> {
       // A retry cannot return the token, so wait for the first response.
