@@ -231,7 +231,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'raft/core/election.js',
     find: ' || state.votes.get(state.id) !== true',
     replace: '',
-    seedsMax: 1_000,
+    seedsMax: 10,
   },
   {
     name: 'entries of earlier terms are committed by counting',
@@ -239,7 +239,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'raft/core/replication.js',
     find: 'if (index <= log.committed || log.term(index) !== state.term)',
     replace: 'if (index <= log.committed)',
-    seedsMax: 1_000,
+    seedsMax: 40,
   },
   {
     name: 'a follower commits beyond the index that is known to match',
@@ -276,7 +276,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'raft/core/reads.js',
     find: 'const position = jointCommittedIndex(state.electorate, ',
     replace: 'const position = readQueue.position || jointCommittedIndex(state.electorate, ',
-    seedsMax: 1_000,
+    seedsMax: 10,
   },
   {
     name: 'a late write completion marks replacement entries as durable',

@@ -1,7 +1,7 @@
 /**
  * Checks Raft messages against the servers' disks. Votes and acknowledgements are durable before they are sent (I10).
  * No server votes twice in a term, and the stored term, commit index and compaction point never decrease, even across
- * restarts (I9). Log matching (I3) and leader append-only (I2) are checked from the chain hashes in append messages.
+ * restarts (I9). Log matching (I3), leader append-only (I2) and the commit rule (I6) are checked from append messages.
  * The numbers refer to the invariants in `../README.md`. A log head's `wound` is set while the server recovers lost
  * entries.
  */
@@ -23,10 +23,19 @@ interface ObservedHead {
   readonly head: LogHead;
 }
 
+/** What the leader of a term has revealed in its append messages. */
+interface LeaderLog {
+  /** By index: the term of the entry. */
+  readonly terms: Map<number, number>;
+  commit: number;
+}
+
 /** The number of terms tracked, since leaders of older terms may still send messages. */
 const TERMS_MAX = 32;
 
 export class RaftChecks {
+  /** By server ID: how many heartbeats of read rounds it has answered. */
+  readonly readConfirmations = new Map<string, number>();
   readonly #allVoters: Voters;
   readonly #cluster: number;
   /** The candidate voted for, by server ID and term. */
@@ -41,8 +50,8 @@ export class RaftChecks {
   readonly #logs = new Map<string, { readonly crashes: number; readonly storage: MemoryStorage }>();
   /** By index, then term: the hash of the log up to there. */
   readonly #chains = new Map<number, Map<number, number>>();
-  /** By term, then index: the term of the entry in its leader's log. */
-  readonly #leaderLogs = new Map<number, Map<number, number>>();
+  /** By term. */
+  readonly #leaderLogs = new Map<number, LeaderLog>();
 
   /** Caches the entry terms of each record. Stored buffers are immutable. */
   readonly #terms = new WeakMap<Uint8Array, readonly number[]>();
@@ -55,6 +64,8 @@ export class RaftChecks {
   /** Call when a server sends a frame on the Raft channel. */
   sent(node: SimNode, to: string, body: Uint8Array): void {
     const kind = body[KIND_OFFSET];
+    if (kind === ROUND_HEARTBEAT_ANSWER)
+      this.readConfirmations.set(node.id, (this.readConfirmations.get(node.id) ?? 0) + 1);
     if (kind !== APPEND && kind !== APPEND_ANSWER && kind !== VOTE_ANSWER) return;
     const message = decodeMessage(body, node.id, to, new BlockEncoder(this.#cluster));
     check(message !== undefined, () => `${node.name} sent an undecodable Raft frame`);
@@ -167,15 +178,24 @@ export class RaftChecks {
   #checkAppend(node: SimNode, { term, previous, entries, commit }: Append): void {
     let log = this.#leaderLogs.get(term);
     if (log === undefined) {
-      log = new Map();
+      this.#checkGrantedVote(node, node.id, term);
+      log = { terms: new Map(), commit };
       this.#leaderLogs.set(term, log);
       if (this.#leaderLogs.size > TERMS_MAX) this.#leaderLogs.delete(Math.min(...this.#leaderLogs.keys()));
     }
-    if (previous.index > 0) this.#checkAppendOnly(node, term, log, previous);
+    if (previous.index > 0) this.#checkAppendOnly(node, term, log.terms, previous);
     for (const entry of entries) {
-      this.#checkAppendOnly(node, term, log, entry);
+      this.#checkAppendOnly(node, term, log.terms, entry);
       this.#allVoters.sent(term, entry, commit);
     }
+    if (commit <= log.commit) return;
+    // A leader may inherit its commit index, but advances it only to entries of its own term (§5.4.2).
+    const entryTerm = log.terms.get(commit) ?? term;
+    check(
+      entryTerm === term,
+      () => `${node.name}, leader of term ${term}, commits entry ${commit} of term ${entryTerm}`,
+    );
+    log.commit = commit;
   }
 
   #checkAppendOnly({ name }: SimNode, term: number, log: Map<number, number>, point: LogPoint): void {
@@ -208,7 +228,8 @@ export class RaftChecks {
     );
     check(head.term >= term, () => `${node.name} acknowledges entries of term ${term}, its disk has term ${head.term}`);
     // A later leader may have replaced the entry, and a recovering log does not count.
-    const entryTerm = head.term === term && head.wound === null ? this.#leaderLogs.get(term)?.get(index) : undefined;
+    const entryTerm =
+      head.term === term && head.wound === null ? this.#leaderLogs.get(term)?.terms.get(index) : undefined;
     if (entryTerm === undefined) return;
     const { durable } = head;
     const isPresent =
@@ -292,3 +313,4 @@ const KIND_OFFSET = 3;
 const APPEND = 1;
 const APPEND_ANSWER = 2;
 const VOTE_ANSWER = 4;
+const ROUND_HEARTBEAT_ANSWER = 14;

@@ -1,6 +1,7 @@
 /**
  * Checks linearizable reads: on any server, the read index must cover every entry applied anywhere before the read
- * began, and therefore every acknowledged write (I13).
+ * began, and therefore every acknowledged write. A quorum must also have confirmed the leader since then, because a
+ * read without that is only rarely stale (I13).
  */
 import type { RaftAnswer, RaftRequest } from '../../../src/raft/model/raft-protocol.ts';
 import { check } from '../checks/violation.ts';
@@ -37,22 +38,37 @@ export class Reads extends Participant {
 
   /** `done` receives whether the read succeeded. It is not called if the server dies first. */
   ask(server: SimNode, done: (isAnswered: boolean) => void = () => {}): void {
-    const { invariants, trace } = this.world;
+    const { invariants, raftChecks, trace } = this.world;
     const minimumIndex = invariants.lastIndex;
+    const confirmationsBefore = new Map(raftChecks.readConfirmations);
     this.counts.asked += 1;
     server.askRaft({ type: 'read' } satisfies RaftRequest, REQUEST_TIMEOUT_MS, (answer: RaftAnswer | null) => {
       const isAnswered = answer?.type === 'read';
       if (isAnswered) {
         this.counts.answered += 1;
         trace.add(server.name, `reads at ${answer.index}`);
-        this.world.guard(() =>
+        this.world.guard(() => {
           check(
             answer.index >= minimumIndex,
             () => `${server.name} read at index ${answer.index}, but ${minimumIndex} was applied before the read began`,
-          ),
-        );
+          );
+          check(
+            this.#isConfirmed(minimumIndex, confirmationsBefore),
+            () =>
+              `${server.name} read at index ${answer.index}, but no quorum has confirmed a leader since the read began`,
+          );
+        });
       }
       done(isAnswered);
     });
+  }
+
+  /** Whether some server forms a quorum with those that have answered a read round since `before`. */
+  #isConfirmed(index: number, before: ReadonlyMap<string, number>): boolean {
+    const { invariants, raftChecks, servers } = this.world;
+    const followers = [...raftChecks.readConfirmations]
+      .filter(([id, count]) => count !== before.get(id))
+      .map(([id]) => id);
+    return servers.some(({ id }) => invariants.voters.isQuorum(index, [id, ...followers]));
   }
 }
