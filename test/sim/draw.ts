@@ -63,5 +63,6 @@ export const STREAMS = {
   workflows: 102,
   jobBurstPlan: 103,
   jobBursts: 104,
+  conflictingLog: 105,
   levelHolds: 112,
 } as const;

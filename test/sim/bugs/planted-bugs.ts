@@ -301,7 +301,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'raft/core/follower.js',
     find: 'if (log.matches(point)) {',
     replace: 'if (log.lastIndex >= point.index) {',
-    seedsMax: 1_000,
+    seedsMax: 10,
   },
   {
     name: 'a lease outlives a pause',

@@ -8,7 +8,7 @@ export const ELECTION_WAIT_MS = 12_000;
 export async function healthyWorld(
   seed: number,
   changes: Partial<Plan> = {},
-  options: Pick<WorldOptions, 'startMs'> = {},
+  options: Pick<WorldOptions, 'startMs' | 'sink'> = {},
 ): Promise<World> {
   const world = new World({ ...options, seed, plan: { ...QUIET, ...changes } });
   for (const node of world.nodes) node.start();

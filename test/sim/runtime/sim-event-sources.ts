@@ -6,12 +6,12 @@
 import { type Msg, type NatsConnection, headers as natsHeaders, type SubscriptionOptions } from 'nats';
 import type { Backend } from '../../../src/api/backend.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../../../src/api/request.ts';
-import { type FedJob, StreamFeed, type StreamMessage } from '../../../src/streams/stream-feed.ts';
 import { JobSubjects } from '../../../src/api/transports/nats-subjects.ts';
 import { DeliveryRecorder } from '../../../src/api/webhooks/delivery-recorder.ts';
 import { WEBHOOK_HANDLERS } from '../../../src/api/webhooks/handlers.ts';
 import { pauseOn } from '../../../src/base/clock.ts';
 import { runningRanges } from '../../../src/jobs/runs/stream-ledger.ts';
+import { type FedJob, StreamFeed, type StreamMessage } from '../../../src/streams/stream-feed.ts';
 
 export type EventSourceOptions = Pick<ApiContext, 'backend' | 'clock' | 'log' | 'metrics' | 'makeRequestId'>;
 

@@ -23,6 +23,7 @@ import type { EventSenders } from '../workload/event-senders.ts';
 import { pause, unblockAll } from '../workload/pause.ts';
 import type { Reads } from '../workload/reads.ts';
 import type { Workload } from '../workload/workload.ts';
+import { testConflictingLog } from './conflicting-log.ts';
 import { testHungDisk } from './hung-disk.ts';
 import { testLargeFanOut } from './large-fan-out.ts';
 import { testFalseHints, testLeadershipTransfer } from './leadership.ts';
@@ -103,6 +104,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   if (world.plan.hasSurviveRestarts) await testSurviveRestarts(world);
   if (world.plan.hasQueueScenario) await testQueues(world);
   if (world.plan.hasWorkflowScenario) await addWorkflowScenario(world);
+  await testConflictingLog(world);
 }
 
 /**

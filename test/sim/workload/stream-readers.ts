@@ -3,12 +3,12 @@
  * feeds compete with outdated cursors. `EventChecks` catches a second run for a message.
  */
 
-import type { StreamMessage } from '../../../src/streams/stream-feed.ts';
 import { CodedError } from '../../../src/base/errors.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { runningRanges } from '../../../src/jobs/runs/stream-ledger.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import type { StreamMessage } from '../../../src/streams/stream-feed.ts';
 import { EVENT_PREFIX } from '../checks/event-checks.ts';
 import { check } from '../checks/violation.ts';
 import { readableState } from '../runtime/node-status.ts';
