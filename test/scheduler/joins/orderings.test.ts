@@ -44,18 +44,32 @@ for (const [name, graph] of Object.entries(GRAPHS)) {
   });
 }
 
-test('a manual run from before a blocked cycle is superseded when a second root continues in the next', () => {
+/** Applies the events to the graph with a second root, and returns the steps, on which the model must agree. */
+function stepsAfter(story: string): Seen['steps'] {
   const graph = GRAPHS['a diamond with a second root in one branch'] as Graph;
-  const story = 'manual b@manual1, succeeded b@manual1, day, failed x@x1, succeeded y@y1, day, succeeded x@x2';
   const events = story.split(', ').map((text): Event => {
     const [type, job = '', flow = ''] = text.split(/[ @]/);
     return { type: type as Event['type'], job, flow };
   });
   const replay = new Replay(graph);
-
   for (const event of events) replay.apply(event);
-
-  assert.ok(replay.seen().steps.includes('d@manual1 skipped '));
   const position = events.reduce((before, event) => positionAfter(graph, before, event), firstPosition(graph, 1));
   compare(graph, replay, events, position);
+  return replay.seen().steps;
+}
+
+test('a manual run from before a blocked cycle is superseded when a second root continues in the next', () => {
+  const steps = stepsAfter(
+    'manual b@manual1, succeeded b@manual1, day, failed x@x1, succeeded y@y1, day, succeeded x@x2',
+  );
+
+  assert.ok(steps.includes('d@manual1 skipped '));
+});
+
+test('if a failure blocks its own cycle and a newer one without a success, a manual run begun before it keeps waiting', () => {
+  const steps = stepsAfter(
+    'day, day, succeeded x@x2, failed c@x2, manual b@manual1, failed x@x1, succeeded y@y1, succeeded b@manual1, succeeded y@y2',
+  );
+
+  assert.ok(steps.includes('d@manual1 pairing '));
 });
