@@ -23,7 +23,10 @@ for (const [name, graph] of Object.entries(GRAPHS).filter(([one]) => one.include
 async function loadReplay(release: string): Promise<typeof Replay> {
   const folder = await mkdtemp(join(projectRoot(), '.build/joins-'));
   try {
-    await cp(join(projectRoot(), 'dist/test'), join(folder, 'test'), { recursive: true });
+    const [tests, storage] = [join(projectRoot(), 'dist/test'), join(projectRoot(), 'dist/test/store')];
+    await cp(tests, join(folder, 'test'), { recursive: true, filter: (path) => path !== storage });
+    // The in-memory storage keeps this checkout's source, because it imports modules that older releases lack.
+    await symlink(storage, join(folder, 'test/store'));
     await symlink(join(release, 'dist/src'), join(folder, 'src'));
     return (await import(pathToFileURL(join(folder, 'test/scheduler/joins/replay.js')).href)).Replay;
   } finally {
