@@ -297,11 +297,16 @@ export class Model {
       runs.length === 0 && !steps.some(({ state }) => state === 'failed') && pool.blocked?.cycle !== cycle.id;
     if (isEmpty && (hasOffers || isOtherComplete || !Object.values(flow.steps).some(isUndone))) return;
     if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && hasOffers) return;
-    this.#close(pool);
-    pool.blocked = { cycle: cycle.id, jobs, flows: homes.map(({ id }) => id) };
+    const blocked = { cycle: cycle.id, jobs, flows: homes.map(({ id }) => id) };
+    // A workflow run that reaches fewer parents is no newer cycle.
+    if (!hasOffers || pool.blocked?.jobs.every((name) => jobs.includes(name))) {
+      this.#close(pool);
+      pool.blocked = blocked;
+    }
     if (isEmpty) return;
     const others = this.#unmixed(flow, runs, pool.runs);
-    const manual = flow.isCancelled && runs.length > 0 ? [] : others.filter((run) => this.#mayStandIn(run, pool));
+    const manual =
+      flow.isCancelled && runs.length > 0 ? [] : others.filter((run) => this.#mayStandIn(run, { blocked }));
     // Exception: of two successes of a parent the newer counts, even if it is a manual run.
     const all = [...runs, ...manual].map((id) => ({ id, rank: 0, ...this.#run(id) }));
     this.#fill(
@@ -355,10 +360,12 @@ export class Model {
     else this.launch(flow, job, parents);
   }
 
-  #mayStandIn(run: string, { blocked }: Pool): boolean {
-    const { follows, upstream = [], newest = '', steps: own } = this.flow(this.#run(run).flow);
-    const { job: parent } = this.#run(run);
+  #mayStandIn(run: string, { blocked }: Pick<Pool, 'blocked'>): boolean {
+    const { job: parent, flow: home } = this.#run(run);
+    const { follows, upstream = [], newest = '', steps: own } = this.flow(home);
     if (!blocked?.jobs.includes(parent)) return true;
+    // Rule 5: an older cycle does not keep a manual run from completing a join that waits for an added parent.
+    if (this.#root(home) === this.#root(blocked.cycle) && this.#isNewer(home, blocked.cycle)) return true;
     if (this.flow(blocked.cycle).steps[parent]?.state === 'overlap') return !this.#isNewer(blocked.cycle, newest);
     const bypasses = ({ steps }: Pick<Flow, 'steps'>, job: string): boolean =>
       steps[job]?.state === 'upstream-failed' &&

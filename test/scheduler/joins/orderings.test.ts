@@ -44,9 +44,11 @@ for (const [name, graph] of Object.entries(GRAPHS)) {
   });
 }
 
-/** Applies the events to the graph with a second root, and returns the steps, on which the model must agree. */
-function stepsAfter(story: string): Seen['steps'] {
-  const graph = GRAPHS['a diamond with a second root in one branch'] as Graph;
+const SECOND_ROOT = GRAPHS['a diamond with a second root in one branch'] as Graph;
+const ADDED_PARENT = GRAPHS['a diamond that gains a third parent'] as Graph;
+
+/** Applies the events and returns the steps, on which the model must agree. */
+function stepsAfter(graph: Graph, story: string): Seen['steps'] {
   const events = story.split(', ').map((text): Event => {
     const [type, job = '', flow = ''] = text.split(/[ @]/);
     return { type: type as Event['type'], job, flow };
@@ -60,6 +62,7 @@ function stepsAfter(story: string): Seen['steps'] {
 
 test('a manual run from before a blocked cycle is superseded when a second root continues in the next', () => {
   const steps = stepsAfter(
+    SECOND_ROOT,
     'manual b@manual1, succeeded b@manual1, day, failed x@x1, succeeded y@y1, day, succeeded x@x2',
   );
 
@@ -68,8 +71,28 @@ test('a manual run from before a blocked cycle is superseded when a second root 
 
 test('if a failure blocks its own cycle and a newer one without a success, a manual run begun before it keeps waiting', () => {
   const steps = stepsAfter(
+    SECOND_ROOT,
     'day, day, succeeded x@x2, failed c@x2, manual b@manual1, failed x@x1, succeeded y@y1, succeeded b@manual1, succeeded y@y2',
   );
 
   assert.ok(steps.includes('d@manual1 pairing '));
+});
+
+test('a manual run of an added parent completes a waiting join although an older cycle has failed since', () => {
+  const steps = stepsAfter(
+    ADDED_PARENT,
+    'day, day, succeeded a@a2, succeeded b@a2, edit, succeeded c@a2, failed a@a1, manual e@manual1, succeeded e@manual1',
+  );
+
+  assert.ok(steps.includes('d@a2 continued manual1'));
+});
+
+test('a workflow run that misses an added parent does not replace the blocked cycle by which manual runs are judged', () => {
+  const steps = stepsAfter(
+    ADDED_PARENT,
+    'day, day, succeeded a@a2, succeeded b@a2, edit, manual b@manual1, succeeded a@a1, succeeded b@a1, succeeded c@a1, ' +
+      'failed e@a1, failed c@a2, succeeded b@manual1',
+  );
+
+  assert.ok(steps.includes('d@manual1 skipped '));
 });
