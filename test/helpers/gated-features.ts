@@ -165,6 +165,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'logical-recovery',
   'new-errors',
   'join-cycles',
+  'newest-cycles',
   'omitted-inputs',
   'omitted-results',
   'ordered-delivery',

@@ -17,6 +17,12 @@ const [DIAMOND, LONGER, GATED, ROOTS, SPLIT] = [
 ].map((name) => GRAPHS[name]);
 const THIRD: Graph = { parents: { x: [], ...LONGER?.parents, d: ['b', 'c', 'x'] }, match: 'newest' };
 
+function eventOf(text: string): Event {
+  const [type, place = ''] = /^\w+@/.test(text) ? ['succeeded', text] : text.split(' ');
+  const [job = '', flow = ''] = place.split('@');
+  return { type: type as Event['type'], job, flow };
+}
+
 /** Returns the runs of the join. The level rises before the event at `riseAt`. */
 function joinsAfter(graph: Graph | undefined, story: string, riseAt: number, serial?: string): string {
   const replay = new Replay(graph as Graph, LEVEL - 1);
@@ -24,9 +30,7 @@ function joinsAfter(graph: Graph | undefined, story: string, riseAt: number, ser
   if (serial) machine.put({ name: serial, after: graph?.parents[serial] ?? [], concurrency: 'forbid' });
   for (const [at, text] of story.split(', ').entries()) {
     if (at === riseAt) machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: LEVEL, version: '0.15.0' });
-    const [type, place = ''] = /^\w+@/.test(text) ? ['succeeded', text] : text.split(' ');
-    const [job = '', flow = ''] = place.split('@');
-    replay.apply({ type: type as Event['type'], job, flow });
+    replay.apply(eventOf(text));
   }
   checkState(machine);
   return replay
@@ -207,3 +211,31 @@ test("a join does not run in a manual workflow run with a substitute for that ru
   assert.equal(joinsAfter(graph, `${start}, c@a1, ${repair}, e@a1`, 0), 'd@m b@m,c@m,e@a1');
   assert.doesNotMatch(joinsAfter(graph, `${start}, ${repair}, c@a1, e@a1`, 0), /d@m b@m,c@a1/);
 });
+
+for (const [name, graph, story, before, now] of [
+  [
+    'an older cycle in which no parent has run does not displace a newer blocked one',
+    SPLIT,
+    'day, day, x@x2, failed c@x2, failed x@x1, manual b@m, b@m, manual c@n, c@n',
+    'd@x1',
+    'd@x2',
+  ],
+  [
+    "a parent's failure closes an older cycle, even if its workflow run lacks an added parent",
+    GRAPHS['a diamond that gains a third parent'],
+    'day, day, a@a2, b@a2, edit, a@a1, b@a1, c@a1, failed e@a1, failed c@a2, manual e@m, e@m, manual c@n, c@n',
+    'd@a1',
+    'd@a2',
+  ],
+] as const)
+  test(`from level ${levelOf('newest-cycles')}, ${name}`, () => {
+    const completedAt = (level: number): string[] => {
+      const replay = new Replay(graph as Graph, level);
+      for (const text of story.split(', ')) replay.apply(eventOf(text));
+      checkState(replay.machine);
+      return replay.seen().steps.flatMap((step) => /^(\S+) upstream-failed n$/.exec(step)?.[1] ?? []);
+    };
+
+    assert.deepEqual(completedAt(levelOf('newest-cycles') - 1), [before]);
+    assert.deepEqual(completedAt(levelOf('newest-cycles')), [now]);
+  });

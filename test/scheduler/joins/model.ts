@@ -87,8 +87,6 @@ export const editedGraph = (graph: Graph): Graph => ({ ...graph, parents: graph.
 export class Model {
   graph: Graph;
   readonly world: World;
-  /** The workflow runs in which the current event has superseded a step. */
-  readonly #superseded = new Set<Flow>();
 
   constructor(graph: Graph, world: World = { day: 0, paused: '', flows: [], runs: {}, pools: {} }) {
     this.graph = world.isEdited ? editedGraph(graph) : graph;
@@ -190,13 +188,10 @@ export class Model {
     }
   }
 
-  /**
-   * Decides each step whose parents in its own workflow run have ended. A superseded step ends before the step that
-   * replaces it, so its descendants are decided first.
-   */
+  /** Decides each step whose parents in its own workflow run have ended. */
   settle(): void {
     for (const [job, names] of Object.entries(this.graph.parents))
-      for (const flow of new Set([...this.#superseded, ...this.world.flows])) {
+      for (const flow of this.world.flows) {
         const [step, reached] = [flow.steps[job], names.flatMap((name) => flow.steps[name] ?? [])];
         if (names.length > 1) this.#overtakeOlder(flow, job);
         if (step?.state === 'undecided' && !reached.some(isOpen)) this.#decide(flow, job, step, reached);
@@ -275,7 +270,6 @@ export class Model {
   }
 
   #supersede(flow: Flow, job: string): void {
-    this.#superseded.add(flow);
     flow.steps[job] = { ...flow.steps[job], state: 'skipped', isOwed: this.#owes(flow, job) };
   }
 
@@ -296,17 +290,12 @@ export class Model {
     const isEmpty =
       runs.length === 0 && !steps.some(({ state }) => state === 'failed') && pool.blocked?.cycle !== cycle.id;
     if (isEmpty && (hasOffers || isOtherComplete || !Object.values(flow.steps).some(isUndone))) return;
-    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && hasOffers) return;
-    const blocked = { cycle: cycle.id, jobs, flows: homes.map(({ id }) => id) };
-    // A workflow run that reaches fewer parents is no newer cycle.
-    if (!hasOffers || pool.blocked?.jobs.every((name) => jobs.includes(name))) {
-      this.#close(pool);
-      pool.blocked = blocked;
-    }
+    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && (hasOffers || isEmpty)) return;
+    this.#close(pool);
+    pool.blocked = { cycle: cycle.id, jobs, flows: homes.map(({ id }) => id) };
     if (isEmpty) return;
     const others = this.#unmixed(flow, runs, pool.runs);
-    const manual =
-      flow.isCancelled && runs.length > 0 ? [] : others.filter((run) => this.#mayStandIn(run, { blocked }));
+    const manual = flow.isCancelled && runs.length > 0 ? [] : others.filter((run) => this.#mayStandIn(run, pool));
     // Exception: of two successes of a parent the newer counts, even if it is a manual run.
     const all = [...runs, ...manual].map((id) => ({ id, rank: 0, ...this.#run(id) }));
     this.#fill(
@@ -360,11 +349,11 @@ export class Model {
     else this.launch(flow, job, parents);
   }
 
-  #mayStandIn(run: string, { blocked }: Pick<Pool, 'blocked'>): boolean {
+  #mayStandIn(run: string, { blocked }: Pool): boolean {
     const { job: parent, flow: home } = this.#run(run);
     const { follows, upstream = [], newest = '', steps: own } = this.flow(home);
     if (!blocked?.jobs.includes(parent)) return true;
-    // Rule 5: an older cycle does not keep a manual run from completing a join that waits for an added parent.
+    // Rule 5: the runs of the root's newer workflow runs stay valid, such as those that wait for an added parent.
     if (this.#root(home) === this.#root(blocked.cycle) && this.#isNewer(home, blocked.cycle)) return true;
     if (this.flow(blocked.cycle).steps[parent]?.state === 'overlap') return !this.#isNewer(blocked.cycle, newest);
     const bypasses = ({ steps }: Pick<Flow, 'steps'>, job: string): boolean =>

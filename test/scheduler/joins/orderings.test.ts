@@ -69,13 +69,13 @@ test('a manual run from before a blocked cycle is superseded when a second root 
   assert.ok(steps.includes('d@manual1 skipped '));
 });
 
-test('if a failure blocks its own cycle and a newer one without a success, a manual run begun before it keeps waiting', () => {
+test('if a failure blocks its own cycle and a newer one, a manual run from before the newer one is superseded', () => {
   const steps = stepsAfter(
     SECOND_ROOT,
     'day, day, succeeded x@x2, failed c@x2, manual b@manual1, failed x@x1, succeeded y@y1, succeeded b@manual1, succeeded y@y2',
   );
 
-  assert.ok(steps.includes('d@manual1 pairing '));
+  assert.ok(steps.includes('d@manual1 skipped '));
 });
 
 test('a manual run of an added parent completes a waiting join although an older cycle has failed since', () => {
@@ -85,14 +85,4 @@ test('a manual run of an added parent completes a waiting join although an older
   );
 
   assert.ok(steps.includes('d@a2 continued manual1'));
-});
-
-test('a workflow run that misses an added parent does not replace the blocked cycle by which manual runs are judged', () => {
-  const steps = stepsAfter(
-    ADDED_PARENT,
-    'day, day, succeeded a@a2, succeeded b@a2, edit, manual b@manual1, succeeded a@a1, succeeded b@a1, succeeded c@a1, ' +
-      'failed e@a1, failed c@a2, succeeded b@manual1',
-  );
-
-  assert.ok(steps.includes('d@manual1 skipped '));
 });

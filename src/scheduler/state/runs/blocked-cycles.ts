@@ -9,6 +9,7 @@ import type { Slot, StepRow } from '../model/workflow-rows.ts';
 import {
   closeCycle,
   cycleOf,
+  hasSameRoot,
   isInCycle,
   isNewer,
   isOvertaken,
@@ -55,9 +56,11 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
   // A cycle in which no parent has a result displaces no other.
   const isEmpty = parents.length === 0 && !hasFailure && before?.id !== cycle.id;
   if (isEmpty && (hasRuns || isOtherComplete || isUnneeded)) return;
-  if (before !== null && hasRuns && isNewer(state, before.id, cycle.id)) return;
-  // Nor does a failed attempt to complete it.
-  if (before === null || !hasRuns || before.jobs.every((name) => cycle.jobs.includes(name))) {
+  const prefersNewest = hasFeature(state, 'newest-cycles');
+  if (before !== null && (hasRuns || (isEmpty && prefersNewest)) && isNewer(state, before.id, cycle.id)) return;
+  // Nor does a failed attempt to complete it. The root's next workflow run is none, even if it lacks an added parent.
+  const isNext = prefersNewest && before !== null && hasSameRoot(before, id);
+  if (before === null || !hasRuns || isNext || before.jobs.every((name) => cycle.jobs.includes(name))) {
     closeCycle(applying, child, slot);
     storeSlot(applying, child, slot, runsInSlot(state, uid, slot), cycle);
     for (const workflow of cycle.workflows) noteOnJoin(state, workflow, job.name, { blockedIn: slot });

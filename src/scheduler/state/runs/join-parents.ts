@@ -2,7 +2,6 @@
  * Starts or blocks a step whose parents in its own workflow run have ended. `docs/reference/joins.md` has the rules,
  * and `test/scheduler/joins/model.ts` their model.
  */
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { hasFeature } from '../model/feature-level.ts';
@@ -10,7 +9,7 @@ import type { ParentRunEnd } from '../model/status-row.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { Slot } from '../model/workflow-rows.ts';
 import { viaOf } from '../model/workflow-views.ts';
-import { closeCycle, cycleOf, isInCycle, isNewer, mayStandIn } from '../workflows/cycles.ts';
+import { closeCycle, cycleOf, hasSameRoot, isInCycle, isNewer, mayStandIn } from '../workflows/cycles.ts';
 import { type Join, mayReach, NOT_NEEDED } from '../workflows/join.ts';
 import { spansUpgrade } from '../workflows/legacy-slots.ts';
 import { blockedCycleIn, MATCH_TIMEOUT_MS, matchableRuns, runsInSlot, withParentRuns } from '../workflows/matching.ts';
@@ -58,9 +57,8 @@ function matchOutsideCycle(applying: ApplyContext, deciding: Deciding, join: Dec
   const blocked = blockedCycleIn(state, child.uid, slot);
   if (blocked !== null && join.parents.length > 0) {
     // The next cycle brings its own parent runs.
-    const isSameRoot = blocked.workflows.some((other) => partsOfRun(other)[0] === partsOfRun(id)[0]);
     const isReplaced = blocked.jobs.every((name) => join.parents.some(({ job }) => job === name));
-    if (isSameRoot || isReplaced) closeCycle(applying, child, slot);
+    if (hasSameRoot(blocked, id) || isReplaced) closeCycle(applying, child, slot);
   }
   const cycle = blockedCycleIn(state, child.uid, slot);
   const isCurrent = (run: ParentRunEnd): boolean => isInCycle(cycle, run) || mayStandIn(state, cycle, run);

@@ -58,6 +58,11 @@ export function isInCycle(cycle: Cycle | null, { workflow = '' }: ParentRunEnd):
   return cycle?.workflows.includes(workflow) === true;
 }
 
+/** Whether the workflow run `id` has the root job of one of the cycle's workflow runs. */
+export function hasSameRoot({ workflows }: Cycle, id: string): boolean {
+  return workflows.some((other) => partsOfRun(other)[0] === partsOfRun(id)[0]);
+}
+
 export function isNewer(source: Rows, id: string, other: string): boolean {
   const createdMs = (one: string): number => findWorkflow(source, one)?.createdMs ?? 0;
   const isSameRoot = partsOfRun(id)[0] === partsOfRun(other)[0];
