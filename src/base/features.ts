@@ -64,7 +64,7 @@ export const FEATURES = {
   'nats-logins': [12, 'New tokens can log in to the built-in NATS'],
   'nats-streams': [12, '`nats_stream`, and the problems of its consumer'],
   'new-errors': [14, 'A new or returning error group reopens an acknowledged problem; groups ignore dates'],
-  'newest-cycles': [17, "Manual runs complete a join's newest blocked cycle, even if cycles end out of order"],
+  'newest-cycles': [17, "A join's newer blocked cycle prevails after an upstream failure or an added parent"],
   'omitted-inputs': [13, 'A workflow run counts the inputs that are too large to pass on'],
   'omitted-results': [12, 'A step records that its result was too large for its children'],
   'ordered-delivery': [15, 'A retried notification keeps its position, and is abandoned for each receiver separately'],

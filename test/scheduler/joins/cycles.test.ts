@@ -239,3 +239,13 @@ for (const [name, graph, story, before, now] of [
     assert.deepEqual(completedAt(levelOf('newest-cycles') - 1), [before]);
     assert.deepEqual(completedAt(levelOf('newest-cycles')), [now]);
   });
+
+test('a newer blocked workflow run that reaches only some parents does not admit a manual run from before the cycle', () => {
+  const parents = { x: [], y: [], b: ['x', 'y'], e: ['x', 'y'], c: ['x'], d: ['b', 'c', 'e'] };
+  const replay = new Replay({ parents, match: 'newest' });
+  const story = 'manual c@o, c@o, day, failed y@y1, failed x@x1, manual b@m, b@m, manual e@n, e@n';
+
+  for (const text of story.split(', ')) replay.apply(eventOf(text));
+
+  assert.ok(replay.seen().steps.includes('d@o skipped '));
+});

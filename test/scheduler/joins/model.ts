@@ -290,7 +290,8 @@ export class Model {
     const isEmpty =
       runs.length === 0 && !steps.some(({ state }) => state === 'failed') && pool.blocked?.cycle !== cycle.id;
     if (isEmpty && (hasOffers || isOtherComplete || !Object.values(flow.steps).some(isUndone))) return;
-    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && (hasOffers || isEmpty)) return;
+    const isRedundant = isEmpty && jobs.every((name) => pool.blocked?.jobs.includes(name));
+    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && (hasOffers || isRedundant)) return;
     this.#close(pool);
     pool.blocked = { cycle: cycle.id, jobs, flows: homes.map(({ id }) => id) };
     if (isEmpty) return;

@@ -57,10 +57,11 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
   const isEmpty = parents.length === 0 && !hasFailure && before?.id !== cycle.id;
   if (isEmpty && (hasRuns || isOtherComplete || isUnneeded)) return;
   const prefersNewest = hasFeature(state, 'newest-cycles');
-  if (before !== null && (hasRuns || (isEmpty && prefersNewest)) && isNewer(state, before.id, cycle.id)) return;
-  // Nor does a failed attempt to complete it. The root's next workflow run is none, even if it lacks an added parent.
+  const isRedundant = prefersNewest && isEmpty && before !== null && covers(before, cycle);
+  if (before !== null && (hasRuns || isRedundant) && isNewer(state, before.id, cycle.id)) return;
+  // Nor does a failed attempt to complete it. The root's next workflow run does, even if it lacks an added parent.
   const isNext = prefersNewest && before !== null && hasSameRoot(before, id);
-  if (before === null || !hasRuns || isNext || before.jobs.every((name) => cycle.jobs.includes(name))) {
+  if (before === null || !hasRuns || isNext || covers(cycle, before)) {
     closeCycle(applying, child, slot);
     storeSlot(applying, child, slot, runsInSlot(state, uid, slot), cycle);
     for (const workflow of cycle.workflows) noteOnJoin(state, workflow, job.name, { blockedIn: slot });
@@ -77,6 +78,11 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
     slot,
     isCancelled && parents.length > 0 ? parents : withParentRuns(job, others, { parents }),
   );
+}
+
+/** Whether the cycle reaches every parent that the other reaches. */
+function covers({ jobs }: Cycle, other: Cycle): boolean {
+  return other.jobs.every((name) => jobs.includes(name));
 }
 
 /** Ends a waiting step of a cancelled workflow run. */
