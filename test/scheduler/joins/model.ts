@@ -87,6 +87,8 @@ export const editedGraph = (graph: Graph): Graph => ({ ...graph, parents: graph.
 export class Model {
   graph: Graph;
   readonly world: World;
+  /** The workflow runs in which the current event has superseded a step. */
+  readonly #superseded = new Set<Flow>();
 
   constructor(graph: Graph, world: World = { day: 0, paused: '', flows: [], runs: {}, pools: {} }) {
     this.graph = world.isEdited ? editedGraph(graph) : graph;
@@ -188,10 +190,13 @@ export class Model {
     }
   }
 
-  /** Decides each step whose parents in its own workflow run have ended. */
+  /**
+   * Decides each step whose parents in its own workflow run have ended. A superseded step ends before the step that
+   * replaces it, so its descendants are decided first.
+   */
   settle(): void {
     for (const [job, names] of Object.entries(this.graph.parents))
-      for (const flow of this.world.flows) {
+      for (const flow of new Set([...this.#superseded, ...this.world.flows])) {
         const [step, reached] = [flow.steps[job], names.flatMap((name) => flow.steps[name] ?? [])];
         if (names.length > 1) this.#overtakeOlder(flow, job);
         if (step?.state === 'undecided' && !reached.some(isOpen)) this.#decide(flow, job, step, reached);
@@ -270,6 +275,7 @@ export class Model {
   }
 
   #supersede(flow: Flow, job: string): void {
+    this.#superseded.add(flow);
     flow.steps[job] = { ...flow.steps[job], state: 'skipped', isOwed: this.#owes(flow, job) };
   }
 

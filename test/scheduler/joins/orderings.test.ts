@@ -78,6 +78,15 @@ test('if a failure blocks its own cycle and a newer one, a manual run from befor
   assert.ok(steps.includes('d@manual1 skipped '));
 });
 
+test('a skip that a failure causes in the next cycle does not close its own, so an earlier manual run is superseded', () => {
+  const steps = stepsAfter(
+    SECOND_ROOT,
+    'manual b@manual1, succeeded b@manual1, day, day, succeeded x@x2, failed x@x1, failed y@y2',
+  );
+
+  assert.ok(steps.includes('d@manual1 skipped '));
+});
+
 test('a manual run of an added parent completes a waiting join although an older cycle has failed since', () => {
   const steps = stepsAfter(
     ADDED_PARENT,
