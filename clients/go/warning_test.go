@@ -76,7 +76,7 @@ func TestOnlyRealLossesAreReported(t *testing.T) {
 
 	contains(t, loss(object{"cause": []error{errors.New("lost")}}), "errors.errorString")
 	contains(t, loss(&struct{ Name string }{"a\xff"}), "not valid UTF-8")
-	for _, value := range []any{mixed{At: time.Now(), Ignored: hidden{1}, private: hidden{1}}, `{} \ufffd`, json.RawMessage("{}"), object{"a": nil, "b": object{}}} {
+	for _, value := range []any{mixed{At: time.Now(), Ignored: hidden{1}, private: hidden{1}}, `{} \ufffd`, "\ufffd", json.RawMessage("{}"), object{"a": nil, "b": object{}}} {
 		equal(t, loss(value), "")
 	}
 }

@@ -20,7 +20,9 @@ var (
 // Loss describes content of a value that its JSON lacks, as the predicate of a sentence, or returns "". It accepts a
 // struct with both exported and unexported fields, because that is usually deliberate.
 func Loss(value any, encoded []byte) string {
-	if !bytes.Contains(encoded, []byte("{}")) && !bytes.Contains(encoded, []byte(`\ufffd`)) {
+	// encoding/json writes U+FFFD for an invalid byte: as it is, or escaped with GOEXPERIMENT=nojsonv2.
+	mayBeReplaced := bytes.Contains(encoded, []byte("\ufffd")) || bytes.Contains(encoded, []byte(`\ufffd`))
+	if !mayBeReplaced && !bytes.Contains(encoded, []byte("{}")) {
 		return ""
 	}
 	values := []reflect.Value{reflect.ValueOf(value)}
@@ -47,8 +49,8 @@ func encodesItself(v reflect.Value) bool {
 }
 
 func hasOnlyUnexportedFields(t reflect.Type) bool {
-	for index := range t.NumField() {
-		if field := t.Field(index); field.IsExported() || field.Anonymous {
+	for field := range t.Fields() {
+		if field.IsExported() || field.Anonymous {
 			return false
 		}
 	}
