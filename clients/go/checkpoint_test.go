@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,9 +27,7 @@ func startRemote(n *network, fields object) *remote {
 		return nil, <-r.returns
 	}, &WorkOptions{ShutdownTimeout: -1})
 	task := object{"job": "q", "execution": "e0", "fence": 9, "enqueued_ms": 1000, "lease_ms": nil}
-	for name, value := range fields {
-		task[name] = value
-	}
+	maps.Copy(task, fields)
 	r.answer(object{"start": []object{task}})
 	synctest.Wait()
 	return r

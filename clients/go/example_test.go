@@ -69,8 +69,7 @@ func ExampleQueue_EnqueueMany() {
 		{Payload: Mail{To: "bob@example.com"}, Options: []carillon.Option{carillon.Priority(99)}},
 	})
 
-	var refused *carillon.EnqueueManyError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*carillon.EnqueueManyError](err); ok {
 		for index, err := range refused.Errors {
 			fmt.Printf("%q invalid: %t\n", ids[index], errors.Is(err, carillon.ErrInvalid))
 		}
@@ -93,8 +92,7 @@ func ExampleQueue_Wait() {
 
 	_, err = mail.Wait(ctx, id)
 
-	var failed *carillon.RunError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*carillon.RunError](err); ok {
 		fmt.Println(failed.Run.State)
 	}
 	// Output: cancelled

@@ -1,3 +1,3 @@
 module carillon.invalid/carillon
 
-go 1.25
+go 1.27

@@ -50,12 +50,12 @@ func (r *EnqueueRequest) Apply(options ...Option) {
 
 // Delay starts the run after a delay. It cannot be combined with [At].
 func Delay(delay time.Duration) Option {
-	return func(run *EnqueueRequest) { run.Delay = pointer(max(delay, 0)) }
+	return func(run *EnqueueRequest) { run.Delay = new(max(delay, 0)) }
 }
 
 // At starts the run at a time. A time more than a minute in the past is rejected; Delay(time.Until(t)) accepts any.
 func At(t time.Time) Option {
-	return func(run *EnqueueRequest) { run.At = pointer(t) }
+	return func(run *EnqueueRequest) { run.At = new(t) }
 }
 
 // Key sets the deduplication key. While a run with this key is active, enqueueing returns the ID of that run.
@@ -65,7 +65,7 @@ func Key(key string) Option {
 
 // KeyFor keeps the deduplication key reserved for at least this long, even after the run has finished.
 func KeyFor(period time.Duration) Option {
-	return func(run *EnqueueRequest) { run.KeyFor = pointer(period) }
+	return func(run *EnqueueRequest) { run.KeyFor = new(period) }
 }
 
 // KeyPolicy is what happens if an active run has the same deduplication key.
@@ -94,7 +94,7 @@ func ConcurrencyKey(key string) Option {
 
 // Priority sets the priority among the waiting runs, from 0 to 9. The highest goes first.
 func Priority(priority int) Option {
-	return func(run *EnqueueRequest) { run.Priority = pointer(priority) }
+	return func(run *EnqueueRequest) { run.Priority = new(priority) }
 }
 
 // Inputs sets values for the inputs that the job declares.
@@ -104,12 +104,12 @@ func Inputs(values map[string]string) Option {
 
 // AttemptTimeout sets the time limit for each attempt, in place of the job's. A longer one needs the role operator.
 func AttemptTimeout(limit time.Duration) Option {
-	return func(run *EnqueueRequest) { run.AttemptTimeout = pointer(limit) }
+	return func(run *EnqueueRequest) { run.AttemptTimeout = new(limit) }
 }
 
 // Retries sets how many times the run is retried, in place of the job's setting.
 func Retries(retries int) Option {
-	return func(run *EnqueueRequest) { run.Retries = pointer(retries) }
+	return func(run *EnqueueRequest) { run.Retries = new(retries) }
 }
 
 // Retry sets parts of the retry policy, in place of the job's or those of an earlier Retry. For one attempt that is
@@ -121,7 +121,7 @@ func Retry(policy RetryPolicy) Option {
 // StartWithin makes the run expire if its first attempt has not started this long after it became due. It then ends
 // as [StateMissed].
 func StartWithin(limit time.Duration) Option {
-	return func(run *EnqueueRequest) { run.StartWithin = pointer(limit) }
+	return func(run *EnqueueRequest) { run.StartWithin = new(limit) }
 }
 
 // OfType sets the run's type by name. If the name is a constant, prefer a [Type], which also checks the payload.
@@ -145,9 +145,6 @@ func RequestID(id string) Option {
 func Repeated(flag *bool) Option {
 	return func(run *EnqueueRequest) { run.Repeated = flag }
 }
-
-// pointer copies its value, so that requests made with the same option share nothing.
-func pointer[T any](value T) *T { return &value }
 
 func (r *EnqueueRequest) newerOption() string {
 	return newerRunOption(r.Type, r.Retry, r.StartWithin != nil)

@@ -120,7 +120,6 @@ func failure(err error, leaseExpired bool, warn func(kind, message string)) (end
 	var snooze *SnoozeError
 	var permanent *PermanentError
 	var later *RetryAfterError
-	var panicked *PanicError
 	text := err.Error()
 	end, output = &ending{Error: truncate(strings.Join(strings.Fields(text), " "), reasonCharactersMax)}, withCauses(err)
 	if end.Error == "" {
@@ -142,7 +141,7 @@ func failure(err error, leaseExpired bool, warn func(kind, message string)) (end
 	case leaseExpired:
 		end = handBack("lease-expired")
 	}
-	if errors.As(err, &panicked) {
+	if panicked, ok := errors.AsType[*PanicError](err); ok {
 		output = fmt.Sprintf("%s\n%s", withCauses(err), panicked.Stack)
 	}
 	return end, output

@@ -59,7 +59,7 @@ type wireRetry struct {
 func (p RetryPolicy) MarshalJSON() ([]byte, error) {
 	wire := wireRetry{Factor: p.Factor, MaxDelay: duration(p.MaxDelay), Jitter: wireJitter(p.Jitter), On: p.On, Node: p.Node}
 	if p.Delay != 0 {
-		wire.Delay = pointer(duration(max(p.Delay, 0)))
+		wire.Delay = new(duration(max(p.Delay, 0)))
 	}
 	return json.Marshal(wire)
 }

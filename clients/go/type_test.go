@@ -59,7 +59,7 @@ func TestAScheduleGetsTheDefaultsOfItsType(t *testing.T) {
 		must(t, (<-done).err)
 		saved, err := sent.Schedules[0].decode()
 		must(t, err)
-		schedule.Type, schedule.Retries, schedule.Retry = "resize", pointer(2), &RetryPolicy{Delay: -1, Jitter: 0.5}
+		schedule.Type, schedule.Retries, schedule.Retry = "resize", new(2), &RetryPolicy{Delay: -1, Jitter: 0.5}
 		schedule.Headers = map[string]string{"a": "1", "b": "1"}
 		equal(t, saved, schedule)
 		contains(t, n.logged(), `a schedule of type resize does not get these options of the type: Delay"`)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -100,9 +101,7 @@ func (p *peer) poll(host string, answer object) sentCall {
 	p.t.Helper()
 	call := p.open("POST " + host + "/v1/work")
 	full := object{"place": "p", "valid_ms": 7000}
-	for name, value := range answer {
-		full[name] = value
-	}
+	maps.Copy(full, answer)
 	p.reply(200, full)
 	return call
 }

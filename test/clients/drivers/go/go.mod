@@ -1,6 +1,6 @@
 module carillon.invalid/driver
 
-go 1.25
+go 1.27
 
 require carillon.invalid/carillon v0.0.0
 
