@@ -7,7 +7,7 @@ import sys
 import threading
 import unittest
 from dataclasses import dataclass
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 
 import carillon
 from carillon.testing import FakeCluster, run_handler, run_handler_async
@@ -49,7 +49,7 @@ class HandlerTest(unittest.TestCase):
         times = {"logical_time": "2026-11-30T23:30:00Z", "logical_date": "2026-12-01"}
         counts = {"runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1, "refused": 5, "newer": 0}
         sent = {"workflow": {"id": "w", **times, "inputs": {"a": "1.10"}}, "batch": {"id": "m1", "job": "b", **counts}}
-        at = datetime(2026, 11, 30, 23, 30, tzinfo=timezone.utc)
+        at = datetime(2026, 11, 30, 23, 30, tzinfo=UTC)
         workflow = carillon.Workflow("w", at, date(2026, 12, 1), {"a": "1.10"})
         batch = carillon.EndedBatch("m1", "b", runs=10, succeeded=4, failed=3, cancelled=2, missed=1, refused=5)
 

@@ -1,5 +1,5 @@
 import asyncio
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import carillon
@@ -45,7 +45,7 @@ class ScheduleTest(ServerTest):
         [one] = listed()
         self.assertEqual(path, f"{PATH}?prefix=%C3%BC%20%26&cursor=a%2Bb&limit=1000&consistent=true")
         self.assertEqual((one.payload, one.options), (b"\0\xff", {"priority": 3}))
-        self.assertEqual(one.next, datetime(2027, 1, 1, tzinfo=timezone.utc))
+        self.assertEqual(one.next, datetime(2027, 1, 1, tzinfo=UTC))
 
     def test_the_fake_cluster_saves_lists_and_removes(self):
         async def use(mail):

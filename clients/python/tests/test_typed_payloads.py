@@ -5,21 +5,20 @@ import subprocess
 import sys
 import unittest
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta, timezone, tzinfo
+from datetime import UTC, date, datetime, timedelta, tzinfo
 from decimal import Decimal
-from typing import Annotated, Any, Generic, Literal, TypeVar
+from typing import Annotated, Any, Generic, Literal, TypeAliasType, TypeVar
 from uuid import UUID, uuid4
 
 import pydantic
 from pydantic import BaseModel, Field, RootModel, SecretStr, computed_field
-from typing_extensions import TypeAliasType
 
 from carillon.testing import FakeCluster
 
 from . import SOURCE
 
 T = TypeVar("T")
-NOON = datetime(2027, 1, 31, 12, tzinfo=timezone.utc)
+NOON = datetime(2027, 1, 31, 12, tzinfo=UTC)
 
 
 @dataclass
@@ -44,13 +43,21 @@ class Tip(Charge):
 
 
 @dataclass
-class Envelope(Generic[T]):
+class Envelope(Generic[T]):  # noqa: UP046 (applications use both syntaxes)
     body: T
 
 
 @dataclass
 class Charges(Envelope[list[Charge]]):
     pass
+
+
+@dataclass
+class Parcel[Content]:
+    content: Content
+
+
+type Payment = Charge | Refund
 
 
 class Kind(enum.Enum):
@@ -91,7 +98,7 @@ class Strict(BaseModel, strict=True):
 
 
 class Plan(BaseModel):
-    steps: "dict[str, list[Aliased | None]]"
+    steps: "dict[str, list[Aliased | None]]"  # noqa: UP037 (applications also quote annotations)
 
 
 class Aliased(BaseModel):
@@ -108,7 +115,7 @@ class Square(BaseModel, extra="forbid"):
         return self.side**2
 
 
-class Page(BaseModel, Generic[T]):
+class Page[T](BaseModel):
     item: T
 
 
@@ -149,6 +156,7 @@ class TypedPayloadTest(unittest.TestCase):
             (list[Charge] | list[Refund], [refund]),
             (dict[str, Charge | Refund | None], {"a": refund, "b": Charge(1), "c": None}),
             (Envelope[Charge] | Envelope[Refund], Envelope(refund)),
+            (Parcel[Payment], Parcel(refund)),
             (Charges, Charges([Charge(1)])),
             (TypeAliasType("Payment", Charge | Refund), refund),
             (Annotated[Charge, "a note"], Charge(1)),

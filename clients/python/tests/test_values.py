@@ -1,7 +1,7 @@
 import enum
 import unittest
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Literal, NamedTuple, TypedDict
 from uuid import UUID
@@ -9,7 +9,7 @@ from uuid import UUID
 from carillon._codec import convert, dumps, loads
 from carillon._options import format_duration, format_run_options
 
-NOON = datetime(2027, 1, 31, 12, tzinfo=timezone.utc)
+NOON = datetime(2027, 1, 31, 12, tzinfo=UTC)
 
 
 class Colour(enum.Enum):

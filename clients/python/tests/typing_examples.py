@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TypedDict
 
-from carillon import AsyncClient, AsyncQueue, Client, Context, FollowUp, Item, Queue
+from carillon import AsyncClient, AsyncQueue, Client, Context, FollowUp, Item, Queue, Schedule
 from carillon.testing import run_handler
 
 
@@ -106,3 +106,11 @@ async def async_types(client: AsyncClient) -> int:
     await handle.enqueue("ada")  # type: ignore[arg-type]
     await resume.enqueue(1)  # type: ignore[arg-type]
     return (await handle.run(Mail("ada")))["id"] + await resume.run("a.csv")
+
+
+def items_are_covariant(item: Item[bool]) -> Item[int]:
+    return item
+
+
+def schedules_are_covariant(schedule: Schedule[bool]) -> Schedule[int]:
+    return schedule

@@ -1,7 +1,5 @@
 """`python -m carillon worker MODULE:NAME`"""
 
-from __future__ import annotations
-
 import argparse
 
 from ._command import UsageError, add_worker_arguments, run_worker

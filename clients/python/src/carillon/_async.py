@@ -1,14 +1,12 @@
 """The asyncio API. It mirrors `_sync`, and is not tied to one event loop."""
 
-from __future__ import annotations
-
 import asyncio
 from asyncio import wrap_future
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, Concatenate, Literal, Protocol, Self, Unpack, overload
 
 from ._backend import Submission, WorkerHandle, quote_name
 from ._batches import BatchResult, FollowUp, Named, read_batch, read_result
@@ -23,17 +21,6 @@ from ._selection import AsyncSelection, FailureQuery, Selector
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
 from ._type_handle import BaseType, decorate
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
-P = TypeVar("P")
-R = TypeVar("R")
-T = TypeVar("T")
-U = TypeVar("U")
-# The parameters of a declared function, and those without the context.
-C = ParamSpec("C")
-A = ParamSpec("A")
 
 
 async def _wait_all(ends: Iterable[Future[None]]) -> None:
@@ -62,9 +49,9 @@ class AsyncClient(BaseClient):
     _is_async = True
 
     @overload
-    async def queue(self, name: str, payload: type[P], result: type[R], **fields: Any) -> AsyncQueue[P, R]: ...
+    async def queue[P, R](self, name: str, payload: type[P], result: type[R], **fields: Any) -> AsyncQueue[P, R]: ...
     @overload
-    async def queue(self, name: str, payload: type[P], **fields: Any) -> AsyncQueue[P, Any]: ...
+    async def queue[P](self, name: str, payload: type[P], **fields: Any) -> AsyncQueue[P, Any]: ...
     @overload
     async def queue(self, name: str, payload: Any = ..., result: Any = ..., **fields: Any) -> AsyncQueue[Any, Any]: ...
     async def queue(
@@ -84,9 +71,9 @@ class AsyncClient(BaseClient):
         return self.get_queue(name, payload, result)
 
     @overload
-    def get_queue(self, name: str, payload: type[P], result: type[R]) -> AsyncQueue[P, R]: ...
+    def get_queue[P, R](self, name: str, payload: type[P], result: type[R]) -> AsyncQueue[P, R]: ...
     @overload
-    def get_queue(self, name: str, payload: type[P]) -> AsyncQueue[P, Any]: ...
+    def get_queue[P](self, name: str, payload: type[P]) -> AsyncQueue[P, Any]: ...
     @overload
     def get_queue(self, name: str, payload: Any = ..., result: Any = ...) -> AsyncQueue[Any, Any]: ...
     def get_queue(self, name: str, payload: Any = Any, result: Any = Any) -> AsyncQueue[Any, Any]:
@@ -139,7 +126,7 @@ class AsyncClient(BaseClient):
         await self.close()
 
 
-class AsyncQueue(BaseQueue[P, R]):
+class AsyncQueue[P, R](BaseQueue[P, R]):
     """A queue with payloads of type `P` and results of type `R`."""
 
     async def enqueue(
@@ -309,9 +296,9 @@ class AsyncQueue(BaseQueue[P, R]):
         return QueueHandler(self, function, weight, types, untyped)
 
     @overload
-    def type(self, name: Callable[[T, Context], Awaitable[U]], /) -> AsyncRunType[[T, Context], T, U]: ...
+    def type[T, U](self, name: Callable[[T, Context], Awaitable[U]], /) -> AsyncRunType[[T, Context], T, U]: ...
     @overload
-    def type(self, name: Callable[[T], Awaitable[U]], /) -> AsyncRunType[[T], T, U]: ...
+    def type[T, U](self, name: Callable[[T], Awaitable[U]], /) -> AsyncRunType[[T], T, U]: ...
     @overload
     def type(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _TypeDecorator: ...
     def type(self, name: Any = None, **options: Any) -> Any:
@@ -322,11 +309,11 @@ class AsyncQueue(BaseQueue[P, R]):
         return decorate(self, Declaration, AsyncRunType, name, options)
 
     @overload
-    def function(
+    def function[**A, U](
         self, name: Callable[Concatenate[Context, A], Awaitable[U]], /
     ) -> AsyncFunctionType[Concatenate[Context, A], A, U]: ...
     @overload
-    def function(self, name: Callable[A, Awaitable[U]], /) -> AsyncFunctionType[A, A, U]: ...
+    def function[**A, U](self, name: Callable[A, Awaitable[U]], /) -> AsyncFunctionType[A, A, U]: ...
     @overload
     def function(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _FunctionDecorator: ...
     def function(self, name: Any = None, **options: Any) -> Any:
@@ -334,7 +321,7 @@ class AsyncQueue(BaseQueue[P, R]):
         return decorate(self, FunctionDeclaration, AsyncFunctionType, name, options)
 
 
-class AsyncRun(BaseRun[R]):
+class AsyncRun[R](BaseRun[R]):
     """An enqueued run."""
 
     async def result(self, timeout: Duration | None = None) -> R:
@@ -374,7 +361,7 @@ class AsyncWorker(BaseWorker):
         await self.close()
 
 
-class _AsyncType(BaseType, Generic[C, P, R]):
+class _AsyncType[**C, P, R](BaseType):
     def __call__(self, /, *args: C.args, **kwargs: C.kwargs) -> Coroutine[Any, Any, R]:
         """Calls the function here, without a run."""
         result: Coroutine[Any, Any, R] = self._declaration.function(*args, **kwargs)
@@ -412,7 +399,7 @@ class _AsyncType(BaseType, Generic[C, P, R]):
         return AsyncRun(self._queue, run_id)
 
 
-class AsyncRunType(_AsyncType[C, P, R]):
+class AsyncRunType[**C, P, R](_AsyncType[C, P, R]):
     """A type with payloads of type `P` and results of type `R`. `AsyncQueue.type` creates it."""
 
     async def enqueue(
@@ -434,7 +421,8 @@ class AsyncRunType(_AsyncType[C, P, R]):
         return await run.result(timeout)
 
 
-class AsyncFunctionType(_AsyncType[C, Arguments, R], Generic[C, A, R]):
+# `C` is the parameters of the declared function, and `A` those without the context.
+class AsyncFunctionType[**C, **A, R](_AsyncType[C, Arguments, R]):
     """A type whose payload is the arguments of a call. `AsyncQueue.function` creates it; `using` sets options."""
 
     async def enqueue(self, /, *args: A.args, **kwargs: A.kwargs) -> AsyncRun[R]:
@@ -454,15 +442,15 @@ class AsyncFunctionType(_AsyncType[C, Arguments, R], Generic[C, A, R]):
 
 class _TypeDecorator(Protocol):
     @overload
-    def __call__(self, function: Callable[[P, Context], Awaitable[R]], /) -> AsyncRunType[[P, Context], P, R]: ...
+    def __call__[P, R](self, function: Callable[[P, Context], Awaitable[R]], /) -> AsyncRunType[[P, Context], P, R]: ...
     @overload
-    def __call__(self, function: Callable[[P], Awaitable[R]], /) -> AsyncRunType[[P], P, R]: ...
+    def __call__[P, R](self, function: Callable[[P], Awaitable[R]], /) -> AsyncRunType[[P], P, R]: ...
 
 
 class _FunctionDecorator(Protocol):
     @overload
-    def __call__(
+    def __call__[**A, R](
         self, function: Callable[Concatenate[Context, A], Awaitable[R]], /
     ) -> AsyncFunctionType[Concatenate[Context, A], A, R]: ...
     @overload
-    def __call__(self, function: Callable[A, Awaitable[R]], /) -> AsyncFunctionType[A, A, R]: ...
+    def __call__[**A, R](self, function: Callable[A, Awaitable[R]], /) -> AsyncFunctionType[A, A, R]: ...

@@ -1,16 +1,12 @@
 """What the sync and asyncio clients need from a cluster. `_remote` implements it, and `testing` fakes it."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future, InvalidStateError
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 from urllib.parse import quote
 
 from ._spec import WorkerSpec
-
-T = TypeVar("T")
 
 
 class Accepted(NamedTuple):
@@ -72,7 +68,7 @@ class Backend(Protocol):
     def close(self) -> Future[None]: ...
 
 
-def settle(future: Future[T], value: Any = None, *, error: BaseException | None = None) -> None:
+def settle[T](future: Future[T], value: Any = None, *, error: BaseException | None = None) -> None:
     """Completes a future, unless its caller has cancelled it."""
     with contextlib.suppress(InvalidStateError):
         if error is None:
@@ -81,7 +77,7 @@ def settle(future: Future[T], value: Any = None, *, error: BaseException | None 
             future.set_exception(error)
 
 
-def completed(value: T) -> Future[T]:
+def completed[T](value: T) -> Future[T]:
     future: Future[T] = Future()
     future.set_result(value)
     return future

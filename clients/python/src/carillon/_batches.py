@@ -1,16 +1,12 @@
 """Batches with a follow-up: their form in requests and responses."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, Protocol, TypeVar
+from typing import Any, Literal, Protocol
 
 from ._backend import Accepted
 from ._codec import convert
 from ._errors import RefusedRunsError, error_from_problem
-
-R = TypeVar("R")
 
 
 class Named(Protocol):
@@ -37,7 +33,7 @@ class FollowUp:
 
 
 @dataclass(frozen=True)
-class BatchResult(Generic[R]):
+class BatchResult[R]:
     run_id: str
     state: str
     """`expired` if the run is no longer retained."""

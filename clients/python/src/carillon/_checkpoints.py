@@ -1,7 +1,5 @@
 """Writes the checkpoints of one attempt: coalesced, in order, and with one request in flight."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math
@@ -69,7 +67,7 @@ class CheckpointWriter:
                 await asyncio.wait_for(asyncio.wrap_future(self.confirm()), deadline - self._loop.time())
                 if not self.has_unsaved:
                     break
-        except (CarillonError, asyncio.TimeoutError) as error:
+        except (CarillonError, TimeoutError) as error:
             if not self._is_closed:
                 self._warn(error)
 
@@ -99,7 +97,7 @@ class CheckpointWriter:
             pause = self._sent_at + INTERVAL_SECONDS - self._loop.time()
             if pause > 0 and not self._waiters:
                 self._has_waiters.clear()
-                with contextlib.suppress(asyncio.TimeoutError):
+                with contextlib.suppress(TimeoutError):
                     await asyncio.wait_for(self._has_waiters.wait(), pause)
             await self._write()
 

@@ -1,7 +1,5 @@
 """Sends requests to a cluster: prefers the leader, fails over to the next address, and retries."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars
@@ -282,7 +280,7 @@ class Cluster(BaseCluster):
                 asyncio.get_running_loop().call_later(wait, self._first_search.set)
                 self.search_leader()
             if not self._first_search.is_set():
-                with contextlib.suppress(asyncio.TimeoutError):
+                with contextlib.suppress(TimeoutError):
                     await asyncio.wait_for(self._first_search.wait(), timeout_until(deadline))
         return self._current
 
@@ -344,7 +342,7 @@ class _LoopSlots:
         timeout = timeout_until(deadline) if self._semaphore.locked() else None
         try:
             await asyncio.wait_for(self._semaphore.acquire(), timeout)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise deadline_error() from None
 
     def release(self) -> None:

@@ -1,13 +1,10 @@
 """Converts payloads and results to JSON, and back to their declared types."""
 
-from __future__ import annotations
-
 import base64
 import dataclasses
 import enum
 import json
 import math
-import re
 import types
 import typing
 from collections.abc import Callable, Mapping, Sequence
@@ -56,14 +53,8 @@ def loads(data: bytes) -> Any:
         return json.loads(data, parse_int=lambda digits: int(digits) if len(digits) < 640 else float(digits))
 
 
-def parse_datetime(text: str) -> datetime:
-    """Python 3.10 accepts neither `Z` nor fractions other than milliseconds and microseconds."""
-    text = re.sub(r"\.([0-9]+)", lambda match: "." + match[1][:6].ljust(6, "0"), text)
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))
-
-
 _FROM_STRING: dict[Any, Callable[[str], Any]] = {
-    datetime: parse_datetime,
+    datetime: datetime.fromisoformat,
     date: date.fromisoformat,
     time: time.fromisoformat,
     bytes: lambda text: base64.b64decode(text, validate=True),

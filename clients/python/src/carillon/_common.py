@@ -1,7 +1,5 @@
 """The parts of the public API that are the same for threads and asyncio."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import inspect
@@ -14,7 +12,7 @@ import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar, Generic, Self, TypeVar, Unpack
 from urllib.parse import quote, urlencode
 
 from ._backend import Accepted, Backend, Submission, WorkerHandle, completed, quote_name
@@ -32,13 +30,6 @@ from ._schedules import Schedule, format_schedule
 from ._settings import read_settings
 from ._spec import SLOTS_MAX, WorkerSpec, check_count
 
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
-P = TypeVar("P")
-R = TypeVar("R")
-P_co = TypeVar("P_co", covariant=True)
-
 _SCHEDULES_PER_PAGE = 1000
 
 
@@ -51,7 +42,10 @@ def check_request_id(request_id: str | None) -> None:
         raise ValueError("request_id must consist of printable ASCII characters, without spaces")
 
 
-class Item(Generic[P_co]):
+P_co = TypeVar("P_co", covariant=True)
+
+
+class Item(Generic[P_co]):  # noqa: UP046 (the attribute `payload` would make it invariant)
     """A payload with its own options, for `enqueue_many`."""
 
     def __init__(self, payload: P_co, **options: Unpack[RunOptions]) -> None:
@@ -106,7 +100,7 @@ class BaseClient:
         return [worker.ended for worker in workers]
 
 
-class BaseQueue(Generic[P, R]):
+class BaseQueue[P, R]:
     def __init__(self, client: BaseClient, name: str, payload_type: Any, result_type: Any) -> None:
         quote_name(name)
         self.name = name
@@ -230,7 +224,7 @@ class BaseQueue(Generic[P, R]):
         return Submission(b'{"payload":' + data + rest, options)
 
 
-class BaseRun(Generic[R]):
+class BaseRun[R]:
     id: str
     repeated: bool
     """Whether this is an existing run with the same `key`."""

@@ -1,7 +1,5 @@
 """The second argument of a handler."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math
@@ -10,10 +8,10 @@ from collections.abc import Callable, Generator, Mapping
 from concurrent.futures import Future
 from contextvars import ContextVar
 from dataclasses import dataclass, field, fields
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from typing import Any, NamedTuple, Protocol
 
-from ._codec import dumps, parse_datetime
+from ._codec import dumps
 from ._errors import Cancelled, CarillonError, Fail, Snooze
 from ._level import upgrade_error
 from ._options import Duration, to_seconds
@@ -52,7 +50,7 @@ class Save:
     def __init__(self, saver: Saver) -> None:
         self._saver = saver
 
-    def __await__(self) -> Generator[Any, None, None]:
+    def __await__(self) -> Generator[Any]:
         return asyncio.wrap_future(self._saver.confirm()).__await__()
 
 
@@ -100,7 +98,7 @@ class EndedBatch:
 
 def _read_workflow(sent: Mapping[str, Any]) -> Workflow:
     logical_date = date.fromisoformat(sent["logical_date"])
-    return Workflow(sent["id"], parse_datetime(sent["logical_time"]), logical_date, sent["inputs"])
+    return Workflow(sent["id"], datetime.fromisoformat(sent["logical_time"]), logical_date, sent["inputs"])
 
 
 def _read_batch(sent: Mapping[str, Any]) -> EndedBatch:
@@ -169,10 +167,10 @@ class Context:
         self.attempt = task["attempt"]
         enqueued_ms = task.get("enqueued_ms")
         self.retries_used = None if enqueued_ms is None else task.get("retries_used", 0)
-        self.enqueued_at = None if enqueued_ms is None else datetime.fromtimestamp(enqueued_ms / 1000, timezone.utc)
+        self.enqueued_at = None if enqueued_ms is None else datetime.fromtimestamp(enqueued_ms / 1000, UTC)
         self.checkpoint = task.get("checkpoint")
         self.fence = task["fence"]
-        self.scheduled_at = parse_datetime(task["scheduled_at"]) if task.get("scheduled_at") else None
+        self.scheduled_at = datetime.fromisoformat(task["scheduled_at"]) if task.get("scheduled_at") else None
         self.schedule_key = task.get("schedule_key")
         self.event = task.get("event")
         self.headers = task.get("headers", {})

@@ -1,7 +1,5 @@
 """A deadline is a value of `time.monotonic()`, or infinity."""
 
-from __future__ import annotations
-
 import math
 import time
 

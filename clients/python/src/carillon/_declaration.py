@@ -1,23 +1,21 @@
 """A named type of work: its function, its options, and the payload type that the function's annotations give."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import re
 import types
 import typing
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._context import Context
 from ._handler import Handler
 from ._limits import LIMITS
 from ._options import TypeOptions, format_options
-from ._signature import with_context
+from ._signature import signature_of, with_context
 from ._types import members_of
 
-Exceptions: TypeAlias = type[BaseException] | tuple[type[BaseException], ...]
+type Exceptions = type[BaseException] | tuple[type[BaseException], ...]
 
 
 class DeclarationOptions(TypeOptions, total=False):
@@ -49,7 +47,7 @@ class Declaration:
         format_options(options, DeclarationOptions, "type")
         self.options = {option: value for option, value in options.items() if value is not None}
         self._retry_on = _read_exceptions(self.options.pop("retry_on", BaseException))
-        self._signature = _signature_of(function)
+        self._signature = _declared_signature(function)
         self._call = self._prepare()
 
     @functools.cached_property
@@ -88,7 +86,8 @@ class Declaration:
         try:
             return Context in members_of(self._resolve(parameter.annotation))
         except NameError:
-            return str(parameter.annotation).strip("'").removeprefix("carillon.") == "Context"
+            source = getattr(parameter.annotation, "__forward_arg__", parameter.annotation)
+            return str(source).strip("'").removeprefix("carillon.") == "Context"
 
     def _resolve(self, annotation: Any) -> Any:
         """Resolves one annotation, so that those of other parameters may be imported only for type checking."""
@@ -150,9 +149,9 @@ class FunctionDeclaration(Declaration):
         return record("arguments", hints, total=False) | None
 
 
-def _signature_of(function: Callable[..., Any]) -> inspect.Signature:
+def _declared_signature(function: Callable[..., Any]) -> inspect.Signature:
     """That of the outermost decorator, unless it only forwards its arguments."""
-    own, wrapped = inspect.signature(function, follow_wrapped=False), inspect.signature(function)
+    own, wrapped = signature_of(function, follow_wrapped=False), signature_of(function)
     return wrapped if any(one.kind is one.VAR_POSITIONAL for one in own.parameters.values()) else own
 
 

@@ -1,7 +1,5 @@
 """Gathers concurrent enqueue calls for one queue into requests. One request is in flight, which preserves order."""
 
-from __future__ import annotations
-
 import functools
 import math
 import re

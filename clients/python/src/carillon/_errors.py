@@ -1,7 +1,5 @@
 """The exceptions that the library raises, and those that a handler raises to end its attempt."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 

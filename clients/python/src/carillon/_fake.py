@@ -1,7 +1,5 @@
 """The in-memory backend of `carillon.testing`, and the context that records what an attempt does."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re
@@ -12,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 from datetime import timedelta
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 from urllib.parse import unquote
 
 from ._backend import Accepted, Submission, completed, settle
@@ -26,14 +24,12 @@ from ._requests import run_failed
 from ._spec import WorkerSpec
 from ._validation import check_fields, check_name
 
-R = TypeVar("R")
-
 _DRAIN_RUNS_MAX = 100_000
 _ACTIVE_STATES = ("pending", "running", "snoozed")
 
 
 @dataclass(frozen=True)
-class Outcome(Generic[R]):
+class Outcome[R]:
     """What one attempt did."""
 
     state: Literal["succeeded", "failed", "snoozed"]

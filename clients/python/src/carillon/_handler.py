@@ -1,7 +1,5 @@
 """Calls a handler, and turns whatever it returns or raises into an end that a server accepts."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

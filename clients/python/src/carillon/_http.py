@@ -1,7 +1,5 @@
 """A minimal HTTP/1.1 client. The standard library has none for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import re
@@ -21,7 +19,7 @@ STAGGER_SECONDS = 0.25
 _BODY_BYTES_MAX = 256 * 1024 * 1024
 READ_BYTES = 256 * 1024
 
-NETWORK_ERRORS = (OSError, EOFError, ValueError, HTTPException, asyncio.TimeoutError, asyncio.LimitOverrunError)
+NETWORK_ERRORS = (OSError, EOFError, ValueError, HTTPException, asyncio.LimitOverrunError)
 """ValueError stands for a response that is not valid HTTP or JSON."""
 
 

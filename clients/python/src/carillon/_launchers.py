@@ -1,7 +1,5 @@
 """Runs handlers away from the I/O loop: on threads, or on the application's event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars

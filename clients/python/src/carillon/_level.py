@@ -1,7 +1,5 @@
 """Recognises what a cluster before 0.17 would ignore, so that the client can refuse it instead."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The background event loop of workers and `AsyncClient`. No handler or application loop can delay it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import os

@@ -1,7 +1,5 @@
 """Code that runs around every enqueue and every attempt of a client."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass

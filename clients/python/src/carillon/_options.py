@@ -1,16 +1,15 @@
 """Durations, times and the options of a run, and their form in a request."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Literal, TypeAlias, TypedDict
+from typing import Any, Literal, TypedDict
 
 from ._limits import EQUIVALENTS
 
-Duration: TypeAlias = timedelta | float | str
+# Not a `type` statement, whose alias `isinstance` would reject.
+Duration = timedelta | float | str
 """A `timedelta`, a number of seconds, or a string such as `"1h30m"`."""
 
 

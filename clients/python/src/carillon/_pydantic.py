@@ -1,7 +1,5 @@
 """Lets Pydantic validate its own models. Pydantic is imported only if the application has declared one."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import importlib

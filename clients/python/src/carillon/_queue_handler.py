@@ -1,7 +1,5 @@
 """Pairs a client's queues with their handlers."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable
 from typing import Any

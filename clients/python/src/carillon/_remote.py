@@ -1,13 +1,11 @@
 """The backend for a real cluster: passes calls from any thread to the I/O loop. `Client` uses it only for workers."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, urlencode
 
 from ._backend import Accepted, Submission, WorkerHandle, completed, quote_name, settle
@@ -22,8 +20,6 @@ from ._requests import Requests
 from ._session import Session
 from ._settings import Settings
 from ._spec import WorkerSpec
-
-T = TypeVar("T")
 
 # The longest `wait` that an operation accepts is 50 s.
 _ANY_REQUEST_SECONDS = 60.0
@@ -55,7 +51,7 @@ class _Process:
             await self.enqueuers[queue].send_batch()
         del self.enqueuers[queue], self.senders[queue]
 
-    def spawn(self, work: Callable[[Requests], Coroutine[Any, Any, T]], future: Future[T]) -> None:
+    def spawn[T](self, work: Callable[[Requests], Coroutine[Any, Any, T]], future: Future[T]) -> None:
         def on_done(task: asyncio.Task[T]) -> None:
             self.tasks.discard(task)
             error = closed_error() if task.cancelled() else task.exception()
@@ -89,7 +85,7 @@ class RemoteBackend:
         pid = os.getpid()
         return self._processes.get(pid) or self._processes.setdefault(pid, _Process(self._settings))
 
-    def _run(self, work: Callable[[Requests], Coroutine[Any, Any, T]]) -> Future[T]:
+    def _run[T](self, work: Callable[[Requests], Coroutine[Any, Any, T]]) -> Future[T]:
         process = self._process()
         future: Future[T] = Future()
         process.loop.call_soon_threadsafe(process.spawn, work, future)

@@ -1,7 +1,5 @@
 """Carries the enqueue requests for one server over a WebSocket while they are frequent."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -1,7 +1,5 @@
 """Plain requests and waits for results, with a bounded number of each in flight."""
 
-from __future__ import annotations
-
 import math
 import time
 from typing import Any

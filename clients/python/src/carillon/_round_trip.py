@@ -1,7 +1,5 @@
 """Checks that a value is still the same after it has been converted to JSON and back to its declared type."""
 
-from __future__ import annotations
-
 import dataclasses
 import enum
 import json

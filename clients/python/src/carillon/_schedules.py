@@ -1,21 +1,14 @@
 """The schedules of a queue, and their form in requests and responses."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, tzinfo
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypeVar
+from typing import Any, Generic, Literal, TypeVar, Unpack
 
-from ._codec import convert, dumps, loads, parse_datetime
+from ._codec import convert, dumps, loads
 from ._options import Duration, TypeOptions, format_options
 from ._round_trip import check_payload
 
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-P_co = TypeVar("P_co", covariant=True)
-
-ScheduleOutcome: TypeAlias = Literal["created", "updated", "unchanged"]
+type ScheduleOutcome = Literal["created", "updated", "unchanged"]
 
 
 class TypeScheduleOptions(TypeOptions, total=False):
@@ -39,7 +32,10 @@ class ScheduleOptions(TypeScheduleOptions, total=False):
     type: str | None
 
 
-class Schedule(Generic[P_co]):
+P_co = TypeVar("P_co", covariant=True)
+
+
+class Schedule(Generic[P_co]):  # noqa: UP046 (the attribute `payload` would make it invariant)
     """The arguments of `schedule`, for `schedule_many`."""
 
     def __init__(
@@ -51,7 +47,7 @@ class Schedule(Generic[P_co]):
         self.options = options
 
 
-class StoredSchedule(Generic[P_co]):
+class StoredSchedule[P]:
     key: str
     schedule: str
     timezone: str | None
@@ -62,7 +58,7 @@ class StoredSchedule(Generic[P_co]):
 
     def __init__(self, item: Mapping[str, Any], payload_type: Any) -> None:
         self.key, self.schedule, self.timezone = item["key"], item["schedule"], item.get("timezone")
-        self.next = parse_datetime(item["next"]) if item.get("next") else None
+        self.next = datetime.fromisoformat(item["next"]) if item.get("next") else None
         self.options = {name: item[name] for name in ScheduleOptions.__annotations__ if name in item}
         self._payload, self._payload_type = item.get("payload"), payload_type
 
@@ -70,9 +66,9 @@ class StoredSchedule(Generic[P_co]):
         return f"<StoredSchedule {self.key!r} {self.schedule!r}>"
 
     @property
-    def payload(self) -> P_co:
+    def payload(self) -> P:
         """Converted on access, so that one outdated payload does not end a listing."""
-        payload: P_co = convert(self._payload, self._payload_type, "payload")
+        payload: P = convert(self._payload, self._payload_type, "payload")
         return payload
 
 

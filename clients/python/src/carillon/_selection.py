@@ -1,21 +1,16 @@
 """Finds, counts and repairs any number of runs by selector, in short requests."""
 
-from __future__ import annotations
-
 from asyncio import wrap_future
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, TypedDict
+from typing import Any, TypedDict, Unpack
 from urllib.parse import quote, urlencode
 
 from ._common import BaseClient
 from ._options import Duration, format_options
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 _SAMPLE_MAX = 10
 

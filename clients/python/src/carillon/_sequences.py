@@ -4,8 +4,6 @@ A server stores only the last response of each sequence, so a sequence has one r
 after a success.
 """
 
-from __future__ import annotations
-
 import math
 import time
 import uuid

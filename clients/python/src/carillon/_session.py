@@ -1,7 +1,5 @@
 """Connects a worker's state machine to a cluster and to its handlers. Everything here runs on the I/O loop."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib
@@ -388,7 +386,7 @@ class Session:
         if self._has_polled and state.is_running and not state.has_updates:
             pause = FULL_PAUSE_SECONDS if self._is_full else _BUSY_PAUSE_SECONDS
             self._has_news.clear()
-            with contextlib.suppress(asyncio.TimeoutError):
+            with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._has_news.wait(), pause)
         is_long = state.is_idle and not state.is_leaving
         wait = 0 if self._is_full or not self._has_polled else _IDLE_WAIT_SECONDS if is_long else _BUSY_WAIT_SECONDS

@@ -1,7 +1,5 @@
 """A client's connection settings, from its arguments and the environment."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,6 @@
 """Decides from a handler's signature whether it gets the context."""
 
-from __future__ import annotations
-
+import annotationlib
 import ast
 import inspect
 import logging
@@ -9,7 +8,7 @@ import textwrap
 from collections.abc import Callable
 from functools import partial
 from types import FunctionType, MethodType
-from typing import Any, Protocol, TypeAlias, TypeVar
+from typing import Any, Protocol
 
 from ._context import Context
 
@@ -18,27 +17,22 @@ logger = logging.getLogger("carillon")
 # How many methods and stacked decorators are read to see whether they use the context.
 _DEPTH_MAX = 8
 
-P = TypeVar("P")
-R = TypeVar("R")
-P_contra = TypeVar("P_contra", contravariant=True)
-R_co = TypeVar("R_co", covariant=True)
 
-
-class _PayloadHandler(Protocol[P_contra, R_co]):
+class _PayloadHandler[P, R](Protocol):
     """Not a `Callable`, because mypy infers the types of a lambda only from a union with a single one."""
 
-    def __call__(self, payload: P_contra, /) -> R_co: ...
+    def __call__(self, payload: P, /) -> R: ...
 
 
-HandlerFunction: TypeAlias = Callable[[P, Context], R] | _PayloadHandler[P, R]
+type HandlerFunction[P, R] = Callable[[P, Context], R] | _PayloadHandler[P, R]
 
 
-def with_context(function: Callable[..., R]) -> Callable[[Any, Context], R]:
+def with_context[R](function: Callable[..., R]) -> Callable[[Any, Context], R]:
     """Returns a function of the payload and the context. Logs an error if no call could succeed."""
     called = _called_function(function)
     try:
-        own, wrapped = inspect.signature(called, follow_wrapped=False), inspect.signature(function)
-    except (TypeError, ValueError):
+        own, wrapped = signature_of(called, follow_wrapped=False), signature_of(function)
+    except TypeError, ValueError:
         # Some built-in functions have no signature.
         return function
     name = getattr(function, "__name__", type(function).__name__)
@@ -57,6 +51,11 @@ def with_context(function: Callable[..., R]) -> Callable[[Any, Context], R]:
     # An exception would also stop the worker's other queues.
     logger.error("the handler %s(%s) must take (payload) or (payload, context) by position", name, parameters)
     return function
+
+
+def signature_of(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
+    """An annotation may use a name that is defined later, or only for type checking. It becomes a `ForwardRef`."""
+    return inspect.signature(function, follow_wrapped=follow_wrapped, annotation_format=annotationlib.Format.FORWARDREF)
 
 
 def _called_function(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -78,7 +77,7 @@ def _is_decorator_without_context(function: Any) -> bool:
     # These objects have always been given the context, and may use it where their own source does not show it.
     if hasattr(decorator, "__wrapped__") or hasattr(decorator, "__signature__"):
         return False
-    inner = inspect.signature(function)
+    inner = signature_of(function)
     return _takes(inner, 1) and not _takes(inner, 2)
 
 
@@ -86,12 +85,12 @@ def _uses_argument(function: Any, position: int, depth: int = _DEPTH_MAX) -> boo
     """True if the source may use the argument at `position`, False if passing it would fail, and otherwise None."""
     called = _called_function(function)
     try:
-        signature = inspect.signature(called, follow_wrapped=False)
+        signature = signature_of(called, follow_wrapped=False)
         if not _is_variadic(signature):
             return sum(each.kind < each.VAR_POSITIONAL for each in signature.parameters.values()) > position
         definition = ast.parse(textwrap.dedent(inspect.getsource(called))).body[0]
         variables = inspect.getclosurevars(called)
-    except (IndexError, OSError, SyntaxError, TypeError, ValueError):
+    except IndexError, OSError, SyntaxError, TypeError, ValueError:
         return None
     if type(called) is not MethodType or not isinstance(definition, (ast.FunctionDef, ast.AsyncFunctionDef)):
         return None
@@ -157,7 +156,7 @@ def _forwards_arguments(function: Any) -> bool:
     try:
         inner, variables = function.__wrapped__, inspect.getclosurevars(function)
         definition = ast.parse(textwrap.dedent(inspect.getsource(function.__code__))).body[0]
-    except (AttributeError, IndexError, OSError, SyntaxError, TypeError, ValueError):
+    except AttributeError, IndexError, OSError, SyntaxError, TypeError, ValueError:
         return False
     if not isinstance(definition, (ast.FunctionDef, ast.AsyncFunctionDef)) or definition.args.vararg is None:
         return False

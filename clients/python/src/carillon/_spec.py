@@ -1,7 +1,5 @@
 """What a worker serves: one or more queues with their handlers, which share its slots."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import functools

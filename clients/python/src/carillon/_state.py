@@ -3,8 +3,6 @@
 It starts each execution at most once, and resends output and ends until a server acknowledges them.
 """
 
-from __future__ import annotations
-
 import math
 from collections import OrderedDict, deque
 from collections.abc import Container, Mapping

@@ -1,12 +1,10 @@
 """The blocking API. Every object can be shared between threads."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent import futures
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, Concatenate, Literal, Protocol, Self, Unpack, overload
 
 from ._backend import Submission, WorkerHandle, quote_name
 from ._batches import BatchResult, FollowUp, Named, read_batch, read_result
@@ -21,17 +19,6 @@ from ._selection import FailureQuery, Selection, Selector
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
 from ._type_handle import BaseType, decorate
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
-P = TypeVar("P")
-R = TypeVar("R")
-T = TypeVar("T")
-U = TypeVar("U")
-# The parameters of a declared function, and those without the context.
-C = ParamSpec("C")
-A = ParamSpec("A")
 
 
 def _run(workers: Sequence[WorkerHandle], shutdown_timeout: Duration | None) -> None:
@@ -49,9 +36,9 @@ class Client(BaseClient):
     _is_async = False
 
     @overload
-    def queue(self, name: str, payload: type[P], result: type[R], **fields: Any) -> Queue[P, R]: ...
+    def queue[P, R](self, name: str, payload: type[P], result: type[R], **fields: Any) -> Queue[P, R]: ...
     @overload
-    def queue(self, name: str, payload: type[P], **fields: Any) -> Queue[P, Any]: ...
+    def queue[P](self, name: str, payload: type[P], **fields: Any) -> Queue[P, Any]: ...
     @overload
     def queue(self, name: str, payload: Any = ..., result: Any = ..., **fields: Any) -> Queue[Any, Any]: ...
     def queue(
@@ -71,9 +58,9 @@ class Client(BaseClient):
         return self.get_queue(name, payload, result)
 
     @overload
-    def get_queue(self, name: str, payload: type[P], result: type[R]) -> Queue[P, R]: ...
+    def get_queue[P, R](self, name: str, payload: type[P], result: type[R]) -> Queue[P, R]: ...
     @overload
-    def get_queue(self, name: str, payload: type[P]) -> Queue[P, Any]: ...
+    def get_queue[P](self, name: str, payload: type[P]) -> Queue[P, Any]: ...
     @overload
     def get_queue(self, name: str, payload: Any = ..., result: Any = ...) -> Queue[Any, Any]: ...
     def get_queue(self, name: str, payload: Any = Any, result: Any = Any) -> Queue[Any, Any]:
@@ -124,7 +111,7 @@ class Client(BaseClient):
         self.close()
 
 
-class Queue(BaseQueue[P, R]):
+class Queue[P, R](BaseQueue[P, R]):
     """A queue with payloads of type `P` and results of type `R`."""
 
     def enqueue(
@@ -288,9 +275,9 @@ class Queue(BaseQueue[P, R]):
         return QueueHandler(self, function, weight, types, untyped)
 
     @overload
-    def type(self, name: Callable[[T, Context], U], /) -> RunType[[T, Context], T, U]: ...
+    def type[T, U](self, name: Callable[[T, Context], U], /) -> RunType[[T, Context], T, U]: ...
     @overload
-    def type(self, name: Callable[[T], U], /) -> RunType[[T], T, U]: ...
+    def type[T, U](self, name: Callable[[T], U], /) -> RunType[[T], T, U]: ...
     @overload
     def type(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _TypeDecorator: ...
     def type(self, name: Any = None, **options: Any) -> Any:
@@ -301,11 +288,11 @@ class Queue(BaseQueue[P, R]):
         return decorate(self, Declaration, RunType, name, options)
 
     @overload
-    def function(
+    def function[**A, U](
         self, name: Callable[Concatenate[Context, A], U], /
     ) -> FunctionType[Concatenate[Context, A], A, U]: ...
     @overload
-    def function(self, name: Callable[A, U], /) -> FunctionType[A, A, U]: ...
+    def function[**A, U](self, name: Callable[A, U], /) -> FunctionType[A, A, U]: ...
     @overload
     def function(self, name: str | None = None, **options: Unpack[DeclarationOptions]) -> _FunctionDecorator: ...
     def function(self, name: Any = None, **options: Any) -> Any:
@@ -313,7 +300,7 @@ class Queue(BaseQueue[P, R]):
         return decorate(self, FunctionDeclaration, FunctionType, name, options)
 
 
-class Run(BaseRun[R]):
+class Run[R](BaseRun[R]):
     """An enqueued run."""
 
     def result(self, timeout: Duration | None = None) -> R:
@@ -353,7 +340,7 @@ class Worker(BaseWorker):
         self.close()
 
 
-class _Type(BaseType, Generic[C, P, R]):
+class _Type[**C, P, R](BaseType):
     def __call__(self, /, *args: C.args, **kwargs: C.kwargs) -> R:
         """Calls the function here, without a run."""
         result: R = self._declaration.function(*args, **kwargs)
@@ -391,7 +378,7 @@ class _Type(BaseType, Generic[C, P, R]):
         return Run(self._queue, run_id)
 
 
-class RunType(_Type[C, P, R]):
+class RunType[**C, P, R](_Type[C, P, R]):
     """A type with payloads of type `P` and results of type `R`. `Queue.type` creates it."""
 
     def enqueue(
@@ -413,7 +400,8 @@ class RunType(_Type[C, P, R]):
         return run.result(timeout)
 
 
-class FunctionType(_Type[C, Arguments, R], Generic[C, A, R]):
+# `C` is the parameters of the declared function, and `A` those without the context.
+class FunctionType[**C, **A, R](_Type[C, Arguments, R]):
     """A type whose payload is the arguments of a call. `Queue.function` creates it; `using` sets options."""
 
     def enqueue(self, /, *args: A.args, **kwargs: A.kwargs) -> Run[R]:
@@ -433,15 +421,15 @@ class FunctionType(_Type[C, Arguments, R], Generic[C, A, R]):
 
 class _TypeDecorator(Protocol):
     @overload
-    def __call__(self, function: Callable[[P, Context], R], /) -> RunType[[P, Context], P, R]: ...
+    def __call__[P, R](self, function: Callable[[P, Context], R], /) -> RunType[[P, Context], P, R]: ...
     @overload
-    def __call__(self, function: Callable[[P], R], /) -> RunType[[P], P, R]: ...
+    def __call__[P, R](self, function: Callable[[P], R], /) -> RunType[[P], P, R]: ...
 
 
 class _FunctionDecorator(Protocol):
     @overload
-    def __call__(
+    def __call__[**A, R](
         self, function: Callable[Concatenate[Context, A], R], /
     ) -> FunctionType[Concatenate[Context, A], A, R]: ...
     @overload
-    def __call__(self, function: Callable[A, R], /) -> FunctionType[A, A, R]: ...
+    def __call__[**A, R](self, function: Callable[A, R], /) -> FunctionType[A, A, R]: ...

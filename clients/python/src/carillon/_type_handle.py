@@ -1,18 +1,13 @@
 """What the handles of declared types have in common, for threads and asyncio."""
 
-from __future__ import annotations
-
 import copy
 import functools
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, Self, Unpack, cast
 
 from ._common import BaseQueue, Item
 from ._declaration import Arguments, Declaration, FunctionDeclaration
 from ._options import CallOptions, Duration, format_options, merge_options
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
 
 
 class BaseType:

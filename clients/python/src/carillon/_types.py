@@ -1,12 +1,9 @@
 """Inspects declared types: the members of a union, the fields of a record, and which member a JSON value fits best."""
 
-from __future__ import annotations
-
 import dataclasses
 import enum
 import functools
 import math
-import types
 import typing
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -38,7 +35,7 @@ def members_of(kind: Any) -> list[Any]:
     if type(kind) is type:
         return [kind]
     origin, arguments = origin_of(kind), typing.get_args(kind)
-    if origin is typing.Union or origin is types.UnionType:
+    if origin is typing.Union:
         return [member for argument in arguments for member in members_of(argument)]
     if origin is typing.Annotated:
         return members_of(arguments[0])

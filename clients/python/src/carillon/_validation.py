@@ -1,7 +1,5 @@
 """Foresees the refusals that depend neither on a server's state nor on its clock. The rules are generated."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

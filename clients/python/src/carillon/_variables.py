@@ -1,7 +1,5 @@
 """The context variables with which an attempt starts."""
 
-from __future__ import annotations
-
 import contextvars
 import decimal
 import logging

@@ -1,7 +1,5 @@
 """Warnings about calls that are accepted, although a part of them is shortened or lost."""
 
-from __future__ import annotations
-
 import contextvars
 import logging
 

@@ -1,7 +1,5 @@
 """The client's side of a WebSocket (RFC 6455), with text messages only and no extensions."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """Exchanges a worker's lines with one server, over one WebSocket. Everything here runs on the I/O loop."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Mapping

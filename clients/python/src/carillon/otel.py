@@ -1,7 +1,5 @@
 """OpenTelemetry tracing. Needs the package `opentelemetry-api`, which the extra `otel` installs."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any

@@ -3,13 +3,11 @@
 Payloads and results pass through JSON as they do in production.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from ._async import AsyncClient, AsyncFunctionType
 from ._codec import convert
@@ -23,9 +21,6 @@ from ._sync import Client, FunctionType
 from ._type_handle import BaseType
 
 __all__ = ["EnqueuedRun", "FakeCluster", "Outcome", "run_handler", "run_handler_async"]
-
-P = TypeVar("P")
-R = TypeVar("R")
 
 
 class _Inline:
@@ -46,7 +41,7 @@ class _Inline:
         if self._cancelled:
             self.context._cancelled.set()
 
-    def note(self, result: R) -> R:
+    def note[R](self, result: R) -> R:
         self._result_type = type(result) if self.handler.result_type is Any else self.handler.result_type
         return result
 
@@ -54,7 +49,7 @@ class _Inline:
         return self.context.outcome(end, self._result_type)
 
 
-def run_handler(
+def run_handler[P, R](
     handler: HandlerFunction[P, R] | FunctionType[..., ..., Any],
     payload: P,
     *,
@@ -89,7 +84,7 @@ def run_handler(
     return inline.outcome(call_handler(replace(inline.handler, function=call), context))
 
 
-async def run_handler_async(
+async def run_handler_async[P, R](
     handler: HandlerFunction[P, Awaitable[R]] | AsyncFunctionType[..., ..., Any],
     payload: P,
     *,

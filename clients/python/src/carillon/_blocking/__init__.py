@@ -5,12 +5,10 @@ blocks instead of suspending, so `run_inline` completes them in one step.
 """
 
 from collections.abc import Coroutine
-from typing import Any, TypeVar, cast
-
-T = TypeVar("T")
+from typing import Any, cast
 
 
-def run_inline(coroutine: Coroutine[Any, Any, T]) -> T:
+def run_inline[T](coroutine: Coroutine[Any, Any, T]) -> T:
     try:
         coroutine.send(None)
     except StopIteration as stop:

@@ -1,14 +1,12 @@
 """The backend of `Client`. Its calls block, and return completed futures. Only workers start the I/O loop."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import CancelledError, Future
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakValueDictionary
 
 from .._backend import completed
@@ -21,15 +19,13 @@ from . import run_inline
 from .callers import Callers
 from .cluster import BlockingCluster
 
-T = TypeVar("T")
-
 
 class BlockingBackend(RemoteBackend):
     def __init__(self, settings: Settings) -> None:
         super().__init__(settings)
         self._producers: dict[int, _Producer] = {}
 
-    def _run(self, work: Callable[[Requests], Coroutine[Any, Any, T]]) -> Future[T]:
+    def _run[T](self, work: Callable[[Requests], Coroutine[Any, Any, T]]) -> Future[T]:
         return completed(run_inline(work(self._producer().requests)))
 
     def _submit(self, queue: str, call: Call) -> None:

@@ -1,7 +1,5 @@
 """Lets the threads that enqueue to one queue take turns at sending their shared requests."""
 
-from __future__ import annotations
-
 import threading
 
 from .._cluster import BaseCluster

@@ -1,7 +1,5 @@
 """A cluster's connections for blocking calls."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import math

@@ -1,7 +1,5 @@
 """The standard library's HTTP client, with one deadline for a whole exchange instead of a timeout for each read."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import io
@@ -117,6 +115,9 @@ class _Buffers(io.BufferedReader):
 
     def makefile(self, _mode: str) -> _Buffers:
         return self
+
+    def flush(self) -> None:
+        """An abandoned response flushes when it is collected, and Python would log that the wire is closed by then."""
 
     def close(self) -> None:
         pass

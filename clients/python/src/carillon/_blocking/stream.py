@@ -1,7 +1,5 @@
 """Carries frequent enqueue requests for one server over a WebSocket, one at a time."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

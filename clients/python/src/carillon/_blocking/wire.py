@@ -1,7 +1,5 @@
 """A socket, with or without TLS, whose reads and writes end at a deadline."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os
@@ -10,12 +8,10 @@ import socket
 import ssl
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from .._deadline import has_passed, within
 from .._http import CONNECT_SECONDS, STAGGER_SECONDS, Address
-
-T = TypeVar("T")
 
 _TLS_READ_BYTES = 64 * 1024
 
@@ -78,7 +74,7 @@ class Wire(io.RawIOBase):
     def sendall(self, data: bytes) -> None:
         self._in_time(self.socket.sendall, data)
 
-    def _in_time(self, operation: Callable[[Any], T], argument: object) -> T:
+    def _in_time[T](self, operation: Callable[[Any], T], argument: object) -> T:
         """After the deadline an operation still succeeds if it need not wait, as when this process has stalled."""
         self.socket.settimeout(within(self.deadline))
         try:
@@ -109,7 +105,7 @@ class _TlsWire(Wire):
         while rest:
             rest = rest[self._complete(self._session.write, rest) :]
 
-    def _complete(self, operation: Callable[..., T], *arguments: object) -> T:
+    def _complete[T](self, operation: Callable[..., T], *arguments: object) -> T:
         while True:
             with contextlib.suppress(ssl.SSLWantReadError):
                 result = operation(*arguments)

@@ -3,8 +3,6 @@
 Session ──► pool ──► process ══ JSON lines on a socket pair ══ child ──► handler
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -1,7 +1,5 @@
 """The parent's end of the socket to a child, which sends one JSON message per line."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The parent sends `start`, `cancel`, `confirmed` and `exit`. The child sends `rea
 `end`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars

@@ -1,7 +1,5 @@
 """Calls the hook of `--on-crash`, for the failures that no code in a child can report."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

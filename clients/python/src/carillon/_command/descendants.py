@@ -1,7 +1,5 @@
 """Kills the programs that a child has started, including those outside its process group, such as browsers."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

@@ -1,7 +1,5 @@
 """The flag `--log-level`, which applies to the parent and to each child."""
 
-from __future__ import annotations
-
 import argparse
 import logging
 

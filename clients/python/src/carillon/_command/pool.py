@@ -1,7 +1,5 @@
 """Assigns attempts to child processes, and replaces those that die or are used up. It runs on the I/O loop."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging
@@ -145,7 +143,7 @@ class ProcessPool:
                 self._fail(CarillonError(f"a child process cannot start: it {how}"))
                 return
             if child.runs == 0:
-                with contextlib.suppress(asyncio.TimeoutError):
+                with contextlib.suppress(TimeoutError):
                     await asyncio.wait_for(self._closed.wait(), RESTART_PAUSE_SECONDS)
 
     def _fail(self, error: CarillonError) -> None:

@@ -1,7 +1,5 @@
 """The parent's handle for one child process. Everything here runs on the I/O loop."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

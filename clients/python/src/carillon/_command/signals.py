@@ -1,7 +1,5 @@
 """The signals of the command's parent process."""
 
-from __future__ import annotations
-
 import atexit
 import logging
 import os

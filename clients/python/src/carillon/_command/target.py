@@ -1,7 +1,5 @@
 """Finds the handlers that `MODULE:NAME` refers to, in the parent and in each child."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import importlib
@@ -12,6 +10,7 @@ from typing import Any
 
 from .._common import BaseQueue
 from .._queue_handler import QueueHandler, by_queue
+from .._signature import signature_of
 from .._type_handle import BaseType
 
 
@@ -73,7 +72,7 @@ def import_name(target: str) -> Any:
 def accepts(function: Any, arguments: Sequence[Any]) -> bool:
     """False also for a bare handler function, which is the most likely mistake."""
     try:
-        inspect.signature(function).bind(*arguments)
-    except (TypeError, ValueError):
+        signature_of(function).bind(*arguments)
+    except TypeError, ValueError:
         return False
     return True

@@ -1,10 +1,8 @@
 """The Django integration. Add "carillon.django" to `INSTALLED_APPS` for `manage.py carillon_worker`."""
 
-from __future__ import annotations
-
 import copy
 import functools
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, Unpack
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
@@ -18,12 +16,8 @@ from .._validation import check_name, check_run
 from ._commit import on_commit
 from ._connections import DatabaseCleanup
 
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
 __all__ = ["DatabaseCleanup", "enqueue_on_commit", "get_client"]
 
-P = TypeVar("P")
 
 _SETTINGS = ("URL", "TOKEN", "CA_FILE", "SSL_CONTEXT", "RETRY_FOR", "REQUEST_TIMEOUT", "MIDDLEWARE", "FAKE")
 
@@ -44,7 +38,7 @@ def get_client() -> Client:
     return Client(**options, middleware=[DatabaseCleanup(), *middleware])
 
 
-def enqueue_on_commit(
+def enqueue_on_commit[P](
     queue: Queue[P, Any] | _Type[..., P, Any],
     payload: P,
     *,

@@ -1,7 +1,5 @@
 """Commit hooks for runs. Django drops all remaining hooks after one has raised, although the data is committed."""
 
-from __future__ import annotations
-
 import functools
 import weakref
 from collections.abc import Callable

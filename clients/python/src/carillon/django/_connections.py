@@ -1,7 +1,5 @@
 """Keeps Django's connections from one attempt to the next, although each attempt has its own context variables."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import functools

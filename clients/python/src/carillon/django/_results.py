@@ -1,7 +1,5 @@
 """Presents a run as a `TaskResult`."""
 
-from __future__ import annotations
-
 import builtins
 import re
 from collections.abc import Mapping
@@ -11,8 +9,6 @@ from typing import Any
 from django.conf import settings
 from django.tasks.base import Task, TaskError, TaskResult, TaskResultStatus
 from django.utils import timezone
-
-from .._codec import parse_datetime
 
 
 def new_result(task: Task, run_id: str, payload: Mapping[str, Any]) -> TaskResult:
@@ -67,7 +63,9 @@ def _status(run: Mapping[str, Any]) -> TaskResultStatus:
 def read_time(text: str | None) -> datetime | None:
     if not text:
         return None
-    moment: datetime = parse_datetime(text) if settings.USE_TZ else timezone.make_naive(parse_datetime(text))
+    moment = datetime.fromisoformat(text)
+    if not settings.USE_TZ:
+        moment = timezone.make_naive(moment)
     return moment
 
 

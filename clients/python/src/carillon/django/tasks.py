@@ -1,7 +1,5 @@
 """A backend for the Tasks API of Django 6. A task is a run, whose payload has the task's path and arguments."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os
@@ -159,7 +157,7 @@ def _normalize_parts(value: Any) -> Any:
         return [_normalize_parts(item) for item in value]
     try:
         return normalize_json(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return value
 
 

@@ -64,7 +64,7 @@ def _task_backend(alias: str) -> CarillonBackend:
 
     from carillon.django.tasks import CarillonBackend
 
-    backend = task_backends[alias] if alias in task_backends else None  # noqa: SIM401
+    backend = task_backends[alias] if alias in task_backends else None
     if not isinstance(backend, CarillonBackend):
         raise CommandError(
             f"set TASKS[{alias!r}]['BACKEND'] to 'carillon.django.tasks.CarillonBackend', or pass MODULE:NAME"
