@@ -1,12 +1,13 @@
 // `npm run test:generated`: generates a client from the OpenAPI document with a third-party tool, and uses it to create
-// and run a job. Requires Node 22.18 or later, and the npm registry.
+// and run a job. Requires Node 26, and the npm registry.
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const PACKAGES = ['@hey-api/openapi-ts@0.99.0', 'typescript@5.9', 'esbuild@0.27'];
+// The generator uses the compiler's JavaScript API, and fails with TypeScript 7.
+const PACKAGES = ['@hey-api/openapi-ts@0.99.0', 'typescript@6', 'esbuild@0.28'];
 const PROGRAM = `
 import { client } from './client/client.gen';
 import { put, run } from './client/sdk.gen';

@@ -1,5 +1,5 @@
 // `npm run test:schema`: fuzzes a node with schemathesis, using valid and invalid requests from the OpenAPI document.
-// Fails on any 5xx response or on memory growth. Requires Python 3.10 or later, PyPI, and permission to create a
+// Fails on any 5xx response or on memory growth. Requires Python 3.15, PyPI, and permission to create a
 // network namespace. The node runs isolated and without slots, so that generated addresses and commands have no effect.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -123,7 +123,6 @@ const EXTENDED = {
     about: 'example applications under their real servers, and traces across languages',
     items: testsOf('apps', { reads: [...CLIENT_SCRIPTS, 'examples'] }),
     debian: ['gcc', 'postgresql', 'python3-venv'],
-    conda: { 'python3.14': 'python=3.14' },
   },
   migration: {
     about: 'the rows of the migration guides, on BullMQ and Celery and on Carillon',

@@ -17,12 +17,17 @@ import { pythonEnvironment } from './python-environment.ts';
 /** Two concurrent requests, whose enqueues the client batches. Also runs a worker for `sms`, whose first attempt fails. */
 const PRODUCER = `
 import * as api from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { createClient, openTelemetry } from '@carillon/client';
 
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
-provider.register();
+const provider = new TracerProvider({ spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })] });
+api.trace.setGlobalTracerProvider(provider);
+api.context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+const propagators = [new W3CTraceContextPropagator(), new W3CBaggagePropagator()];
+api.propagation.setGlobalPropagator(new CompositePropagator({ propagators }));
 const tracer = api.trace.getTracer('shop');
 const carillon = createClient(undefined, { middleware: [openTelemetry(api)] });
 (await carillon.queue('sms', { retries: 1, retry: { delay: 1 } })).work((_payload, { isLastAttempt }) => {
@@ -78,10 +83,12 @@ threading.Event().wait()
 
 const bin = await pythonEnvironment('trace-python', ['opentelemetry-sdk==1.46.2']);
 const cwd = await nodeEnvironment('trace-node', {
-  '@nats-io/transport-node': '3.4.0',
-  '@opentelemetry/api': '1.9.0',
-  '@opentelemetry/exporter-trace-otlp-http': '0.223.3',
-  '@opentelemetry/sdk-trace-node': '2.12.2',
+  '@nats-io/transport-node': '3.5.0',
+  '@opentelemetry/api': '1.10.0',
+  '@opentelemetry/context-async-hooks': '3.2.0',
+  '@opentelemetry/core': '3.2.0',
+  '@opentelemetry/exporter-trace-otlp-http': '0.303.0',
+  '@opentelemetry/sdk-trace': '3.2.0',
 });
 const compilerOptions = { strict: true, skipLibCheck: true, module: 'nodenext', target: 'es2022', types: ['node'] };
 await writeFile(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['producer.mts'] }));

@@ -1,4 +1,4 @@
-/** Runs Python web servers and workers from one environment. Django 6 needs a newer Python than Debian's. */
+/** Runs Python web servers and workers from one environment. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,17 +11,18 @@ import { pythonEnvironment } from './python-environment.ts';
 
 const PACKAGES = [
   'django==6.1.4',
-  'fastapi==0.168.5',
+  'fastapi==0.171.0',
   'gevent==26.9.0',
   'gunicorn==27.0.1',
   'packaging==26.4',
   'psycopg[binary]==3.3.11',
-  'uvicorn==0.58.0',
-  'uwsgi==2.0.31',
+  // uWSGI as an extension module. The package `uwsgi` links against libpython, which not every Python 3.15 has.
+  'pyuwsgi==2.0.31',
+  'uvicorn==0.59.1',
 ];
 export const START_MS_MAX = 90_000;
 
-export const BIN = await pythonEnvironment('web', PACKAGES, 'python3.14');
+export const BIN = await pythonEnvironment('web', PACKAGES);
 
 export interface Program {
   isRunning(): boolean;
