@@ -15,7 +15,7 @@ export interface RealS3 extends BrokerProcess {
   readonly variables: Readonly<Record<string, string>>;
 }
 
-const VERSITY = 'github.com/versity/versitygw/cmd/versitygw@v1.8.0';
+const VERSITY = 'github.com/versity/versitygw/cmd/versitygw@v1.12.0';
 /** Omits the `server` extra, which installs a hundred packages for other services. */
 const MOTO = ['moto==5.2.7', 'flask', 'flask-cors', 'PyYAML', 'py-partiql-parser'];
 
