@@ -5,8 +5,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NatsConnection, NatsConnectionImpl } from 'nats';
-import type { NodeTransport } from 'nats/lib/node_transport.js';
 import { CodedError } from '../base/errors.ts';
+import type { NatsSocket } from '../cluster/nats/nats-socket.ts';
 
 export class LazyNatsConnection {
   readonly #dial: () => Promise<NatsConnection>;
@@ -97,6 +97,6 @@ function isConnected(connection: NatsConnection): boolean {
   return (connection as NatsConnectionImpl).protocol.connected;
 }
 
-function socketOf(connection: NatsConnection): NodeTransport['socket'] | undefined {
-  return ((connection as NatsConnectionImpl).protocol.transport as NodeTransport | undefined)?.socket;
+function socketOf(connection: NatsConnection): NatsSocket['socket'] {
+  return ((connection as NatsConnectionImpl).protocol.transport as NatsSocket | undefined)?.socket;
 }

@@ -1,24 +1,18 @@
 /** Replaces the NATS library's `connect`, working around bugs that lose connections, leak memory or crash. */
-import { once } from 'node:events';
-import { createConnection, type Socket } from 'node:net';
-import { type SecureContextOptions, TLSSocket } from 'node:tls';
 import {
   AuthorizationError,
   type NatsConnection,
   NatsConnectionImpl,
   ProtocolHandler,
-  type ServerInfo,
   type Status,
   setTransportFactory,
-  type TlsOptions,
 } from 'nats';
-import { NodeTransport } from 'nats/lib/node_transport.js';
 import type { Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { trustedCas } from '../../base/net/system-outgoing.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { resolveHost } from './nats-dns.ts';
 import { clientOptions, type NatsEndpoint, tlsOptions } from './nats-endpoint.ts';
+import { NatsSocket } from './nats-socket.ts';
 import { BusyServers } from './reconnect-backoff.ts';
 
 /**
@@ -33,7 +27,7 @@ export async function dialNats(
   onFailed: (server: string, error: unknown) => void = () => {},
 ): Promise<NatsConnection> {
   signal?.throwIfAborted();
-  setTransportFactory({ factory: () => new PatchedTransport(), dnsResolveFn: resolveHost });
+  setTransportFactory({ factory: () => new NatsSocket(), dnsResolveFn: resolveHost });
   // Same as the library's `connect`, but its types make the constructor private.
   const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(endpoint, name, busy)]);
   const protocol = new PatchedProtocol(client.options, client);
@@ -179,11 +173,13 @@ class PatchedProtocol extends ProtocolHandler {
   override async dial(server: Parameters<ProtocolHandler['dial']>[0]): Promise<void> {
     if (this.isClosed()) throw new Error('closed');
     const startedMs = performance.now();
+    const dialling = super.dial(server);
+    // The library has just created it.
+    const socket = this.transport as NatsSocket;
+    socket.onData = (bytes) => this.#read(socket, bytes);
     try {
-      await super.dial(server);
+      await dialling;
       this.busy.clear();
-      const { transport } = this;
-      if (transport instanceof PatchedTransport) transport.readBy((bytes) => this.#read(transport, bytes));
     } catch (error) {
       if (this.#mayBeReload(error)) {
         this.busy.repeatedLogins += 1;
@@ -191,15 +187,14 @@ class PatchedProtocol extends ProtocolHandler {
       }
       const nowMs = performance.now();
       // A server that rejects quickly is not overloaded.
-      const isBusy =
-        nowMs - startedMs >= SLOW_MS && this.transport instanceof PatchedTransport && this.transport.isAnswered;
+      const isBusy = nowMs - startedMs >= SLOW_MS && socket.isAnswered;
       if (isBusy) this.busy.failed(this.servers.getCurrentServer().listen, nowMs);
       const { tls } = this.options;
       // Give up on bad credentials. Every server would reject them, but each first advertises the other servers, so the
       // library would keep cycling through them forever.
       if (!this.hasConnected && error instanceof AuthorizationError) this.abortReconnect = true;
       if (!tls || tls.handshakeFirst === false || !isLateGreeting(error)) {
-        const explained = this.transport instanceof PatchedTransport ? this.transport.explain(error) : error;
+        const explained = socket.isAnswered ? explainHangUp(error) : error;
         this.onFailed(this.servers.getCurrentServer().listen, explained);
         throw explained;
       }
@@ -219,12 +214,12 @@ class PatchedProtocol extends ProtocolHandler {
   }
 
   /** After a parse error the rest of the stream is unusable, so reconnect. */
-  #read(transport: PatchedTransport, bytes: Uint8Array): void {
+  #read(socket: NatsSocket, bytes: Uint8Array): void {
     try {
       this.parser.parse(bytes);
     } catch (error) {
       this.dispatchStatus({ type: 'error', error: error instanceof Error ? error : new Error(String(error)) });
-      transport.disconnect();
+      socket.disconnect();
     }
   }
 
@@ -253,22 +248,10 @@ class PatchedProtocol extends ProtocolHandler {
   }
 }
 
-/** Whether the server sends nothing at first, as one that expects TLS first does. Rejects if the connection breaks. */
-async function isSilent(socket: Socket): Promise<boolean> {
-  const signal = AbortSignal.timeout(SILENT_MS);
-  try {
-    await once(socket, 'readable', { signal });
-    return false;
-  } catch (error) {
-    if (signal.aborted) return true;
-    throw error;
-  }
-}
-
-const SILENT_MS = 500;
-
-function firstLine(bytes: Buffer): Buffer {
-  return bytes.subarray(0, bytes.indexOf('\r\n') + 2);
+/** A server at its connection limit sends an error and hangs up before the error can be read. */
+function explainHangUp(error: unknown): unknown {
+  if (!(error instanceof Error && /EPIPE|ECONNRESET/.test(error.message))) return error;
+  return new Error(`${error.message} after its greeting: its max_connections may be too low`, { cause: error });
 }
 
 /** Whether TLS failed because the server was only slow to greet: its INFO arrived instead of the handshake reply. */
@@ -278,98 +261,6 @@ function isLateGreeting(error: unknown): boolean {
 
 /** A dial that fails after this long suggests an overloaded server. Shorter than the NATS authentication timeout. */
 const SLOW_MS = 1_000;
-
-class PatchedTransport extends NodeTransport {
-  /** True once the server has sent INFO. */
-  isAnswered = false;
-  /** True if TLS is optional and the server does not offer it. */
-  #isPlain = false;
-
-  /** A server at its connection limit sends an error and hangs up before the error can be read. */
-  explain(error: unknown): unknown {
-    if (!this.isAnswered || !(error instanceof Error && /EPIPE|ECONNRESET/.test(error.message))) return error;
-    return new Error(`${error.message} after its greeting: its max_connections may be too low`, { cause: error });
-  }
-
-  /** The library does not expose the socket until it connects, which can take minutes if the host does not answer. */
-  override dial({ hostname, port }: { readonly hostname: string; readonly port: number }): Promise<Socket> {
-    const socket = createConnection(port, hostname);
-    socket.setNoDelay(true);
-    this.socket = socket;
-    return new Promise((resolve, reject) => {
-      socket.once('error', reject);
-      socket.once('connect', () => {
-        socket.removeAllListeners();
-        resolve(socket);
-      });
-    });
-  }
-
-  /**
-   * The library upgrades to TLS whenever it is offered, and then accepts only the default CAs. It also waits for INFO,
-   * which deadlocks with a `handshake_first` server.
-   */
-  override async peekInfo(): Promise<ServerInfo> {
-    const { tls } = this.options;
-    if (tls && tls.handshakeFirst !== false && (await isSilent(this.socket))) this.socket = await this.startTLS();
-    const info = await super.peekInfo();
-    this.isAnswered = true;
-    // NATS sends nothing else before the handshake. The library would treat injected bytes as if they were encrypted.
-    if (info.tls_required || info.tls_available) this.yields = [firstLine(Buffer.concat(this.yields))];
-    if (tls && 'isOptional' in tls && tls.isOptional === true) return this.#upgradeIfOffered(info, tls);
-    if (tls !== undefined) return info;
-    // The server can require TLS from a client that has no TLS settings. The library then skips `loadClientCerts`.
-    if (info.tls_required) this.options = { ...this.options, tls: tlsOptions({}, [this.options.servers ?? []].flat()) };
-    return { ...info, tls_available: false };
-  }
-
-  /** Changes the options of this dial only. */
-  #upgradeIfOffered(info: ServerInfo, tls: TlsOptions): ServerInfo {
-    // A server with the operator's own certificate always requires TLS.
-    const ca = [tls.ca ?? '', ...(info.tls_required ? trustedCas().certificates : [])].join('\n');
-    this.options = { ...this.options, tls: { ...tls, ca } };
-    this.#isPlain = !info.tls_required && !info.tls_available;
-    // The library refuses a server that offers no TLS.
-    return { ...info, tls_available: true };
-  }
-
-  /** By default the library trusts only Node's bundled CAs, not the system's. */
-  override async loadClientCerts(): Promise<SecureContextOptions> {
-    const given: SecureContextOptions = (await super.loadClientCerts()) ?? {};
-    return { ...given, ca: given.ca ?? trustedCas().certificates };
-  }
-
-  /** The library has no error listener while it reads certificates, so a broken connection would crash the process. */
-  override startTLS(): Promise<TLSSocket> {
-    const { socket } = this;
-    if (socket instanceof TLSSocket || this.#isPlain) return Promise.resolve(socket as TLSSocket);
-    const broken = new Promise<never>((_resolve, reject) => void socket.on('error', reject));
-    return Promise.race([super.startTLS(), broken]);
-  }
-
-  /** Bypasses the library's async iterator, whose promises take a fifth of the CPU time for a small frame. */
-  readBy(read: (bytes: Uint8Array) => void): void {
-    if (this.isClosed) return;
-    this.socket.removeAllListeners('data');
-    this.socket.on('data', read);
-  }
-
-  /** The library creates an unused promise for each write. A failed write closes the socket anyway. */
-  override send(frame: Uint8Array): void {
-    if (!this.isClosed) this.socket.write(frame);
-  }
-
-  /** The library waits for the socket to drain, so a stalled server would prevent failover. */
-  override disconnect(): void {
-    void this.close();
-  }
-
-  /** The library leaks the socket of an abandoned dial. */
-  override async close(error?: Error): Promise<void> {
-    if (this.connected) await super.close(error);
-    else this.discard();
-  }
-}
 
 /** Describes a failed NATS dial, adding the likely cause if the error is a known one. */
 export function describeDialError(error: unknown, endpoint?: NatsEndpoint): string {

@@ -3,7 +3,7 @@
  * small, so repeated dials could starve other lookups. Each name therefore has at most one lookup in flight, and a
  * result that arrives too late for its dial is cached for the next ones.
  */
-import { nodeResolveHost } from 'nats/lib/node_transport.js';
+import dns from 'node:dns';
 import { reserveName } from '../../base/dns/reserved-names.ts';
 import { DIAL_MS } from './nats-endpoint.ts';
 
@@ -13,10 +13,12 @@ interface Lookup {
   isLate: boolean;
 }
 
+/** Shorter than the library's timeout, whose error does not name the cause. */
+const LOOKUP_MS = DIAL_MS - 100;
 const KEEP_MS = 30_000;
 const lookups = new Map<string, Lookup>();
 
-/** Rejects after `DIAL_MS`. */
+/** Rejects after `LOOKUP_MS`. */
 export async function resolveHost(name: string): Promise<string[]> {
   const lookup = lookups.get(name) ?? startLookup(name);
   let timer: NodeJS.Timeout | undefined;
@@ -24,7 +26,7 @@ export async function resolveHost(name: string): Promise<string[]> {
     timer = setTimeout(() => {
       lookup.isLate = true;
       reject(new Error(`the DNS lookup of ${name} timed out`));
-    }, DIAL_MS);
+    }, LOOKUP_MS);
   });
   try {
     return await Promise.race([lookup.found, timeout]);
@@ -35,10 +37,18 @@ export async function resolveHost(name: string): Promise<string[]> {
 
 function startLookup(name: string): Lookup {
   reserveName(name);
-  const lookup: Lookup = { found: nodeResolveHost(name), isLate: false };
+  const lookup: Lookup = { found: addressesOf(name), isLate: false };
   lookups.set(name, lookup);
   const forget = (): void => void lookups.delete(name);
   const end = (): void => (lookup.isLate ? void setTimeout(forget, KEEP_MS).unref() : forget());
   lookup.found.then(end, end);
   return lookup;
+}
+
+function addressesOf(name: string): Promise<string[]> {
+  return new Promise((resolve, reject) =>
+    dns.lookup(name, { all: true }, (error, found) =>
+      error ? reject(error) : resolve(found.map(({ address }) => address)),
+    ),
+  );
 }

@@ -114,9 +114,8 @@ function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
 }
 
 /**
- * When dialling an IP address, the client passes no server name, so Node checks the certificate against the address (up
- * to Node 24, against `localhost`). NATS may have advertised that address, so accept a certificate for any configured
- * server.
+ * When dialling an IP address, Node checks the certificate against the address. NATS may have advertised that address,
+ * so accept a certificate for any configured server.
  */
 export function tlsOptions(
   tls: NonNullable<NatsEndpoint['tls']>,
@@ -130,7 +129,7 @@ export function tlsOptions(
     if (error === undefined || (host !== 'localhost' && isIP(host) === 0)) return error;
     return given.some((name) => checkServerIdentity(name, certificate) === undefined) ? undefined : error;
   };
-  // The client passes all options on to Node, although its types list only some.
+  // `NatsSocket` passes all options on to Node, although the library's types list only some.
   const options = { ...files, ...{ checkServerIdentity: check } };
   // The built-in NATS always sends INFO before the handshake.
   return ca === undefined ? options : { ...options, ca: ca.join('\n'), handshakeFirst: false };

@@ -237,7 +237,7 @@ test('aborting the first dial closes its socket or abandons its DNS lookup', asy
   const server = createServer();
   const port = await listen(server);
   const [dialling, resolving] = [new AbortController(), new AbortController()];
-  void dialNats({ servers: [`127.0.0.1:${port}`] }, 's1/raft', dialling.signal);
+  const aborted = assert.rejects(dialNats({ servers: [`127.0.0.1:${port}`] }, 's1/raft', dialling.signal));
   const [socket] = (await once(server, 'connection')) as [Socket];
   const nextLookup = stubDns()();
   const refused = assert.rejects(dialNats({ servers: [`nats:${port}`] }, 's1/raft', resolving.signal), /closed/);
@@ -248,7 +248,7 @@ test('aborting the first dial closes its socket or abandons its DNS lookup', asy
   respond();
 
   await until('the socket is closed', async () => (socket.resume().closed ? true : undefined), 1_000);
-  await refused;
+  await Promise.all([aborted, refused]);
 });
 
 test('closing the connection rejects a flush that is waiting for a frozen server', async () => {
