@@ -1,14 +1,14 @@
 # Builds the image from source, for the architecture of the host (x64 or arm64), with nothing but Docker:
 #   docker build --tag carillon .
 # Releases use deploy/Dockerfile, which starts from a finished package.
-FROM node:24-bookworm-slim AS nodejs
+FROM node:26-bookworm-slim AS nodejs
 
 # Keeps the slow build of nats-server cached when other parts of package.json change.
 FROM nodejs AS versions
 COPY package.json /
 RUN node --print "require('/package.json').config.nats" >/nats-version
 
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev libatomic1 patchelf
 COPY --from=nodejs /usr/local /usr/local
 WORKDIR /source

@@ -117,7 +117,7 @@ async function succeededRuns(url: string): Promise<number> {
 
 async function readLateness(url: string, dueMs: number): Promise<Latencies> {
   const lateness = new Latencies();
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const response = await fetch(`${url}/v1/runs?limit=1000${cursor && `&cursor=${encodeURIComponent(cursor)}`}`);
     const { items, next } = (await response.json()) as RunPage;
     // The runs of the warm-up started earlier.

@@ -136,17 +136,9 @@ export const ENTRY_TARGETS: readonly Target[] = [
   target('entries', 'maximum over all commands', 'megabytes', 'at most', 10),
 ];
 
-const IS_OLDEST_NODE = process.versions.node.startsWith('20.');
-
-/** Medians of alternating rounds. Runs cost more on the oldest supported Node.js. */
+/** Medians of alternating rounds. */
 export const DKRON_TARGETS: readonly Target[] = [
-  target(
-    'dkron',
-    "32 clients: per second as a share of Dkron's",
-    'sharePercent',
-    'at least',
-    IS_OLDEST_NODE ? 400 : 700,
-  ),
+  target('dkron', "32 clients: per second as a share of Dkron's", 'sharePercent', 'at least', 700),
   target('dkron', "1 client: p50Ms as a share of Dkron's", 'sharePercent', 'at most', 50),
   target('dkron', "per idle second: nodeCpuUs as a share of Dkron's", 'sharePercent', 'at most', 100),
   target('dkron', "32 clients: per second as a share of the minimal baseline's", 'sharePercent', 'at least', 50),

@@ -27,7 +27,7 @@ export async function firesOf(
 ): Promise<readonly Fire[]> {
   const fires: Fire[] = [];
   const path = `/v1/jobs/${job}/fires?from=${fromMs}&to=${toMs}`;
-  for (let cursorParameter = ''; ; ) {
+  for (let cursorParameter = ''; ;) {
     const { items, next } = (await callJson(connection, {
       method: 'GET',
       path: path + cursorParameter,

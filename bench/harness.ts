@@ -180,7 +180,7 @@ async function callFor(
   let started = 0;
   const client = async (connection: HttpConnection) => {
     // Make at least one call, because costs are divided by the number of calls.
-    for (let startedAtMs = performance.now(); (startedAtMs < endMs || started === 0) && started < until.callsMax; ) {
+    for (let startedAtMs = performance.now(); (startedAtMs < endMs || started === 0) && started < until.callsMax;) {
       started += 1;
       await call(connection);
       const nowMs = performance.now();

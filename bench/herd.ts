@@ -120,7 +120,7 @@ async function termOf(connection: HttpConnection | undefined): Promise<number> {
 async function settle(connection: HttpConnection | undefined, jobs: number, lastMs: number): Promise<void> {
   if (connection === undefined) throw new Error('no connection');
   const endMs = performance.now() + SETTLE_MS_MAX;
-  for (let job = jobs - 1; job >= 0 && performance.now() < endMs; ) {
+  for (let job = jobs - 1; job >= 0 && performance.now() < endMs;) {
     const fires = await firesOf(connection, nameOf(job), lastMs, lastMs);
     if (fires.length > 0 && fires.every(({ outcome }) => outcome !== 'open')) job -= Math.max(1, Math.floor(jobs / 20));
     else await pause(SAMPLE_MS);

@@ -44,7 +44,7 @@ export class HttpConnection {
     });
     // `call` reports the error.
     this.#connected.catch(() => {});
-    this.#socket.on('data', (chunk) => this.#onData(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     this.#socket.on('error', (error) => this.#fail(error));
     this.#socket.on('close', () => this.#fail(new Error(`${this.#host} closed the connection`)));
   }

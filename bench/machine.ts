@@ -51,7 +51,7 @@ export function measureSync(milliseconds: number): SyncLatency {
   const startedAtMs = performance.now();
   const endMs = startedAtMs + milliseconds;
   try {
-    for (let nowMs = startedAtMs; nowMs < endMs; ) {
+    for (let nowMs = startedAtMs; nowMs < endMs;) {
       writeSync(file, bytes);
       fdatasyncSync(file);
       const previousMs = nowMs;

@@ -56,7 +56,7 @@ async function measure({ urls: [url = ''], firstResponseMs }: NodeProcess): Prom
 
 /** Returns the scrub's duration. Polls between the scheduled times, so as not to delay them. */
 async function untilScrubbed(url: string): Promise<number> {
-  for (const endMs = performance.now() + SCRUB_MS_MAX; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + SCRUB_MS_MAX; performance.now() < endMs;) {
     await pause(1_500 - (Date.now() % 1_000));
     const metrics = await (await fetch(`${url}/metrics`)).text();
     if (/^carillon_state_scrubs_total\{.*"intact".* [1-9]/m.test(metrics))

@@ -17,7 +17,7 @@ export async function measureWakeUp(milliseconds: number): Promise<WakeUpLatency
   await once(worker, 'message');
   const latencies = new Latencies();
   const endMs = performance.now() + milliseconds;
-  for (let nowMs = performance.now(); nowMs < endMs; ) {
+  for (let nowMs = performance.now(); nowMs < endMs;) {
     signal(flag, PING);
     Atomics.wait(flag, 0, PING);
     const previousMs = nowMs;

@@ -51,7 +51,7 @@ export function readFolder(folder) {
 /** Reads a flat ustar archive in memory, so that nothing is written before it is verified. */
 function readTar(tar) {
   const files = new Map();
-  for (let rest = tar; rest[0] > 0; ) {
+  for (let rest = tar; rest[0] > 0;) {
     const [name] = rest.toString('utf8', 0, 100).split('\0');
     const size = Number.parseInt(rest.toString('utf8', 124, 136), 8);
     if (!(size >= 0)) throw new Error('it is not a tar archive');

@@ -42,7 +42,7 @@ const startedMs = performance.now();
 // Bundling takes seconds, which does not pay for one file after an edit, or for unit tests, few of which start a node.
 const isEditLoop = option === '--changed' || (names.length === 1 && args.length === patterns.length);
 if (!isEditLoop && !names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
-// Tests start thousands of short processes. Node 20 ignores this variable.
+// Tests start thousands of short processes.
 process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
 const groups = groupsOf(names);
 const report = new Report({ groupCount: groups.length, isStrict: Boolean(process.env.CI) });

@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Tests create namespaces and mounts, and need an init process that reaps orphans.
       options: --privileged --init
     steps:
@@ -23,9 +23,12 @@ jobs:
           # Upgrade tests build earlier commits.
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       # The runner's user owns the checkout, but the container runs as root.
       - run: git config --system --add safe.directory '*'

@@ -104,10 +104,9 @@ async function measureLatencies(
 ): Promise<Measurement[]> {
   const repeat = async (label: string, timeOnce: () => Promise<number>): Promise<Measurement> => {
     // The first third is a warm-up.
-    for (const endMs = performance.now() + seconds * 500; performance.now() < endMs; ) await timeOnce();
+    for (const endMs = performance.now() + seconds * 500; performance.now() < endMs;) await timeOnce();
     const latencies = new Latencies();
-    for (const endMs = performance.now() + seconds * 1_000; performance.now() < endMs; )
-      latencies.add(await timeOnce());
+    for (const endMs = performance.now() + seconds * 1_000; performance.now() < endMs;) latencies.add(await timeOnce());
     const { p50Ms, p99Ms, maxMs } = latencies.measures();
     return { label, measures: { p50Ms, p99Ms, maxMs, count: latencies.count }, compared: 'p50Ms' };
   };

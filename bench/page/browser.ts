@@ -34,7 +34,7 @@ export async function openPage(browser: Browser, url: string): Promise<PageLoad>
     });
     const startedAtMs = performance.now();
     await tab.goto(url);
-    for (let quietSinceMs = performance.now(), knownRequestCount = 0; ; ) {
+    for (let quietSinceMs = performance.now(), knownRequestCount = 0; ;) {
       const nowMs = performance.now();
       const { ends, usableMs, bytes } = await readTimings(tab);
       const isWaiting =

@@ -2,7 +2,7 @@
  * The Raft host's state machine. It counts commands, and responds to each proposal once it is committed and applied.
  * The count is persisted periodically, so that the log is compacted as on a real server.
  */
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { type Histogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Actor, ActorContext, ActorRef, AskOutcome } from '../../src/actors/actor.ts';
 import type { RaftMessage } from '../../src/raft/actor/driver.ts';
 import type { RaftAnswer, RaftEvent, SnapshotMeta } from '../../src/raft/model/raft-protocol.ts';
@@ -146,7 +146,7 @@ const PENDING_MAX = 20_000;
 const RESOLUTION_MS = 20;
 
 /** Subtracts the timer interval, which the histogram includes. */
-function readDelay(delay: IntervalHistogram): Pick<HostStatus, 'loopDelayP999Ms' | 'loopDelayMaxMs'> {
+function readDelay(delay: Histogram): Pick<HostStatus, 'loopDelayP999Ms' | 'loopDelayMaxMs'> {
   const delayMs = (nanoseconds: number) => Math.max(0, nanoseconds / 1e6 - RESOLUTION_MS);
   return { loopDelayP999Ms: delayMs(delay.percentile(99.9)), loopDelayMaxMs: delayMs(delay.max) };
 }

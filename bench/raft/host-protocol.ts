@@ -16,12 +16,10 @@ export interface RaftHostConfig {
 }
 
 export type ToHost =
-  | { readonly type: 'status'; readonly number: number; readonly resetDelays: boolean }
-  | { type: 'stop' };
+  { readonly type: 'status'; readonly number: number; readonly resetDelays: boolean } | { type: 'stop' };
 
 export type FromHost =
-  | { readonly type: 'up' }
-  | { readonly type: 'status'; readonly number: number; readonly status: HostStatus | null };
+  { readonly type: 'up' } | { readonly type: 'status'; readonly number: number; readonly status: HostStatus | null };
 
 /** The subject on which a host receives proposals. */
 export function proposalSubject(node: string): string {

@@ -23,7 +23,7 @@ export const BY_SIDE = {
   field: 'side',
   type: 'nominal',
   title: null,
-  scale: { domain: [...SIDES], range: SIDES.map((side) => SIDE_COLORS[side]) },
+  scale: { domain: SIDES.slice(), range: SIDES.map((side) => SIDE_COLORS[side]) },
 } as const;
 
 /** A grouped bar chart of both sides, with value labels. `group` is the x-axis category. */

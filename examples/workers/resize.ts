@@ -1,5 +1,5 @@
 /**
- * A worker for the job resize-ts; it runs until SIGTERM. Create the job first. Needs Node.js 22.18 or later:
+ * A worker for the job resize-ts; it runs until SIGTERM. Create the job first. Run it with:
  *
  *   carillon job add resize-ts --executor worker
  *   CARILLON_URL=http://127.0.0.1:8080 node resize.ts

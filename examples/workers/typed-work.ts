@@ -1,6 +1,6 @@
 /**
  * A queue with two types of work: a reminder that expires, and an import that is retried with jitter and resumes from its
- * checkpoint. The program is both producer and worker, and exits when it is done. Needs Node.js 22.18 or later:
+ * checkpoint. The program is both producer and worker, and exits when it is done. Run it with:
  *
  *   CARILLON_URL=http://127.0.0.1:8080 node typed-work.ts
  */

@@ -2,16 +2,13 @@
 import { basename, dirname } from 'node:path';
 import { failureExcerpt, readTap } from './tap.mjs';
 
-/** The only reasons for which a strict run may skip a test. CI repeats these tests on the packaged Node. */
-const EXPECTED_SKIPS = 'execve' in process ? [] : ['needs Node 22.15'];
-
 export class Report {
   #groupCount;
   #isStrict;
   #print;
   #results = [];
 
-  /** With `isStrict`, an unexpected skip fails the run. */
+  /** With `isStrict`, a skip fails the run. */
   constructor({ groupCount, isStrict, print = console.log }) {
     this.#groupCount = String(groupCount);
     this.#isStrict = isStrict;
@@ -36,8 +33,7 @@ export class Report {
   finish() {
     const results = this.#results;
     const skips = results.flatMap(({ place, skips }) => skips.map((skip) => ({ ...skip, place })));
-    const unexpected = skips.filter(({ reason }) => this.#isStrict && !EXPECTED_SKIPS.includes(reason));
-    const allowed = skips.filter((skip) => !unexpected.includes(skip));
+    const [unexpected, allowed] = this.#isStrict ? [skips, []] : [[], skips];
     const describe = ({ place, title, reason }) => `${place}: ${title} (${reason})`;
     const sections = {
       'Expected failures': results.flatMap(({ expectedFailures }) => expectedFailures),

@@ -18,7 +18,7 @@ const [code] = await Promise.race([once(child, 'exit'), Promise.race(stops).then
 
 const attached = () => descendants().filter(({ session }) => session === child.pid);
 signal(attached(), 'SIGTERM');
-for (const endMs = performance.now() + GRACE_MS; attached().length > 0 && performance.now() < endMs; ) await pause(100);
+for (const endMs = performance.now() + GRACE_MS; attached().length > 0 && performance.now() < endMs;) await pause(100);
 for (const endMs = performance.now() + GRACE_MS; descendants().length > 0 && performance.now() < endMs; await pause(20))
   signal(descendants(), 'SIGKILL');
 process.exit(code ?? 1);

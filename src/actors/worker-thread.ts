@@ -15,7 +15,7 @@ const START_DEADLINE_MS = 30_000;
 const STOP_DEADLINE_MS = 30_000;
 /** A thread that has not exited this long after stopping its actors is terminated. */
 const EXIT_GRACE_MS = 5_000;
-/** Limits V8's young generation. Node 24 would otherwise let more than 130 MB of short-lived garbage accumulate. */
+/** Limits V8's young generation. Node would otherwise let more than 130 MB of short-lived garbage accumulate. */
 const YOUNG_GENERATION_MIB = 8;
 
 export interface WorkerThreadOptions<Config> {

@@ -81,8 +81,7 @@ export class RestoreCheck {
 }
 
 export type RowsStep =
-  | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
-  | ({ readonly step: 'part' } & RowPart);
+  { readonly step: 'rows'; readonly rows: readonly RestoredRow[] } | ({ readonly step: 'part' } & RowPart);
 
 /** Splits a backup's rows into the steps of a restore, starting after the key `after`. */
 export async function* restoreSteps(

@@ -120,7 +120,7 @@ async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGen
 }
 
 async function* pagesOf(snapshot: StorageSnapshot, prefix: string): AsyncGenerator<readonly Row[]> {
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const rows = await page(snapshot, from, endOfPrefix(prefix));
     if (rows.length > 0) yield rows;
     const last = rows.at(-1);

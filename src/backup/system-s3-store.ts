@@ -130,7 +130,7 @@ export async function* readS3File(
 ): AsyncGenerator<Uint8Array> {
   const { account, path: key } = parseS3Location(location, environment);
   let same = {};
-  for (let from = 0, size = 1; from < size; ) {
+  for (let from = 0, size = 1; from < size;) {
     const headers = { Range: `bytes=${from}-${from + readBytes - 1}`, ...same };
     const { headers: responseHeaders, body } = await requestS3(account, { method: 'GET', key, headers });
     yield body;

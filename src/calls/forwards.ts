@@ -29,8 +29,7 @@ type WriteMessage = Extract<ForwardMessage, { readonly type: 'forward' | 'forwar
 
 /** Membership messages are not batched. Format-1 servers use another type for writes, so neither side executes the other's. */
 export type ForwardFrame =
-  | { readonly type: 'writes'; readonly messages: readonly WriteMessage[] }
-  | Exclude<ForwardMessage, WriteMessage>;
+  { readonly type: 'writes'; readonly messages: readonly WriteMessage[] } | Exclude<ForwardMessage, WriteMessage>;
 
 export interface ForwardedMessage {
   readonly type: 'forwarded';

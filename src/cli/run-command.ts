@@ -1,6 +1,5 @@
 /** Parses the `carillon` command line and runs the requested command. */
 import { Command } from 'commander';
-import { compileEarly } from '../base/process/system-v8.ts';
 import { execUnderInit } from '../startup/pid-one.ts';
 import { execWithMemorySettings } from '../startup/system-memory-settings.ts';
 import { isClientCommand, registerClientCommand, registerClientCommands } from './commands/client-commands.ts';
@@ -16,7 +15,6 @@ export async function runCommand(version: string): Promise<void> {
   if (isNode) {
     execUnderInit();
     execWithMemorySettings();
-    compileEarly();
     (await import('../startup/phases.ts')).phases.starting('its code to load');
     (await import('../base/dns/system-resolver.ts')).queueLookups();
   }

@@ -34,7 +34,7 @@ export async function fetchList(
 ): Promise<ClientReply> {
   let items: readonly string[] = [];
   let size = end - start;
-  for (let tries = 1; ; ) {
+  for (let tries = 1; ;) {
     // Pages overlap by one item, which reveals whether the list has shifted.
     const overlap = Math.min(items.length, 1);
     const from = start + items.length;
@@ -161,7 +161,7 @@ export async function* everyPage(
   call: ClientCall,
 ): AsyncGenerator<{ readonly reply: ClientReply; readonly page: CursorPage }> {
   const pages = new Pages(ask);
-  for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null; ) {
+  for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null;) {
     const reply = await pages.ask(call, cursor, call.query?.['limit']);
     const page = parseReply(reply) as unknown as CursorPage;
     yield { reply, page };

@@ -18,7 +18,7 @@ export async function* stepsOf<Step extends { readonly next: string | null }>(
   ask: SendRequest,
   call: ClientCall,
 ): AsyncGenerator<Step> {
-  for (let { query = {} } = call; ; ) {
+  for (let { query = {} } = call; ;) {
     const step = parseReply(await ask({ ...call, query })) as Step;
     yield step;
     if (!step.next) return;

@@ -8,7 +8,7 @@ import { isTooLarge } from './pagination.ts';
 /** Merges the pages of steps, halving the page size whenever a response is too large for NATS. */
 export async function fetchWorkflow(ask: SendRequest, id: string): Promise<WholeWorkflowRun> {
   let whole: WholeWorkflowRun | undefined;
-  for (let limit = STEPS_MAX; whole?.next_steps !== null; ) {
+  for (let limit = STEPS_MAX; whole?.next_steps !== null;) {
     const query = { limit: String(limit), ...(whole === undefined ? {} : { cursor: whole.next_steps }) };
     try {
       const { steps, ...page } = await askWorkflow(ask, whole?.id ?? id, query);

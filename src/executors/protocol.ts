@@ -238,10 +238,7 @@ export interface ForWorker {
 
 /** The messages to a server that also concern the workers that it hosts. */
 export type ToWorkerHost =
-  | Extract<ToNode, { readonly type: 'beacon' | 'acknowledge' }>
-  | LeasesRenewed
-  | OutputStored
-  | ForWorker;
+  Extract<ToNode, { readonly type: 'beacon' | 'acknowledge' }> | LeasesRenewed | OutputStored | ForWorker;
 
 /** Addresses a message to a node, wrapping it for the proxy server `via` if there is one. */
 export function addressed<Message extends ForWorker['message']>(

@@ -35,7 +35,6 @@ export function triggersOf(job: TriggerFields): JobTriggers {
     webhookSecret,
     subjects: natsStream === '' ? (natsSubjects ?? []) : [],
     isOnBoot: parentJob === '' && ON_BOOT.test(schedule),
-    // Keep the spread last: in Node 20, a field after a spread costs microseconds, and this is called often per run.
     ...scheduleAndParents(job),
   };
 }

@@ -72,7 +72,7 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   });
   const { id, to, subject, text, html } = mail;
   const mailed = transport.sendMail({
-    from,
+    from: await senderOf(from),
     to: { name: '', address: to },
     subject,
     text,
@@ -90,6 +90,13 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     if (!['RCPT TO', 'DATA'].includes(command)) throw named;
     throw permanent ? new PermanentFailure(messageOf(named)) : Object.assign(Object(named), { status: responseCode });
   });
+}
+
+/** nodemailer refuses a sender with stray text, such as the quotes of an environment file. Its address still works. */
+async function senderOf(from: string): Promise<string> {
+  const { default: parse } = await import('nodemailer/lib/addressparser');
+  if (parse(from, { flatten: true }).some(({ address }) => address)) return from;
+  return /[^\s<>,;:"()]+@[^\s<>,;:"()]+/.exec(from)?.[0] ?? from;
 }
 
 async function openSocket(host: string, port: number, signal: AbortSignal): Promise<Socket> {

@@ -41,7 +41,7 @@ export async function resetClock(disk: Disk, state: State, zones: Zones, nowMs: 
 /** Otherwise a time that runs again would show the output of its early run. */
 async function rewindOutputs(storage: Storage, future: FalseFuture): Promise<void> {
   const [scan, write] = [promisify(storage.scan.bind(storage)), promisify(storage.write.bind(storage))];
-  for (let from = ORDER_PREFIX; ; ) {
+  for (let from = ORDER_PREFIX; ;) {
     const rows = await scan({ from, to: endOfPrefix(ORDER_PREFIX), limit: ROWS_PER_PAGE });
     if (!rows.every(({ key }) => isStorageKey(key))) throw corruptionError('a key is invalid');
     const writes = rows.flatMap(({ key }) => moveOutput(storage, key, (id) => future.renamed(id), future.nowMs));

@@ -202,7 +202,7 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
   }
 
   #pump(): void {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const { log } = this.raft.state;
       const ready = this.raft.ready({
         append: this.#writingTicks === null,

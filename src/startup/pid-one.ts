@@ -5,11 +5,9 @@
  */
 export function execUnderInit(): void {
   if (process.pid !== 1) return;
-  // Available since Node 22.15.
-  const { execve } = process as { readonly execve?: (file: string, words: string[], env: NodeJS.ProcessEnv) => void };
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   try {
-    execve?.call(process, '/bin/sh', ['sh', '-c', SCRIPT, 'carillon', ...command], process.env);
+    process.execve?.('/bin/sh', ['sh', '-c', SCRIPT, 'carillon', ...command], process.env);
   } catch {
     // The image has no shell.
   }
@@ -17,7 +15,7 @@ export function execUnderInit(): void {
 }
 
 const ADVICE =
-  'carillon: running as PID 1, so orphaned job processes will remain as zombies: use an init process (docker run --init), or Node 22.15 or later with /bin/sh\n';
+  'carillon: running as PID 1, so orphaned job processes will remain as zombies: use an init process (docker run --init), or an image with /bin/sh\n';
 
 /**
  * The init script. On a terminal it does not forward INT and QUIT, which the node already receives. Descriptor 3 passes

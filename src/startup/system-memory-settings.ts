@@ -14,14 +14,12 @@ export function execWithMemorySettings(): void {
   const { env, execArgv, execPath, argv, argv0 } = process;
   // Jobs must not inherit it.
   if (env['GLIBC_TUNABLES'] === TUNABLES) delete env['GLIBC_TUNABLES'];
-  // Available since Node 22.15.
-  const { execve } = process as { readonly execve?: (file: string, words: string[], env: NodeJS.ProcessEnv) => void };
   const hasSemiSpace = /semi[-_]space[-_]size/.test([...execArgv, env['NODE_OPTIONS']].join());
-  if (execve === undefined || process.platform !== 'linux' || hasSemiSpace || mayHaveInheritedFiles()) return;
+  if (process.platform !== 'linux' || hasSemiSpace || mayHaveInheritedFiles()) return;
   const hasMallocSettings = Object.keys(env).some((name) => name === 'GLIBC_TUNABLES' || name.startsWith('MALLOC_'));
   const words = [argv0, SEMI_SPACE_FLAG, ...execArgv, ...argv.slice(1)];
   try {
-    execve.call(process, execPath, words, hasMallocSettings ? env : { ...env, GLIBC_TUNABLES: TUNABLES });
+    process.execve?.(execPath, words, hasMallocSettings ? env : { ...env, GLIBC_TUNABLES: TUNABLES });
   } catch {
     // Node's permission model forbids it.
   }

@@ -46,7 +46,7 @@ function checkTable(file: Buffer): void {
     const content = block.subarray(0, -1);
     const index = block.at(-1) === SNAPPY ? uncompress(content) : content;
     const restarts = index.readUInt32LE(index.length - 4);
-    for (const entries = new Cursor(index.subarray(0, -4 * (restarts + 1))); !entries.isAtEnd; ) {
+    for (const entries = new Cursor(index.subarray(0, -4 * (restarts + 1))); !entries.isAtEnd;) {
       const [_sharedBytes, keyBytes, _valueBytes] = [entries.varint(), entries.varint(), entries.varint()];
       entries.take(keyBytes);
       checkedBlock(file, entries);
@@ -66,7 +66,7 @@ function checkedBlock(file: Buffer, handle: Cursor): Buffer {
 /** Returns the content of all records. */
 function checkedLog(file: Buffer): Buffer {
   const records: Buffer[] = [];
-  for (let at = 0; at < file.length; ) {
+  for (let at = 0; at < file.length;) {
     const end = at + RECORD_HEADER_BYTES + file.readUInt16LE(at + 4);
     if (end > file.length) throw new Error('truncated record');
     // The checksum includes the header's last byte.
@@ -87,7 +87,7 @@ function check(bytes: Uint8Array, masked: number): void {
 function uncompress(compressed: Buffer): Buffer {
   const input = new Cursor(compressed);
   const output = Buffer.alloc(input.varint());
-  for (let at = 0; !input.isAtEnd; ) {
+  for (let at = 0; !input.isAtEnd;) {
     const tag = input.integer(1);
     const [kind, size] = [tag & 3, tag >> 2];
     if (kind === 0) {

@@ -142,7 +142,7 @@ export class Reclaimer {
     this.#isChecking = true;
     const blockedChecks = this.#blockedChecks;
     await this.#inTurn(async () => {
-      if (await this.#isDue(isBusy)) for (let round = 0; round < ROUNDS_MAX && (await this.#round()); ) round += 1;
+      if (await this.#isDue(isBusy)) for (let round = 0; round < ROUNDS_MAX && (await this.#round());) round += 1;
       else if (!isBusy) await this.#removeObsoleteFiles();
     });
     this.#isChecking = false;
@@ -263,7 +263,7 @@ export class Reclaimer {
     const pager = new Pager(this.#store.level(), ['']);
     this.#liveBytesMax = 0;
     try {
-      for (let from = ''; this.#liveBytesMax <= bytesMax; ) {
+      for (let from = ''; this.#liveBytesMax <= bytesMax;) {
         const rows = await trackNativeWork(pager.page({ from, to: endOfPrefix(''), limit: SAMPLED_ROWS }));
         for (const [key, value] of rows) this.#liveBytesMax += key.length + value.length;
         if (rows.length < SAMPLED_ROWS) return;

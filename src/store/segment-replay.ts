@@ -171,7 +171,7 @@ type SegmentPart =
 /** Yields a segment's parts in order. After invalid bytes, it skips records numbered below `sequence`. */
 export function* readSegment(bytes: Buffer, sequence: number): Generator<SegmentPart> {
   let next = sequence;
-  for (let start = SEGMENT_HEADER_BYTES; start < bytes.length; ) {
+  for (let start = SEGMENT_HEADER_BYTES; start < bytes.length;) {
     const record = readRecord(bytes, start);
     if (record !== undefined) {
       yield { type: 'record', start, record };

@@ -24,7 +24,7 @@ export function needsSeal(record: Buffer, start: number): boolean {
 
 /** Whether some piece of `bytes`, stored at `start`, has fewer set bits than `bits`. */
 function hasPieceBelow(bits: number, bytes: Buffer, start: number): boolean {
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const to = Math.min(bytes.length, sectorEnd(start + from) - start);
     if (!hasBits(bits, bytes, from, to)) return true;
     from = to;

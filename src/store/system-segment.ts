@@ -136,7 +136,7 @@ export class SystemSegment {
 
 class ShortWrite extends Error {}
 
-/** Compares numbers, because Node 20 has no code for EDQUOT. */
+/** Compares numbers, because Node has no code for EDQUOT. */
 function isOutOfSpace(error: unknown): boolean {
   const { ENOSPC, EDQUOT, EFBIG } = osConstants.errno;
   const { errno = 0 } = error as NodeJS.ErrnoException;

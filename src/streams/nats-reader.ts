@@ -216,7 +216,7 @@ export class StreamReader {
 
   async *#stored(first: number, last: number, subjects: readonly string[]): AsyncGenerator<readonly StoredMsg[]> {
     const batch: StoredMsg[] = [];
-    for (let sequence = first; sequence <= last; ) {
+    for (let sequence = first; sequence <= last;) {
       this.reading.signal.throwIfAborted();
       const message = await this.stream.next(sequence, subjects);
       if (message === undefined || message.seq > last) break;

@@ -7,9 +7,9 @@ import { setup } from './harness.ts';
 
 type Step = 'answer' | 'answer-late' | 'keep' | 'stop' | 'pass-time';
 
-test('every `ask` request has exactly one outcome, whether the target actor replies, times out or stops', () => {
+test('every `ask` request has exactly one outcome, whether the target actor replies, times out or stops', async () => {
   const steps = fc.constantFrom<Step>('answer', 'answer-late', 'keep', 'stop', 'pass-time');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(steps, { maxLength: 40 }), (sequence) => {
       const { system, advance, settle, clock } = setup({ pendingAsksMax: 8 });
       const pendingReplies: ((answer: number) => void)[] = [];

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { Ring } from '../../src/actors/ring.ts';
 import { fc } from '../helpers/seed.ts';
 
-test('a ring buffer returns items in FIFO order, also after being cleared', () => {
+test('a ring buffer returns items in FIFO order, also after being cleared', async () => {
   const step = fc.oneof(fc.nat({ max: 40 }), fc.constant('clear' as const));
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const ring = new Ring<number>();
       let expected: number[] = [];

@@ -68,8 +68,8 @@ test('all messages sent to another thread in one event loop turn are posted as o
   );
 });
 
-test('each message to another thread arrives once and in order or becomes a dead letter, for any flow-control limit and interleaving', () => {
-  fc.assert(
+test('each message to another thread arrives once and in order or becomes a dead letter, for any flow-control limit and interleaving', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), fc.array(fc.nat(8), { maxLength: 40 }), (creditMax, bursts) => {
       const { left, right, leftLink, settle } = setupPair({ creditMax });
       const received: number[] = [];

@@ -30,7 +30,7 @@ function setupBacklog(waiting: number, retries = 1) {
   );
   const enqueue = (name: string, count: number, terms: EnqueueOptions = {}): string[] => {
     const ids: string[] = [];
-    for (let batch = {}; ids.length < count; ) {
+    for (let batch = {}; ids.length < count;) {
       machine.nowMs += 1;
       const runs = Array.from({ length: Math.min(500, count - ids.length) }, () => ({ terms }));
       const result = machine.submit({ type: 'run-jobs', name, runs, isLast: false, ...batch });
@@ -265,7 +265,7 @@ test('a job with too many running runs to sort is listed page by page, after the
 
 async function idsOfAllPages(reader: DiskReader, filter: RunFilter): Promise<string[]> {
   const ids: string[] = [];
-  for (let cursor: RunFilter['cursor'] = null; ; ) {
+  for (let cursor: RunFilter['cursor'] = null; ;) {
     const page: RunsPage = (await listRuns(reader, { ...filter, cursor })) ?? assert.fail();
     ids.push(...page.items.map(({ run }) => run.id));
     if (page.next === null) return ids;

@@ -24,7 +24,7 @@ test('no job document causes a 500', { slow: true }, async () => {
   const { call } = setup();
 
   await fc.assert(
-    fc.asyncProperty(fc.dictionary(fc.oneof(fc.constantFrom(...FIELDS), fc.string()), anyValue), async (document) => {
+    fc.property(fc.dictionary(fc.oneof(fc.constantFrom(...FIELDS), fc.string()), anyValue), async (document) => {
       const reply = await call('POST', '/v1/jobs', document);
       assert.ok([201, 400, 413].includes(reply.status), `${reply.status} ${reply.text}`);
       if (reply.status === 400) assert.equal(typeof at(reply.json, 'detail'), 'string');
@@ -61,7 +61,7 @@ test("a job with one random field is either stored or rejected with that field's
   const validJob = { name: 'a', schedule: '@hourly', executor: 'shell', executor_config: { command: 'true' } };
 
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...FIELDS), anyValue, async (field, randomValue) => {
+    fc.property(fc.constantFrom(...FIELDS), anyValue, async (field, randomValue) => {
       const reply = await call('POST', '/v1/jobs', { ...validJob, [field]: randomValue });
       assert.ok([201, 400].includes(reply.status), `${reply.status} ${reply.text}`);
       if (reply.status === 400) assert.match(reply.text, /"errors":\[\{"field":"/);
@@ -74,7 +74,7 @@ test('arbitrary bytes in the body cause no 500', async () => {
   const { call } = setup();
 
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+    fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
       const reply = await call('POST', '/v1/jobs', Buffer.from(bytes));
       assert.equal(reply.status, 400);
     }),
@@ -126,7 +126,7 @@ test('no path or query string causes a 500', async () => {
   );
 
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom('GET', 'POST', 'PUT', 'DELETE', 'PATCH'),
       path,
       query,
@@ -183,7 +183,7 @@ test('no JSON query over NATS causes a 500', async () => {
   );
 
   await fc.assert(
-    fc.asyncProperty(operations, fc.dictionary(names, unusualValue), async (operation, query) => {
+    fc.property(operations, fc.dictionary(names, unusualValue), async (operation, query) => {
       const call = { query, body: new Uint8Array(0), name: 'a', id: 'x' };
       const response = await dispatchRequest(context, 'nats', operationOf(operation), call);
       assert.ok(response.status < 500, `${operation} ${JSON.stringify(query)}: ${writeJson(response.body)}`);

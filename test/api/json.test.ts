@@ -4,8 +4,8 @@ import { type JsonOut, parseJson, writeJson, writePrettyJson } from '../../src/a
 import { readInstant, writeInstant } from '../../src/jobs/schedule/time/instant.ts';
 import { fc } from '../helpers/seed.ts';
 
-test('JSON round-trips in compact and pretty form', () => {
-  fc.assert(
+test('JSON round-trips in compact and pretty form', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const expected = JSON.stringify(value);
       assert.equal(writeJson(value as JsonOut), expected);
@@ -14,18 +14,18 @@ test('JSON round-trips in compact and pretty form', () => {
   );
 });
 
-test('integers of any size are written exactly', () => {
-  fc.assert(
+test('integers of any size are written exactly', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(), (value) => {
       assert.equal(writeJson({ group: [value] }), `{"group":[${value}]}`);
     }),
   );
 });
 
-test('strings and numbers are written as by JSON.stringify', () => {
+test('strings and numbers are written as by JSON.stringify', async () => {
   const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'grapheme', maxLength: 300 }));
   const value = fc.oneof(text, fc.double(), fc.constant(-0), fc.dictionary(text, fc.oneof(text, fc.double())));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (sample) => {
       assert.equal(writeJson(sample), JSON.stringify(sample));
     }),

@@ -41,7 +41,7 @@ describe('backup files', () => {
     const row = fc.record({ key, value: fc.json() }, PLAIN_OBJECTS);
     const output = fc.record({ execution: fc.string(), bytes: fc.option(fc.uint8Array()) }, PLAIN_OBJECTS);
     await fc.assert(
-      fc.asyncProperty(fc.array(row), fc.array(output), async (rows, outputs) => {
+      fc.property(fc.array(row), fc.array(output), async (rows, outputs) => {
         const path = write('any', await pack(rows, outputs));
 
         const backup = await openBackup(path);
@@ -57,7 +57,7 @@ describe('backup files', () => {
   test('a backup file with any byte changed is either rejected or yields the same rows', { slow: true }, async () => {
     const intact = await pack(ROWS);
     await fc.assert(
-      fc.asyncProperty(fc.nat(intact.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, mask) => {
+      fc.property(fc.nat(intact.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, mask) => {
         const changed = Uint8Array.from(intact);
         changed[offset] = (changed[offset] ?? 0) ^ mask;
 

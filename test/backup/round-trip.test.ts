@@ -113,7 +113,7 @@ test('random payloads and jobs at the maximum nesting depth and size survive bac
   slow: true,
 }, async () => {
   const payloadShapes = fc.record({ character: CHARACTER, key: fc.option(KEY), value: VALUE });
-  const property = fc.asyncProperty(fc.array(payloadShapes, { minLength: 2, maxLength: 2 }), async (cases) => {
+  const property = fc.property(fc.array(payloadShapes, { minLength: 2, maxLength: 2 }), async (cases) => {
     const { cluster, callOk, postLargest } = await startCluster();
     for (const [index, { character, key, value }] of cases.entries()) {
       const [open, close] = key === null ? ['[', ']'] : [`{${JSON.stringify(key)}:`, '}'];

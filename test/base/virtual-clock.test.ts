@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { fc } from '../helpers/seed.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
-test('timers fire in order of due time, with ties in creation order', () => {
-  fc.assert(
+test('timers fire in order of due time, with ties in creation order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.record({ delayMs: fc.nat(20), isCancelled: fc.boolean() })), (timers) => {
       const clock = new VirtualClock();
       const ran: number[] = [];

@@ -1,6 +1,5 @@
 /** The report of a chaos run, as text or JSON. The text ends with the replay command. */
 
-import { groupBy } from './checks/ledger.ts';
 import type { FaultRecord } from './faults/faults.ts';
 import type { FaultKind } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
@@ -77,7 +76,7 @@ export function replayArguments({
 }
 
 function byRule(violations: readonly string[]): ReadonlyMap<string, readonly string[]> {
-  return groupBy(violations, (text) => text.slice(0, text.indexOf(':')));
+  return Map.groupBy(violations, (text) => text.slice(0, text.indexOf(':')));
 }
 
 function describeFault({ kind, target, fromMs, toMs, outcome }: FaultRecord): string {

@@ -28,6 +28,12 @@ for (const [what, args, input, expected] of [
     '{"name":"a","schedule":"@hourly","command":"x","disabled":"yes","timeout":"300"}',
     /^carillon: job a: disabled "yes": .* \(and 1 more\)\n {2}timeout "300": has no unit; allowed: 300s, 300m or 300h\n$/,
   ],
+  [
+    'a secret as an argument, which the error must not repeat',
+    ['secret', 'set', 'db', 'hunter2'],
+    '',
+    /Expected 1 argument but got 2\.; other users can see arguments/,
+  ],
   ['an empty secret', ['secret', 'set', 'db'], '', /^carillon: the value of db is empty: printf .* secret set db\n$/],
   [
     'a bad schedule',

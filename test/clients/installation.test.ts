@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { runProgram } from './programs.ts';
 import { blocksOf, nodeProject } from './projects.ts';
@@ -27,6 +28,25 @@ test('the TypeScript client installs as one package, and its first example compi
   await assertPrints('typescript.md', cwd, [process.execPath, 'example.mjs']);
   // Without the flag, Node would also load an ES module here.
   await assertPrints('typescript.md', cwd, [process.execPath, '--no-experimental-require-module', 'example.cjs']);
+});
+
+test('the TypeScript client works with each version of the NATS client that it accepts', async () => {
+  const manifest = JSON.parse(await readFile(join(ROOT, 'clients/typescript/package.json'), 'utf8'));
+  const nats = await startNatsServer();
+  after(() => nats.stop());
+  await startDevNode({ args: ['--nats-url', nats.url] });
+  const program = `
+    const carillon = await (await import('@carillon/client')).connect('${nats.url}');
+    const queue = await carillon.queue('double');
+    queue.work((number) => 2 * number);
+    console.log(await queue.run(21).finally(() => carillon.close()));`;
+
+  for (const version of manifest.peerDependencies['@nats-io/transport-node'].split(' || ')) {
+    const cwd = await nodeProject(`@nats-io/transport-node@${version}`);
+    const { out } = await runProgram([process.execPath, '--input-type=module', '--eval', program], { cwd });
+
+    assert.equal(out.trim(), '42', version);
+  }
 });
 
 test('the TypeScript client packs to the same files without the dependencies of the server', async () => {

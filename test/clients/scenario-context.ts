@@ -107,7 +107,7 @@ export class ScenarioContext {
   /** The queue's runs, except delayed ones. Their states must not change meanwhile. */
   async runs(): Promise<ListedRun[]> {
     const runs: ListedRun[] = [];
-    for (let cursor = ''; ; ) {
+    for (let cursor = ''; ;) {
       const { body } = await this.call('GET', `/v1/runs?job=${this.queue}&limit=1000&consistent=true${cursor}`);
       runs.push(...(body['items'] as ListedRun[]));
       if (body['next'] === null) return runs;

@@ -147,7 +147,7 @@ test('the ESM and CommonJS builds have the same exports as the `carillon` packag
     })();`;
     return JSON.parse(runNode(['--eval', program], cwd));
   };
-  const advice = 'a NATS address needs an optional package: npm install @nats-io/transport-node@3.4.0';
+  const advice = 'a NATS address needs an optional package: npm install @nats-io/transport-node@3.5.0';
 
   for (const load of ['import', 'require']) assert.deepEqual(run(load), [EXPECTED_EXPORTS, advice]);
   await mkdir(join(cwd, 'node_modules/@nats-io'));
@@ -165,7 +165,12 @@ test('the client package has the same version, Node.js requirement and NATS clie
     [library.version, library.engines, library.dependencies],
     [server.version, server.engines, undefined],
   );
-  assert.equal(`npm:${Object.entries(library.peerDependencies).flat().join('@')}`, server.dependencies.nats);
+  // `installation.test.ts` tries the earlier versions, which applications of the latest release have.
+  const peers = Object.entries<string>(library.peerDependencies);
+  assert.deepEqual(
+    peers.map(([name, versions]) => `npm:${name}@${versions.split(' || ').at(-1)}`),
+    [server.dependencies.nats],
+  );
 });
 
 function runNode(args: readonly string[], cwd: string): string {

@@ -7,8 +7,8 @@
 # DOCKERFILE is relative to ROOT. Images that the daemon already has are kept, so that its layer cache stays valid.
 set -euo pipefail
 
-readonly NODE_VERSION=24.21.0
-readonly NPM_VERSION=11.19.1
+readonly NODE_VERSION=26.15.1
+readonly NPM_VERSION=11.21.3
 # The legacy builder needs neither a plugin nor a registry.
 export DOCKER_BUILDKIT=0
 

@@ -32,7 +32,7 @@ export async function runSequence(servers: Pair<Server>, seed: number, release: 
   try {
     await setUp(sequence);
     await sequence.settle();
-    for (let done = 0; done < steps; ) {
+    for (let done = 0; done < steps;) {
       if ((await sequence.pick(weighted)?.(sequence)) === false) continue;
       await sequence.settle();
       done += 1;

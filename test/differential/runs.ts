@@ -27,7 +27,7 @@ const IMMINENT_MS = 600_000;
 export async function listRuns(server: Server, prefix: string): Promise<readonly Run[]> {
   const path = `/v1/runs?q=${prefix}&state=${STATES}&limit=1000`;
   const runs: Run[] = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page: Page = (await server.send<Page>({ method: 'GET', path: `${path}&cursor=${cursor}` })).body;
     assert.ok(page.items, JSON.stringify(page));
     runs.push(...page.items);

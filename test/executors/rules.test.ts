@@ -7,7 +7,7 @@ import { Tombstones } from '../../src/executors/results/outbox.ts';
 import { Tail } from '../../src/executors/tail.ts';
 import { fc } from '../helpers/seed.ts';
 
-test('an output tail buffer keeps the last bytes written, and counts all bytes', () => {
+test('an output tail buffer keeps the last bytes written, and counts all bytes', async () => {
   const property = fc.property(
     fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 600 }),
     fc.integer({ min: 1, max: 100 }),
@@ -24,10 +24,10 @@ test('an output tail buffer keeps the last bytes written, and counts all bytes',
     },
   );
 
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test('an output tail buffer is read from the given offset, or from the oldest byte that it still has', () => {
+test('an output tail buffer is read from the given offset, or from the oldest byte that it still has', async () => {
   const property = fc.property(
     fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 600 }),
     fc.integer({ min: 1, max: 100 }),
@@ -46,10 +46,10 @@ test('an output tail buffer is read from the given offset, or from the oldest by
     },
   );
 
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test('the text of an output tail buffer never starts in the middle of a character', () => {
+test('the text of an output tail buffer never starts in the middle of a character', async () => {
   const property = fc.property(fc.string({ unit: 'grapheme' }), fc.integer({ min: 4, max: 40 }), (text, bytesMax) => {
     const tail = tailText(Buffer.from(text), bytesMax);
 
@@ -57,7 +57,7 @@ test('the text of an output tail buffer never starts in the middle of a characte
     assert.ok(Buffer.byteLength(tail) > Math.min(Buffer.byteLength(text), bytesMax) - 4);
   });
 
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('`findCulprit` blames excess memory on a function call large enough to explain it, else on the largest unresponsive call, else on the largest call', () => {

@@ -1,5 +1,5 @@
 /** All property tests share one seed, so each test run tries the same cases. `TEST_SEED=n` tries others. */
-import fastCheck from 'fast-check';
+import * as fastCheck from 'fast-check';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 
 export const SEED = Number(process.env['TEST_SEED'] ?? 1);

@@ -135,7 +135,7 @@ test('each task has the time at which its run was enqueued, and the number of re
   const seen = new Map<string, unknown>();
   const ends = [{ snooze: '1ms' }, { error: 'no' }, {}];
 
-  for (let reports: object[] = []; seen.size < 9; ) {
+  for (let reports: object[] = []; seen.size < 9;) {
     const answer: WrittenWorkerAnswer = await carillon.call('work', {
       body: { ...call, place, runs: reports as never },
     });

@@ -2,7 +2,7 @@
 import { nanos } from 'nats';
 
 /** After a change of the packaged version, compare this file with its `server/stream.go` and `server/consumer.go`. */
-export const REVIEWED_VERSION = '2.15.3';
+export const REVIEWED_VERSION = '2.15.4';
 
 export interface Feature {
   /** In all texts, `NAME` stands for the stream's name. With `mirror` or `sources`, publishers use `NAME-origin`. */

@@ -26,8 +26,8 @@ test('a uid consists of two base-36 numbers: position and log index', () => {
   assert.equal(uidOf(0xffff, 2 ** 48 - 1), '1ekf-2rrvthnxtr');
 });
 
-test('uids and their storage keys round-trip, and the keys sort numerically', () => {
-  fc.assert(
+test('uids and their storage keys round-trip, and the keys sort numerically', async () => {
+  await fc.assert(
     fc.property(uids, uids, ([position, index], [otherPosition, otherIndex]) => {
       const uid = uidOf(position, index);
       const other = uidOf(otherPosition, otherIndex);
@@ -87,8 +87,8 @@ test('a run ID encodes what triggered the run and the key that identifies it', (
   assert.throws(() => executionIdOf(manualRun, -1, 1));
 });
 
-test('run and execution IDs round-trip', () => {
-  fc.assert(
+test('run and execution IDs round-trip', async () => {
+  await fc.assert(
     fc.property(
       uids,
       fc.constantFrom('h', 'p', 'b'),
@@ -149,12 +149,12 @@ test('malformed run and execution IDs are rejected', () => {
   }
 });
 
-test('ID parsers never throw, and accept only the canonical form', { slow: true }, () => {
+test('ID parsers never throw, and accept only the canonical form', { slow: true }, async () => {
   const texts = fc.oneof(
     fc.string(),
     fc.stringMatching(/^[0-9a-z]{0,12}-[0-9a-z]{0,12}(-[shpb]?[0-9a-z]{0,28}){0,4}$/),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const uid = parseUid(text);
       if (uid !== undefined) assert.equal(uidOf(uid.place, uid.index), text);

@@ -152,7 +152,7 @@ test('a single wrong read among 50 clients is detected', () => {
   }
 });
 
-test('the checker agrees with brute force on valid histories and on histories with one altered response', () => {
+test('the checker agrees with brute force on valid histories and on histories with one altered response', async () => {
   const seen = { good: 0, bad: 0 };
   const property = fc.property(
     fc.nat(),
@@ -182,7 +182,7 @@ test('the checker agrees with brute force on valid histories and on histories wi
     seen[expected ? 'good' : 'bad'] += 1;
     assert.equal(checkLinearizability(changed).type, expected ? 'ok' : 'violation');
   }
-  fc.assert(property, { numRuns: 3_000 });
+  await fc.assert(property, { numRuns: 3_000 });
   assert.ok(seen.good > 100 && seen.bad > 100, JSON.stringify(seen));
 });
 

@@ -278,3 +278,14 @@ test("every email looks up its server with the system's resolver", async (contex
   assert.deepEqual([beforeMove, server.mails.length], [[], 1]);
   assert.match(JSON.stringify(afterMove), /ECONNREFUSED 127\.0\.0\.2/);
 });
+
+for (const mailFrom of ['"ops@example.org"', '<ops@example.org> Ops', 'Ops <ops@example.org>'])
+  test(`the sender ${mailFrom} sends from its address`, async () => {
+    const server = await startMailServer();
+    after(() => server.close());
+    const { sender } = createSender({ mailHost: '127.0.0.1', mailPort: server.port, mailFrom });
+
+    assert.deepEqual(await sender.send(sampleNotification(), null), []);
+
+    assert.equal((await server.next()).from, 'ops@example.org');
+  });

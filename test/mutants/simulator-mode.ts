@@ -34,7 +34,7 @@ export async function searchSeeds(copy: BuiltCopy, bug: PlantedBug, { from, even
     if (tried % PROGRESS_SEEDS === 0) console.error(`${bug.name}: not caught after ${tried} seeds`);
   };
   const end = from + bug.seedsMax;
-  for (let next = from; next < end; ) {
+  for (let next = from; next < end;) {
     const failure = await simulate(copy, `--from ${next} --seeds ${end - next} ${flags}`, { changes, onOutput });
     if (failure === null) return { isKilled: false, detail: `not caught by ${bug.seedsMax} seeds` };
     const args = `--from ${failure.seed} --seeds 1 ${flags}`;

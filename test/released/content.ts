@@ -32,7 +32,7 @@ export function hasExpired(expiryTimes: ExpiryTimes | undefined, label: string):
 /** Returns the items of all pages. `path` must have a query. */
 export async function readPages(api: ApiClient, path: string): Promise<readonly Item[]> {
   const found: Item[] = [];
-  for (let cursor: unknown = ''; cursor !== null; ) {
+  for (let cursor: unknown = ''; cursor !== null;) {
     const { body } = await api.call('GET', `${path}&cursor=${String(cursor)}`);
     found.push(...(body['items'] as readonly Item[]));
     cursor = body['next'] ?? null;

@@ -310,7 +310,7 @@ export class Machine {
   /** The job's schedule outcomes, oldest first. */
   fires(uid: string): FireRow[] {
     const rows: FireRow[] = [];
-    for (let timeMs = this.status(uid).fireHead; timeMs !== null; ) {
+    for (let timeMs = this.status(uid).fireHead; timeMs !== null;) {
       const row = this.state.get(keys.fire(uid, timeMs)) as FireRow;
       if (row.older !== null && row.older >= timeMs) throw new Error(`the fires of ${uid} form a loop at ${timeMs}`);
       rows.unshift(row);

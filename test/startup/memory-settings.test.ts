@@ -15,7 +15,6 @@ const PROGRAM = `
   const inherited = env.GLIBC_TUNABLES ?? null;
   console.log(JSON.stringify({ pid, execArgv, args: argv.slice(2), isTuned: atStart.includes('arena_max=1'), inherited }));
 `;
-const skip = 'execve' in process ? false : 'needs Node 22.15';
 
 const directory = mkdtempSync(join(tmpdir(), 'carillon-memory-settings-'));
 const file = join(directory, 'node.mjs');
@@ -37,11 +36,11 @@ function start(env = {}, extraFiles: 'pipe'[] = []) {
 const UNCHANGED = { execArgv: ['--no-deprecation'], isTuned: false, inherited: null };
 const ARGS_WITH_HEAP_LIMIT = ['--max-semi-space-size=4', '--no-deprecation'];
 
-test('a node applies its memory settings in the same process, and jobs do not inherit them', { skip }, () => {
+test('a node applies its memory settings in the same process, and jobs do not inherit them', () => {
   assert.deepEqual(start(), { execArgv: ARGS_WITH_HEAP_LIMIT, isTuned: true, inherited: null });
 });
 
-test("malloc settings from the operator take precedence over the node's defaults", { skip }, () => {
+test("malloc settings from the operator take precedence over the node's defaults", () => {
   const operatorTunables = 'glibc.malloc.arena_max=4';
 
   assert.deepEqual(start({ GLIBC_TUNABLES: operatorTunables }), {

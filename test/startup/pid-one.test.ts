@@ -22,7 +22,7 @@ const PROGRAM = `
   setInterval(() => {}, 1_000);
 `;
 
-test('as PID 1, a node reaps zombies and handles signals, or recommends an init process', () => {
+test('as PID 1, a node reaps zombies and handles signals', () => {
   const directory = mkdtempSync(join(tmpdir(), 'carillon-process-one-'));
   const file = join(directory, 'node.mjs');
   writeFileSync(file, PROGRAM);
@@ -34,6 +34,5 @@ test('as PID 1, a node reaps zombies and handles signals, or recommends an init 
   });
   rmSync(directory, { recursive: true });
 
-  if ('execve' in process) assert.deepEqual([status, stderr], [7, '']);
-  else assert.match(stderr, /use an init process \(docker run --init\)/);
+  assert.deepEqual([status, stderr], [7, '']);
 });

@@ -4,9 +4,7 @@ import { SortedRows } from '../../src/store/sorted-rows.ts';
 import { type Arbitrary, fc } from '../helpers/seed.ts';
 
 type Step =
-  | { readonly type: 'put' | 'delete'; readonly key: string }
-  | { readonly type: 'copy' }
-  | { readonly type: 'swap' };
+  { readonly type: 'put' | 'delete'; readonly key: string } | { readonly type: 'copy' } | { readonly type: 'swap' };
 
 const keys = fc.integer({ min: 0, max: 999 }).map((number) => String(number).padStart(4, '0'));
 const steps: Arbitrary<Step[]> = fc.array(
@@ -19,8 +17,8 @@ const steps: Arbitrary<Step[]> = fc.array(
   { maxLength: 600, size: 'max' },
 );
 
-test('SortedRows and its copy each behave like an independent Map under interleaved writes', () => {
-  fc.assert(
+test('SortedRows and its copy each behave like an independent Map under interleaved writes', async () => {
+  await fc.assert(
     fc.property(steps, (sequence) => {
       let [left, right] = [new SortedRows(), new SortedRows()];
       let [leftModel, rightModel] = [new Map<string, number>(), new Map<string, number>()];

@@ -29,7 +29,7 @@ export async function exportRuns({ selector, signal, onProgress, ...options }: E
   const warnings = new Set<string | null | undefined>();
   const unsearched = { items: [], next: null, scanned: 0, total: null, skipped_payloads: 0, partial_outputs: 0 };
   try {
-    for (let cursor: string | null = ''; cursor !== null; ) {
+    for (let cursor: string | null = ''; cursor !== null;) {
       const { body, warning } = await fetchPage(query({ ...selector, ...file.query, cursor }), signal);
       const page: FoundRuns = JSON.parse(body);
       await spool.write(file.write(body));

@@ -207,7 +207,7 @@ export function useJobActions() {
         }
       };
       // Retry rejected deletions: a parent can be deleted once its children are gone.
-      for (let left = jobs; left.length > 0; ) {
+      for (let left = jobs; left.length > 0;) {
         for (const job of left) {
           setDone(outcomes.size);
           outcomes.set(job, await applyTo(job));

@@ -32,7 +32,7 @@ async function loadDescendants(path: string, request?: Request): Promise<Reply<r
   const reply = await fetchJson<Job>(path, request);
   const found = new Map([[reply.body.name, reply.body]]);
   let listed: ReadonlyMap<string, Job> | undefined;
-  for (let level = [reply.body]; level.length > 0; ) {
+  for (let level = [reply.body]; level.length > 0;) {
     const children = new Set(level.flatMap((job) => job.dependent_jobs ?? []));
     const names = [...children].filter((name) => !found.has(name)).slice(0, JOBS_MAX - found.size);
     if (listed === undefined && found.size + names.length > SINGLE_MAX) {

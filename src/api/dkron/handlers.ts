@@ -175,7 +175,7 @@ export function fileInForm(body: Uint8Array, field: string): Uint8Array | undefi
   const boundary = /^--[^\r\n]{1,70}(?=\r\n)/.exec(bytes.toString('latin1', 0, 80))?.[0];
   if (boundary === undefined) return body;
   const end = `\r\n${boundary}`;
-  for (let start = boundary.length + 2; start < bytes.length; ) {
+  for (let start = boundary.length + 2; start < bytes.length;) {
     const head = bytes.indexOf('\r\n\r\n', start);
     const next = bytes.indexOf(end, head);
     if (head < 0 || next < 0) return undefined;

@@ -22,7 +22,7 @@ export async function* settleInParts(
   request: ApiRequest,
   whole: Omit<SettleFailures, 'edit'>,
 ): AsyncIterable<{ readonly settled: Settled; readonly from: number }> {
-  for (let from = 0; from < whole.runs.length; ) {
+  for (let from = 0; from < whole.runs.length;) {
     const settled = await settleSome(context, request, { ...whole, runs: whole.runs.slice(from) });
     yield { settled, from };
     from += settled.outcomes.length;

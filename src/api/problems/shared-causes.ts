@@ -1,6 +1,5 @@
 /** Groups the problems that one reader sees by their cause, including those beyond the page. */
 import type { Clock } from '../../base/clock.ts';
-import { groupBy } from '../../base/group-by.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { mayShareCause, sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { areOneCause, isErrorKey, variantKey, variantOf } from '../../jobs/problems/variants.ts';
@@ -49,7 +48,7 @@ export class SharedCauses {
       const { key, cause = '', variant = '' } = this.#known.get(job)?.[kind] ?? {};
       return key === undefined ? [] : [{ key, variant, kind, cause, sinceMs, name: job.name }];
     });
-    return [...groupBy(caused, ({ key }) => key)]
+    return [...Map.groupBy(caused, ({ key }) => key)]
       .flatMap(([key, group]) => byVariant(key, group))
       .flatMap(([key, group]): readonly SharedCause[] => {
         const [first, names] = [group[0], [...new Set(group.map(({ name }) => name))]];
@@ -86,7 +85,7 @@ function byVariant(
   key: string,
   group: readonly CausedProblem[],
 ): readonly (readonly [string, readonly CausedProblem[]])[] {
-  const variants = [...groupBy(group, ({ variant }) => variantKey(key, variant))];
+  const variants = [...Map.groupBy(group, ({ variant }) => variantKey(key, variant))];
   return areOneCause(variants.map(([, problems]) => startOf(problems))) ? [[key, group]] : variants;
 }
 

@@ -146,7 +146,7 @@ export function writeErrorLines(attempt?: FailedAttempt | null): {
 /** Returns the last non-empty line without colour codes. A redrawn line (a progress bar) yields its final state. */
 export function lastLine(output: string): string {
   // Scan backwards: run lists call this for many outputs.
-  for (let end = output.length; end > 0; ) {
+  for (let end = output.length; end > 0;) {
     const start = output.lastIndexOf('\n', end - 1) + 1;
     const line = stripVTControlCharacters(output.slice(start, end)).trimEnd();
     if (line !== '') return shorten(line.slice(line.lastIndexOf('\r') + 1).trim(), LAST_LINE_MAX);

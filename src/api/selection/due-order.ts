@@ -14,7 +14,7 @@ const ENTRIES_PER_READ = 500;
 export function* timerPages(reader: DiskReader, uid: string, first: string): Iterable<readonly string[]> {
   const from = first && `${first.slice(0, TIME_LENGTH)}/${uid}-${first.slice(TIME_LENGTH)}`;
   // `after` is exclusive, so start a little earlier.
-  for (let after: string | undefined = from.slice(0, -1); after !== undefined; ) {
+  for (let after: string | undefined = from.slice(0, -1); after !== undefined;) {
     const page: string[] = [];
     for (const entry of entriesOf(reader, keys.timers(uid), { after }))
       if (entry >= from && page.push(entry) === ENTRIES_PER_READ) break;

@@ -61,7 +61,7 @@ export class DiskReader {
     pageBytes?: number,
   ): AsyncGenerator<readonly Row[], undefined> {
     let limit = pageBytes === undefined ? rowsMax : Math.min(rowsMax, FIRST_PAGE_ROWS);
-    for (let [first, end] = [from, to]; ; ) {
+    for (let [first, end] = [from, to]; ;) {
       const rows = await this.page(first, end, limit, reverse);
       yield rows;
       const last = rows.at(-1);

@@ -28,7 +28,7 @@ export async function* historyPages(
   const known = successPages.get(reader) ?? new Map<string, string>();
   if (!successPages.has(reader)) successPages.set(reader, known);
   const [first, start] = [historyPrefix(from), historyPrefix(to)];
-  for (let end = start; ; ) {
+  for (let end = start; ;) {
     const count = Number.parseInt(end, 10) % PAGE_ENTRIES || PAGE_ENTRIES;
     const page = end !== start && count === PAGE_ENTRIES ? `${uid}/${end}` : undefined;
     const oldest = page && known.get(page);

@@ -183,7 +183,7 @@ export class JobIndex {
     const withSchedules = new Set<string>();
     await reader.each('schedules', (_row, key) => void withSchedules.add(afterPrefix(key)));
     this.#assertOpen();
-    for (let from = ''; ; ) {
+    for (let from = ''; ;) {
       // Both ranges are ordered by UID, and paging is several times faster than point reads.
       const [jobs, statuses] = await Promise.all([page(snapshot, 'job', from), page(snapshot, 'status', from)]);
       this.#assertOpen();

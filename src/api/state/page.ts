@@ -65,7 +65,7 @@ function merge<Item>(
 ): readonly Item[] {
   if (right.length === 0) return left;
   const merged: Item[] = [];
-  for (let [a, b] = [0, 0]; merged.length < most && (a < left.length || b < right.length); ) {
+  for (let [a, b] = [0, 0]; merged.length < most && (a < left.length || b < right.length);) {
     const isLeft = b >= right.length || (a < left.length && compare(left[a] as Item, right[b] as Item) <= 0);
     merged.push((isLeft ? left[a++] : right[b++]) as Item);
   }

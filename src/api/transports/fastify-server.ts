@@ -47,7 +47,7 @@ export interface HttpServerOptions {
   /** Reject `Host` headers other than loopback. Default: true if listening on a loopback address. */
   readonly isLoopback?: boolean;
   /** The WebSocket routes, whose connections Node does not close. */
-  readonly sockets?: { readonly Request: typeof IncomingMessage; destroyAll(): void };
+  readonly sockets?: { readonly shouldUpgrade: (request: IncomingMessage) => boolean; destroyAll(): void };
 }
 
 /** Further connections are closed immediately. */
@@ -80,7 +80,7 @@ export function createBaseServer(
     openRoutes,
   } = options;
   const limits = {
-    IncomingMessage: options.sockets?.Request,
+    shouldUpgradeCallback: options.sockets?.shouldUpgrade,
     // If the header timeout were longer than the request timeout, Node would use it for the whole request.
     headersTimeout: Math.min(requestTimeoutMs, 10_000),
     requestTimeout: requestTimeoutMs,

@@ -32,7 +32,10 @@ export class SocketRoutes {
   readonly #handshakes = new WeakMap<IncomingMessage, string[]>();
   #server: Promise<WebSocketServer> | undefined;
   #isClosing = false;
-  readonly Request: typeof IncomingMessage = requestClass(this.#paths);
+
+  /** A server with an `upgrade` listener would stop parsing at every request that offers an upgrade, such as Java's to h2c. */
+  readonly shouldUpgrade = (request: IncomingMessage): boolean =>
+    asksForSocket(request) && this.#paths.has(request.url?.split('?', 1)[0] ?? '');
 
   add(instance: FastifyInstance, url: string, handle: Handler): void {
     if (this.#paths.size === 0) this.#attach(instance);
@@ -128,23 +131,4 @@ function refuseWithoutUpgrade(request: IncomingMessage): ApiResponse {
 
 function asksForSocket({ method, headers }: IncomingMessage): boolean {
   return method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket';
-}
-
-/**
- * A server with an `upgrade` listener stops parsing at every request that offers an upgrade, such as Java's to h2c.
- * This class hides all other offers from it. `shouldUpgradeCallback` does the same, but Node 20 lacks it.
- */
-function requestClass(paths: ReadonlySet<string>): typeof IncomingMessage {
-  return class extends http.IncomingMessage {
-    declare offersUpgrade: boolean | null;
-
-    get upgrade(): boolean {
-      if (this.offersUpgrade !== true) return false;
-      return this.method === 'CONNECT' || (asksForSocket(this) && paths.has(this.url?.split('?', 1)[0] ?? ''));
-    }
-
-    set upgrade(isOffered: boolean | null) {
-      this.offersUpgrade = isOffered;
-    }
-  };
 }

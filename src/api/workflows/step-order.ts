@@ -11,7 +11,7 @@ export function sortSteps<Step extends Pick<WorkflowStep, 'job' | 'after'>>(step
     for (const parent of parents) children.get(parent)?.push(step);
   }
   const sorted = new Set<Step>();
-  for (let level = steps.filter((step) => unsortedParents.get(step) === 0); level.length > 0; ) {
+  for (let level = steps.filter((step) => unsortedParents.get(step) === 0); level.length > 0;) {
     const next: Step[] = [];
     for (const step of level.sort((left, right) => (left.job < right.job ? -1 : 1))) {
       sorted.add(step);

@@ -25,7 +25,7 @@ export async function* readLog(timeline: Timeline, after: number, until: number)
     if (chain !== undefined && chain !== chainBefore) return 'does not continue the previous segment';
     return segment.entries.slice(next - file.first, until - file.first + 1);
   };
-  for (let next = after + 1; next <= until; ) {
+  for (let next = after + 1; next <= until;) {
     const files = await finder.from(next);
     downloads = new Map(files.slice(0, PREFETCH).map((file) => [file, fetch(file)]));
     let entries: readonly LogEntry[] = [];

@@ -44,7 +44,7 @@ export async function unpackSegment(file: Uint8Array, uuid: string): Promise<Seg
     throw new CodedError('invalid', `the archive has format ${head.format}: use a newer carillon`);
   const entries: LogEntry[] = [];
   let chainBefore: number | undefined;
-  for (let offset = bytes.indexOf('\n') + 1; offset < bytes.length; ) {
+  for (let offset = bytes.indexOf('\n') + 1; offset < bytes.length;) {
     const block = decodeBlock(clusterHash(uuid), bytes.subarray(offset));
     if (block === undefined) return undefined;
     chainBefore ??= block.chainBefore;

@@ -56,7 +56,7 @@ export function cachedRows(storage: Storage): (key: string) => StateRow | undefi
 
 export async function* pagesOf(storage: Storage, prefix = ''): AsyncIterable<readonly Row[]> {
   const scan = promisify(storage.scan.bind(storage));
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const rows = await scan({ from, to: endOfPrefix(prefix), limit: ROWS_PER_PAGE });
     yield rows;
     if (rows.length < ROWS_PER_PAGE) return;

@@ -178,7 +178,7 @@ export class Scanner implements Facts {
     let end = start;
     while (isDigit(codes[end] as number)) end += 1;
     const point = end;
-    if (codes[point] === DOT) for (end += 1; isDigit(codes[end] as number); ) end += 1;
+    if (codes[point] === DOT) for (end += 1; isDigit(codes[end] as number);) end += 1;
     const isPlain =
       (codes[start] as number) > ZERO &&
       end - start <= DIGITS_MAX &&

@@ -10,8 +10,10 @@ export function readableText(bytes: Uint8Array): string {
 }
 
 const UTF_8 = new TextDecoder('utf-8', { ignoreBOM: true });
-/** The characters from 0x80. Node 20 decodes Windows-1252 as Latin-1, which has control characters there. */
-const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
+/** The characters from 0x80 to 0x9f, where Windows-1252 differs from Latin-1. */
+const WINDOWS_1252 = new TextDecoder('windows-1252').decode(
+  Uint8Array.from({ length: 32 }, (_, index) => 0x80 + index),
+);
 /** Matches runs of multi-byte UTF-8 sequences, or one stray byte. */
 const BEYOND_ASCII = /(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3})+|[\x80-\xff]/g;
 

@@ -139,7 +139,7 @@ function render(parts: readonly Part[], values: Values, encode: Encode): string 
 
 function evaluate(words: readonly string[], values: Values): { readonly text: string; readonly isEscaped: boolean } {
   let result = { text: '', isEscaped: false };
-  for (let from = 0; from < words.length; ) {
+  for (let from = 0; from < words.length;) {
     const bar = words.indexOf('|', from);
     const until = bar < 0 ? words.length : bar;
     const [first = '', ...rest] = words.slice(from, until);

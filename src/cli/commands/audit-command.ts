@@ -87,7 +87,7 @@ async function entriesAfter(
 ): Promise<Pick<AuditPage, 'items' | 'newest'>> {
   const first = await fetchPage(session, { ...query, after });
   const items = [...first.items];
-  for (let { next } = first; next !== null; ) {
+  for (let { next } = first; next !== null;) {
     const page = await fetchPage(session, { ...query, after, cursor: next });
     items.push(...page.items);
     next = page.next;

@@ -15,10 +15,7 @@ import {
 } from './common/session.ts';
 
 type TextFlag =
-  | 'heartbeat'
-  | 'payload'
-  | 'secretFile'
-  | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
+  'heartbeat' | 'payload' | 'secretFile' | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
 
 interface UpdateFlags extends ClientFlags {
   readonly on?: string;

@@ -220,7 +220,7 @@ function boundOf(atMs: number, zone: ZoneTable): string {
 /** Returns one line per day and UTC offset. */
 function hoursOf(fromMs: number, toMs: number, zone: ZoneTable): readonly string[] {
   const lines: string[] = [];
-  for (let atMs = fromMs; atMs < toMs; ) {
+  for (let atMs = fromMs; atMs < toMs;) {
     const offsetMs = offsetAt(zone, atMs);
     const untilMs = Math.min(toMs, periodEndMs(zone, offsetPeriodAt(zone, atMs)));
     lines.push(...closuresBetween(atMs + offsetMs, untilMs + offsetMs, writeInstantIn(atMs, zone).slice(-6)));

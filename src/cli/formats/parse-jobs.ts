@@ -114,7 +114,7 @@ export async function lineNumberOf(
   const root = roots[document];
   let node: unknown = item === undefined ? root : isSeq(root) ? root.items[item] : undefined;
   let offset = (node as Node | undefined)?.range?.[0] ?? 0;
-  for (let rest = field; rest !== '' && isMap(node); ) {
+  for (let rest = field; rest !== '' && isMap(node);) {
     const nameOf = (key: unknown) => String(isScalar(key) ? key.value : key).toLowerCase();
     const pair = node.items.find(({ key }) => {
       const [name, wanted] = [nameOf(key), rest.toLowerCase()];

@@ -74,7 +74,9 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   ],
 };
 
-export function withAdvice(path: string, error: string): string {
+export function withAdvice(path: string, text: string): string {
+  // Commander would list the excess arguments, which may contain a secret.
+  const error = text.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n');
   const [, advice] = GUESSES[path]?.find(([pattern]) => pattern.test(error)) ?? [];
   return advice === undefined ? error : `${error.split('\n', 1)[0]}; ${advice}\n`;
 }

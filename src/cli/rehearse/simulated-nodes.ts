@@ -91,7 +91,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
     if (row.job.blackout === null) return undefined;
     const exceptions = { calendars: currentVersions(state, row.job.blackout) };
     const { closures } = schedules.sourceOf({ ...row, exceptions }, fromMs);
-    for (let atMs = fromMs; closures !== undefined && atMs < untilMs; ) {
+    for (let atMs = fromMs; closures !== undefined && atMs < untilMs;) {
       const period = closedAt(closures, atMs);
       if (period.isClosed) return atMs;
       atMs = period.untilMs + 1;

@@ -1,6 +1,6 @@
 /** The `kafka` executor: sends one message to a topic and waits until the brokers confirm it. */
 
-import { compatibilityPartitioner, type ProduceResult, Producer, stringSerializers } from '@platformatic/kafka';
+import { compatibilityPartitioner, Producer, stringSerializers } from '@platformatic/kafka';
 import { messageOf } from '../../base/errors.ts';
 import { trustedContext } from '../../base/net/system-outgoing.ts';
 import type { KAFKA } from '../../jobs/executor-kinds/kafka-kind.ts';
@@ -17,12 +17,11 @@ export async function run(options: Options, { signal, log, headers }: ClientCont
   if (debug !== '') log(`asks ${brokerAddress.join(', ')} for the brokers of ${topic}`);
   let isFound = false;
   try {
-    const found = settled((done) => producer.metadata({ topics: [topic], autocreateTopics: true }, done));
+    const found = producer.metadata({ topics: [topic], autocreateTopics: true });
     await abortable(signal, found, () => {});
     isFound = true;
     const messages = [{ topic, value: message, headers, ...(key === '' ? {} : { key }) }];
-    const sent = settled<ProduceResult>((done) => producer.send({ messages }, done));
-    const { offsets = [] } = (await abortable(signal, sent, () => {})) ?? {};
+    const { offsets = [] } = await abortable(signal, producer.send({ messages }), () => {});
     const [{ partition, offset } = { partition: 0, offset: 0n }] = offsets;
     log(`stored in topic ${topic}, partition ${partition}, as message ${offset}`);
   } catch (error) {
@@ -31,18 +30,8 @@ export async function run(options: Options, { signal, log, headers }: ClientCont
     const texts = new Set(causes.map(messageOf));
     throw new AttemptFailure(reason, `kafka: ${brokerAddress.join(', ')}: ${[...texts].join('; ')}`);
   } finally {
-    await waitBrieflyForClose(
-      signal,
-      settled<void>((done) => producer.close(true, done)),
-    );
+    await waitBrieflyForClose(signal, producer.close(true));
   }
-}
-
-/** Uses the callback API because the library's promises require Node 22. */
-function settled<Value>(
-  begin: (done: (error: Error | null, value?: Value) => void) => void,
-): Promise<Value | undefined> {
-  return new Promise((resolve, reject) => begin((error, value) => (error === null ? resolve(value) : reject(error))));
 }
 
 function producerFor(options: Options): Producer<string, string, string, string> {

@@ -275,8 +275,7 @@ function endingOfThread(running: RunningCall, error: unknown): Ending {
 }
 
 export type FoundModule =
-  | { readonly type: 'module'; readonly url: string }
-  | { readonly type: 'fault'; readonly text: string };
+  { readonly type: 'module'; readonly url: string } | { readonly type: 'fault'; readonly text: string };
 
 /** Cache lifetime of a lookup, which every call needs. */
 const CACHE_MS = 1_000;

@@ -47,7 +47,7 @@ export class ProgramMessages {
 
   take(bytes: Uint8Array): void {
     let passFrom = 0;
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const end = bytes.indexOf(LINE_END, from);
       const to = end < 0 ? bytes.length : end + 1;
       const isBuffered = this.#bufferedBytes > 0 || (!this.#isMidLine && bytes[from] === BRACE);

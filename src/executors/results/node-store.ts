@@ -99,7 +99,7 @@ interface Found<Content> {
 
 async function readAll<Content>(storage: Storage, prefix: string): Promise<readonly Found<Content>[]> {
   const all: Row[] = [];
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const range = { from, to: endOfPrefix(prefix), limit: SCAN_ROWS };
     const rows = await new Promise<readonly Row[]>((resolve, reject) => {
       storage.scan(range, (error, found) => (error === null ? resolve(found) : reject(error)));

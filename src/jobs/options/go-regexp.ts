@@ -10,8 +10,7 @@ export interface Pattern {
 }
 
 export type PatternRead =
-  | { readonly type: 'pattern'; readonly pattern: Pattern }
-  | { readonly type: 'fault'; readonly message: string };
+  { readonly type: 'pattern'; readonly pattern: Pattern } | { readonly type: 'fault'; readonly message: string };
 
 const CHARACTERS_MAX = 1_000;
 /** Nested repeat counts multiply, as in Go. They are expanded at compile time, which no timeout can interrupt. */

@@ -13,8 +13,7 @@ import type { FireReason } from '../fire.ts';
 import { type Closures, closedAt } from './business-days.ts';
 
 export type Verdict =
-  | 'runs'
-  | Extract<FireReason, 'not-yet' | 'expired' | 'disabled' | 'restored' | 'calendar' | 'paused'>;
+  'runs' | Extract<FireReason, 'not-yet' | 'expired' | 'disabled' | 'restored' | 'calendar' | 'paused'>;
 
 export interface Timeline {
   /** Inclusive. */
@@ -56,7 +55,7 @@ const ALWAYS_OPEN = { isClosed: false, untilMs: Number.POSITIVE_INFINITY };
 
 export function timelinePeriods(timeline: Timeline, fromMs: number, toMs: number): readonly TimelinePeriod[] {
   const periods: { fromMs: number; toMs: number; verdict: Verdict }[] = [];
-  for (let atMs = fromMs; atMs < toMs; ) {
+  for (let atMs = fromMs; atMs < toMs;) {
     const { verdict, untilMs } = verdictAt(timeline, atMs + 1);
     const last = periods.at(-1);
     const endMs = Math.min(untilMs, toMs);

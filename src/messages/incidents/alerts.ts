@@ -1,5 +1,4 @@
 /** Groups the problems that one recipient may see by their cause. */
-import { groupBy } from '../../base/group-by.ts';
 import { type Incident, NAMES_MAX } from './report.ts';
 
 /** One problem of a job or of the cluster. */
@@ -35,7 +34,7 @@ export function isReportable({ state }: Alert): boolean {
 }
 
 export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, readonly Alert[]> {
-  const groups = groupBy(withoutExplained(withSharedStrays(alerts)), ({ key }) => key);
+  const groups = Map.groupBy(withoutExplained(withSharedStrays(alerts)), ({ key }) => key);
   for (const [key, group] of groups) {
     // The acknowledgements of all its victims also cover the cluster's problem, such as a lost agent.
     const ofJobs = group.filter(({ job }) => job !== undefined);

@@ -3,12 +3,7 @@ import type { AttentionKind } from '../../jobs/attention.ts';
 import type { ProblemKind } from '../../jobs/problems/cluster-events.ts';
 
 export type IncidentKind =
-  | AttentionKind
-  | ProblemKind
-  | 'stray-failures'
-  | typeof DROPPED_FAILURES
-  | typeof RESTORE
-  | typeof DISCARDED_RUNS;
+  AttentionKind | ProblemKind | 'stray-failures' | typeof DROPPED_FAILURES | typeof RESTORE | typeof DISCARDED_RUNS;
 
 /** The kind and key of the incident that all jobs share whose limits drop failed runs. */
 export const DROPPED_FAILURES = 'dropped-failures';

@@ -6,7 +6,6 @@
  * 3. the error's combined incident, which forms once too many variants have appeared in a short time;
  * 4. a new incident.
  */
-import { groupBy } from '../../base/group-by.ts';
 import { isErrorKey, splitVariantKey, VARIANTS, variantKey, variantOf } from '../../jobs/problems/variants.ts';
 import type { Alert } from './alerts.ts';
 import type { Members } from './members.ts';
@@ -29,8 +28,8 @@ interface Recipient {
 export function separateCauses(all: readonly Alert[], recipient: Recipient): SeparatedCauses {
   const { known, nowMs } = recipient;
   const [combined, merged] = [new Set<string>(), new Set<string>()];
-  const incidentsByError = groupBy(known.values(), ({ incident }) => splitVariantKey(incident.key)[0]);
-  const alerts = [...groupBy(all, ({ key }) => key)].flatMap(([errorKey, group]) => {
+  const incidentsByError = Map.groupBy(known.values(), ({ incident }) => splitVariantKey(incident.key)[0]);
+  const alerts = [...Map.groupBy(all, ({ key }) => key)].flatMap(([errorKey, group]) => {
     if (!isErrorKey(errorKey)) return group;
     const incidents = incidentsByError.get(errorKey) ?? [];
     const open = incidents.filter(({ isResolved }) => !isResolved);

@@ -80,7 +80,7 @@ export class WorkerRegistry {
 
   async call(call: WorkerCall): Promise<WorkerAnswer> {
     const node = workerNodeId(call.worker);
-    for (let asked: WorkerLocation | null = null; ; ) {
+    for (let asked: WorkerLocation | null = null; ;) {
       if (this.#isClosed) throw shuttingDown();
       const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
       if (own?.isDropped === true) continue;

@@ -162,7 +162,7 @@ export class LogRecords {
     const kept = this.#lastAtMost((entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1) + 1;
     const writes = this.#drop(kept, this.#records.length - kept);
     let chain = chainBefore;
-    for (let from = 0; from < entries.length; ) {
+    for (let from = 0; from < entries.length;) {
       const block = limitBytes(entries, from, entries.length, RECORD_BYTES_MAX);
       const first = (block[0] as LogEntry).index;
       const value = this.#encoder.encode(chain, block);

@@ -57,7 +57,7 @@ async function endStep(state: State): Promise<void> {
 
 async function* keysOf(state: State, kind: KindName): AsyncIterable<string> {
   const to = endOfPrefix(prefixOf(kind));
-  for (let from: string | null = prefixOf(kind); from !== null; ) {
+  for (let from: string | null = prefixOf(kind); from !== null;) {
     const range = { from, to, limit: ROWS_PER_PAGE };
     const page: { readonly keys: readonly string[]; readonly next: string | null } = await new Promise(
       (resolve, reject) =>

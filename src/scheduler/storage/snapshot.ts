@@ -268,7 +268,7 @@ class RowWriter implements SnapshotWriter {
 /** `rest` is what follows the last complete row. */
 function rowsOfChunk(bytes: Buffer): { readonly rows: readonly PutWrite[]; readonly rest: Uint8Array } {
   const rows: PutWrite[] = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const keyEnd = offset + 4 + lengthAt(bytes, offset);
     const valueEnd = keyEnd + 4 + lengthAt(bytes, keyEnd);
     if (valueEnd > bytes.length) return { rows, rest: bytes.subarray(offset) };

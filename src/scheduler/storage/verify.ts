@@ -73,7 +73,7 @@ function cleanStopRecord(name: string, storage: Storage): string {
 /** Also looks up each row in `lookups`, because scans bypass the filters and indexes of LevelDB's tables. */
 async function sumRows(snapshot: StorageSnapshot, lookups: Storage | null): Promise<RowSum> {
   const sum = new RowSum();
-  for (let from = ''; ; ) {
+  for (let from = ''; ;) {
     const rows = await page(snapshot, from);
     sum.add(rows);
     const lost = lookups && rows.find(({ key, value }) => Buffer.compare(lookups.get(key) ?? NO_BYTES, value) !== 0);

@@ -69,5 +69,4 @@ export type SettingsOf<Table extends Readonly<Record<string, SettingDefinition>>
 };
 
 type ValueOf<One extends SettingDefinition> =
-  | Exclude<ReturnType<One['read']>, undefined>
-  | (One extends { readonly none: null } ? null : never);
+  Exclude<ReturnType<One['read']>, undefined> | (One extends { readonly none: null } ? null : never);

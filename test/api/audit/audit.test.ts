@@ -38,7 +38,7 @@ test('the audit log merges changes, runs and denied requests newest first, at an
   const expected = (await listAudit(reader, NO_FILTER)).items.map(({ id }) => id);
 
   const ids: string[] = [];
-  for (let cursor: AuditFilter['cursor'] = null; ; ) {
+  for (let cursor: AuditFilter['cursor'] = null; ;) {
     const page = await listAudit(reader, { ...NO_FILTER, limit: 7, cursor });
     ids.push(...page.items.map(({ id }) => id));
     cursor = page.next;

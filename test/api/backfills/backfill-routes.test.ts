@@ -27,7 +27,7 @@ async function start(fields: object = {}) {
   /** One field of all items, read a page at a time. */
   const paged = async (url: string, field: string) => {
     const values: unknown[] = [];
-    for (let cursor: unknown = ''; cursor !== null; ) {
+    for (let cursor: unknown = ''; cursor !== null;) {
       const page = await get(`${url}&cursor=${cursor}`);
       values.push(...(at(page, 'items') as unknown[]).map((item) => at(item, field)));
       cursor = at(page, 'next');

@@ -157,7 +157,7 @@ test('a schedule key may contain any characters, and pagination lists each key e
   await put(keys.map((key) => ({ ...DAILY, key })));
 
   const listed: unknown[] = [];
-  for (let cursor: unknown = ''; cursor !== null; ) {
+  for (let cursor: unknown = ''; cursor !== null;) {
     const { json } = await send('GET', `${PATH}?limit=3&cursor=${encodeURIComponent(String(cursor))}`);
     listed.push(...pluck(at(json, 'items'), 'key'));
     cursor = at(json, 'next');

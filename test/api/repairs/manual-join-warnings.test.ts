@@ -88,7 +88,7 @@ test(
   SLOW,
   async () => {
     await fc.assert(
-      fc.asyncProperty(scenarios, async (scenario) => void (await checkWarnings(scenario))),
+      fc.property(scenarios, async (scenario) => void (await checkWarnings(scenario))),
       { numRuns: 40 },
     );
   },

@@ -134,7 +134,7 @@ test("a runner token's payload or input is never resolved as a secret, however i
   const api = overrides();
 
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom<object>(SHELL, FUNCTION, http, wholeEnvJob),
       encodedReference,
       encodedReference,

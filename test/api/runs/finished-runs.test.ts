@@ -21,7 +21,7 @@ test('following finished runs returns each run exactly once, even if finish time
   let cursor: ExportCursor = { sinceMs: 0, read: new Set() };
   const readIds: string[] = [];
   const readNext = async () => {
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const page = await readEnded(diskOf(machine), cursor, 2);
       readIds.push(...page.runs.map(({ run: { id } }) => id));
       ({ next: cursor, hasMore } = page);

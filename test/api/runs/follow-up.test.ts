@@ -142,7 +142,7 @@ test('the results of a batch stored in several chunks are returned in request or
   }
 
   const items: { run: string }[] = [];
-  for (let cursor: unknown = ''; cursor !== null; ) {
+  for (let cursor: unknown = ''; cursor !== null;) {
     const page = await get(`/v1/batches/${at(reply.json, 'batch')}/results?limit=300&cursor=${cursor}`);
     assert.ok(page.text.length < 600_000);
     items.push(...(at(page.json, 'items') as typeof items));

@@ -168,7 +168,7 @@ test('pages of any size show each run once', async () => {
 
   for (const limit of ['1', '2', '3', '5', '14']) {
     const seen: string[] = [];
-    for (let next: RunFilter['cursor'] | undefined = null; next !== undefined; ) {
+    for (let next: RunFilter['cursor'] | undefined = null; next !== undefined;) {
       const page = await list({ limit }, next);
       if (page?.names) seen.push(page.names);
       next = page?.next ?? undefined;
@@ -210,7 +210,7 @@ test('runs blocked by a concurrency key are listed as delayed, after those with 
   const delayedRun = enqueue('b', { delayMs: SECOND_MS });
   const idsOf = async (query: Record<string, string>) => {
     const ids: string[] = [];
-    for (let cursor: RunFilter['cursor'] | undefined = null; cursor !== undefined; ) {
+    for (let cursor: RunFilter['cursor'] | undefined = null; cursor !== undefined;) {
       const page = await listRuns(diskOf(machine), { ...read({ state: 'delayed', limit: '2', ...query }), cursor });
       ids.push(...(page?.items ?? []).map(({ run }) => run.id));
       cursor = page?.next ?? undefined;

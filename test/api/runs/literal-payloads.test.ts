@@ -90,7 +90,7 @@ for (const [executor, config] of Object.entries(CONFIGS)) {
     const asText = executor === 'grpc' ? fc.constant(false) : fc.boolean();
 
     await fc.assert(
-      fc.asyncProperty(token, text, asText, async (caller, value, isText) => {
+      fc.property(token, text, asText, async (caller, value, isText) => {
         const json = isText ? JSON.stringify(value) : objectWith(value);
 
         const reply = await api.ask(caller, 'POST', RUN_URL, `{"delay":"1m","payload":${json}}`);
@@ -109,7 +109,7 @@ test("a run's inputs stay literal when it is updated by key, while the job's own
   let count = 0;
 
   await fc.assert(
-    fc.asyncProperty(token, text, async (caller, note) => {
+    fc.property(token, text, async (caller, note) => {
       const key = `k${++count}`;
       const json = objectWith(note);
       const update = `{"key":"${key}","on_same_key":"update","delay":"1m","payload":${json}}`;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { lastLine, OutputLines, type OutputPiece, OutputText } from '../../../src/api/runs/output-text.ts';
 import { fc } from '../../helpers/seed.ts';
 
-test('text and offsets are correct however the bytes are split or repeated', () => {
+test('text and offsets are correct however the bytes are split or repeated', async () => {
   const chunkSizes = fc.array(fc.nat(30), { maxLength: 12 });
   const property = fc.property(
     fc.string({ unit: 'grapheme', maxLength: 40 }),
@@ -28,7 +28,7 @@ test('text and offsets are correct however the bytes are split or repeated', () 
     },
   );
 
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('discarded output becomes a gap that extends to the next whole character', () => {

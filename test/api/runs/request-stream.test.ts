@@ -122,7 +122,7 @@ for (const reason of ['shutdown', 'age'])
     while (submitted.length === 0) await turn();
 
     if (reason === 'age') clock.advance(60_000);
-    else for (void server.close(5_000); server.instance.server.listening; ) await turn();
+    else for (void server.close(5_000); server.instance.server.listening;) await turn();
     send({ id: 2 });
     for (let turns = 0; turns < 10; turns += 1) await turn();
     release();

@@ -14,9 +14,9 @@ test("an output that exceeds the response's byte budget is cut to its tail, whil
   assert.deepEqual(allocateOutputBytes(sizes, 100), [50, 4, 20, 2]);
 });
 
-test('outputs stay within the total limit, and each keeps its tail if all tails fit', () => {
+test('outputs stay within the total limit, and each keeps its tail if all tails fit', async () => {
   const size = fc.record({ tailBytes: fc.nat(4_096), wantedBytes: fc.nat(1_000_000) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(size, { maxLength: 200 }), fc.nat(2_000_000), (sizes, totalMax) => {
       const shares = allocateOutputBytes(sizes, totalMax);
 

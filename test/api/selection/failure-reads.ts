@@ -33,7 +33,7 @@ export async function scanSteps(
   const jobs = rows.map(({ uid, job }) => ({ ...job, uid }));
   const query = { selector: readSelector({ phase }, CLOCK), visible, nowMs: 0, timeoutMs: 10, isOldestFirst };
   const steps: string[][] = [];
-  for (let cursor: ScanCursor | null = null; steps.length === 0 || cursor !== null; ) {
+  for (let cursor: ScanCursor | null = null; steps.length === 0 || cursor !== null;) {
     const ids: string[] = [];
     const visit = ({ row }: Match): boolean => ids.push(row.id) < limit;
     const step: ScanStep = new ScanStep(sources, { ...query, cursor, visit });

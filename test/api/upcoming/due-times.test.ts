@@ -28,7 +28,7 @@ function finish<Value>(walk: Walk<Value>): { readonly value: Value; readonly ste
   }
 }
 
-test('the counted times and their periods are those that would run', () => {
+test('the counted times and their periods are those that would run', async () => {
   const time = fc.integer({ min: 0, max: 7 * 24 }).map((hours) => NOW_MS + hours * HOUR_MS);
   const cases = fc.record({
     text: fc.constantFrom('30 2 * * *', '*/20 9-17 * * *', '@every 100m', '@hourly', '@at 2026-10-24T10:00:00Z'),
@@ -38,7 +38,7 @@ test('the counted times and their periods are those that would run', () => {
     afterMs: time,
   });
 
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ text, closed, bounds, runs, afterMs }) => {
       const source = { ...sourceOf(text, closed), ...bounds };
       const untilMs = afterMs + 3 * DAY_MS;

@@ -4,9 +4,9 @@ import { compactJson, membersOf, parseExactly, partsOf } from '../../../src/base
 import { fc } from '../../helpers/seed.ts';
 import { test } from '../../helpers/slow.ts';
 
-test('partsOf and membersOf split any JSON array or object into its elements', { slow: true }, () => {
+test('partsOf and membersOf split any JSON array or object into its elements', { slow: true }, async () => {
   const name = fc.string({ unit: 'binary' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.dictionary(name, fc.jsonValue()), fc.nat(3), (list, object, indent) => {
       const items = partsOf(JSON.stringify(list, null, indent));
       const members = [...membersOf(JSON.stringify(object, null, indent))];
@@ -24,8 +24,8 @@ test('partsOf and membersOf split any JSON array or object into its elements', {
   );
 });
 
-test('compactJson matches JSON.stringify, but preserves number literals, key order and duplicate keys', () => {
-  fc.assert(
+test('compactJson matches JSON.stringify, but preserves number literals, key order and duplicate keys', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
       assert.equal(compactJson(JSON.stringify(value, null, 2)), JSON.stringify(value));
     }),
@@ -34,8 +34,8 @@ test('compactJson matches JSON.stringify, but preserves number literals, key ord
   assert.equal(compactJson(text), '{"b":12345678901234567890,"10":1.0,"2":-0,"e":1e400,"t":"é / 1.0","b":1}');
 });
 
-test('parseExactly round-trips JSON and keeps large integers exact', () => {
-  fc.assert(
+test('parseExactly round-trips JSON and keeps large integers exact', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
       const parsed = parseExactly(JSON.stringify(value, null, 2));
       assert.equal(writeJson(parsed as JsonOut), JSON.stringify(value));

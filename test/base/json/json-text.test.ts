@@ -21,11 +21,13 @@ function assertAgrees(text: string): void {
   assert.equal(json.written.length + json.escapes + 2, JSON.stringify(json.written).length);
 }
 
-test('a scan accepts the objects and arrays that JSON.parse accepts, and knows their other spellings', () => {
-  fc.assert(fc.property(jsonTexts, assertAgrees), { numRuns: bySize({ quick: 2_000, all: 8_000, long: 800_000 }) });
+test('a scan accepts the objects and arrays that JSON.parse accepts, and knows their other spellings', async () => {
+  await fc.assert(fc.property(jsonTexts, assertAgrees), {
+    numRuns: bySize({ quick: 2_000, all: 8_000, long: 800_000 }),
+  });
 });
 
-test('a scan agrees with JSON.parse after any byte is replaced, and a request with invalid UTF-8 is refused', () => {
+test('a scan agrees with JSON.parse after any byte is replaced, and a request with invalid UTF-8 is refused', async () => {
   const agrees = (text: string, at: number, byte: number): void => {
     const bytes = Buffer.from(`[${text}]`);
     bytes[at % bytes.length] = byte;
@@ -36,7 +38,7 @@ test('a scan agrees with JSON.parse after any byte is replaced, and a request wi
     assert.throws(() => readBody(body, { name: 'payload', isInRuns: false }), /is not UTF-8/);
   };
 
-  fc.assert(fc.property(jsonTexts, fc.nat(), fc.nat(255), agrees), {
+  await fc.assert(fc.property(jsonTexts, fc.nat(), fc.nat(255), agrees), {
     numRuns: bySize({ quick: 500, all: 2_000, long: 200_000 }),
   });
 });

@@ -42,8 +42,8 @@ for (const [description, bytes, message] of [
   });
 }
 
-test('any string round-trips through UTF-8', () => {
-  fc.assert(
+test('any string round-trips through UTF-8', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       assert.equal(decodeText(Buffer.from(`"${text}"`), 'a file'), `"${text}"`);
     }),

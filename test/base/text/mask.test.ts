@@ -40,10 +40,10 @@ test('a secret inside a longer base64 string is masked, except for a partial cha
   }
 });
 
-test('a secret is masked across any chunk boundaries, and other output is unchanged', () => {
+test('a secret is masked across any chunk boundaries, and other output is unchanged', async () => {
   const mask = new Mask(['hunter22-hunter22', 'another-one']);
   const pieces = fc.constantFrom('hunter22-hunter22', 'another-one', 'hunter22-', 'hunt', 'an', ' ', '\n', 'é');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces), fc.array(fc.nat(200)), (words, cuts) => {
       const bytes = Buffer.from(`${words.join('')}.`);
       const offsets = [

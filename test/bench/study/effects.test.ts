@@ -59,7 +59,7 @@ test('main effects are confounded with interactions in the first eight runs, but
   assert.equal(effects(new Map(RUNS.slice(1).map(({ name }) => [name, [1]]))), undefined);
 });
 
-test('known effects are recovered from noise-free responses, with any number of repetitions', () => {
+test('known effects are recovered from noise-free responses, with any number of repetitions', async () => {
   const knownEffects = fc.record({
     mean: fc.integer({ min: -1_000, max: 1_000 }),
     changes: fc.array(fc.integer({ min: -100, max: 100 }), { minLength: 6, maxLength: 6 }),
@@ -87,7 +87,7 @@ test('known effects are recovered from noise-free responses, with any number of 
     assertClose(result.restShare + result.errorShare, 0);
   });
 
-  fc.assert(recoversEffects);
+  await fc.assert(recoversEffects);
 });
 
 test('confidence intervals are estimated from the repeated runs', () => {

@@ -18,7 +18,9 @@ test('the Universal Scalability Law fit reproduces the coefficients of a publish
   assert.equal(model?.fit.toFixed(2), '0.99');
 });
 
-test('the scalability fit recovers known coefficients, including zeros, from noise-free data', { slow: true }, () => {
+test('the scalability fit recovers known coefficients, including zeros, from noise-free data', {
+  slow: true,
+}, async () => {
   const coefficient = (max: number) => fc.oneof(fc.constant(0), fc.double({ min: max / 1_000, max, noNaN: true }));
   const knownCoefficients = fc.record({
     lambda: fc.double({ min: 0.1, max: 10_000, noNaN: true }),
@@ -34,7 +36,7 @@ test('the scalability fit recovers known coefficients, including zeros, from noi
     assert.ok(Math.abs(fitted.alpha - coefficients.alpha) < 1e-3, `α ${fitted.alpha}`);
     assert.ok(Math.abs(fitted.beta - coefficients.beta) < 1e-4, `β ${fitted.beta}`);
   });
-  fc.assert(recoversCoefficients);
+  await fc.assert(recoversCoefficients);
 });
 
 test('fitted coefficients are never negative, so superlinear throughput predicts no peak', () => {

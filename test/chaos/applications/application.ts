@@ -108,7 +108,7 @@ async function prepareProgram({ language, build, directory }: ApplicationOptions
     return [(await command('python3', '-c', 'import sys; print(sys.executable)')).trim(), join(sources, 'python.py')];
   const folder = join(directory, 'go');
   const library = 'carillon.invalid/carillon';
-  const module = `module application\ngo 1.25\nrequire ${library} v0.0.0\nreplace ${library} => "${build}/clients/go"\n`;
+  const module = `module application\ngo 1.27\nrequire ${library} v0.0.0\nreplace ${library} => "${build}/clients/go"\n`;
   await mkdir(folder);
   await writeFile(join(folder, 'go.mod'), module);
   await copyFile(join(sources, 'main.go'), join(folder, 'main.go'));

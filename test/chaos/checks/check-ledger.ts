@@ -10,7 +10,6 @@ import {
   type FinalState,
   type Finding,
   findingFor,
-  groupBy,
   type Item,
   type Ledger,
   selects,
@@ -59,8 +58,8 @@ export function unfinishedDuring(ledger: Ledger, state: FinalState, fromMs: numb
 }
 
 function gatherEvidence(ledger: Ledger): readonly Evidence[] {
-  const byTag = groupBy(ledger.deliveries, ({ tag }) => tag);
-  const byParent = groupBy(ledger.deliveries, ({ parent }) => parent?.run ?? '');
+  const byTag = Map.groupBy(ledger.deliveries, ({ tag }) => tag);
+  const byParent = Map.groupBy(ledger.deliveries, ({ parent }) => parent?.run ?? '');
   const writes = ledger.writes.filter(({ outcome, targets }) => outcome !== 'refused' && targets.length > 0);
   return ledger.items.map((item) => {
     const deliveries = byTag.get(item.tag) ?? [];
@@ -150,7 +149,7 @@ function* checkRuns({ item, deliveries, children, effects }: Evidence, state: Fi
 
 function* checkAttempts({ items, deliveries }: Ledger, state: FinalState): Iterable<Finding> {
   const tags = new Set(items.map(({ tag }) => tag));
-  for (const [run, attempts] of groupBy(deliveries, (delivery) => delivery.run)) {
+  for (const [run, attempts] of Map.groupBy(deliveries, (delivery) => delivery.run)) {
     const [{ job, tag, parent }] = attempts as [Delivery];
     const finding = (rule: Finding['rule'], text: string): Finding => ({
       rule,
@@ -180,7 +179,7 @@ function* checkOrder(evidence: readonly Evidence[], state: FinalState): Iterable
   // A lost or cancelled attempt may reach its handler late, but then with an older fencing token.
   const wasAwaited = ({ run, attempt }: Delivery): boolean =>
     state.runs[run]?.attempts.some((record) => record.attempt === attempt && record.outcome === 'succeeded') ?? false;
-  for (const group of groupBy(keyed, ({ item }) => `${item.job} ${item.concurrencyKey}`).values()) {
+  for (const group of Map.groupBy(keyed, ({ item }) => `${item.job} ${item.concurrencyKey}`).values()) {
     for (const [
       index,
       {

@@ -3,7 +3,7 @@ import type { Fire } from '../../helpers/fires.ts';
 import type { ScheduledJob } from '../workload/schedules.ts';
 import { checkFires } from './check-fires.ts';
 import { timesOf } from './check-misses.ts';
-import { type Finding, groupBy } from './ledger.ts';
+import type { Finding } from './ledger.ts';
 
 /** An attempt as its handler saw it. */
 export interface ScheduledDelivery {
@@ -36,7 +36,7 @@ function* checkDeliveries(history: QueueScheduleHistory): Iterable<string> {
   if (deliveries.every(({ scheduledAtMs }) => scheduledAtMs <= faultsEndMs)) yield 'did not fire after the faults';
   for (const { run, payload } of deliveries)
     if (payload !== history.payload) yield `run ${run} has another payload: ${payload}`;
-  const byTime = groupBy(deliveries, ({ scheduledAtMs }) => new Date(scheduledAtMs).toJSON());
+  const byTime = Map.groupBy(deliveries, ({ scheduledAtMs }) => new Date(scheduledAtMs).toJSON());
   for (const [time, attempts] of byTime) {
     const runs = new Set(attempts.map(({ run }) => run));
     if (runs.size > 1) yield `${time} ran as ${[...runs].join(', ')}`;

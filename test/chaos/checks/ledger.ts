@@ -200,13 +200,3 @@ export function findingFor(rule: Rule, item: Item, text: string): Finding {
   const { tag, job, route, run = 'unknown', circumstances } = item;
   return { rule, text: `${tag} (${job}, via ${route}, run ${run}) ${text}`, circumstances };
 }
-
-export function groupBy<Value>(values: readonly Value[], keyOf: (value: Value) => string): Map<string, Value[]> {
-  const groups = new Map<string, Value[]>();
-  for (const value of values) {
-    const group = groups.get(keyOf(value)) ?? [];
-    group.push(value);
-    groups.set(keyOf(value), group);
-  }
-  return groups;
-}

@@ -43,7 +43,7 @@ export async function untilRecovered({ node, servers, isNew, timeoutMs }: Recove
   const others = servers.filter((server) => server !== node);
   const deadlineMs = performance.now() + timeoutMs;
   // Require several healthy polls in a row: the leader may not have noticed the restart yet.
-  for (let healthyPolls = 0; healthyPolls < POLLS_REQUIRED; ) {
+  for (let healthyPolls = 0; healthyPolls < POLLS_REQUIRED;) {
     if (performance.now() > deadlineMs) return false;
     // Safe to repeat: once the replacement is admitted, no server is waiting under that name.
     if (isNew) await callAny(others, 'POST', `/v1/cluster/servers/${node.name}/replace`);

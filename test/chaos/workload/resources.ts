@@ -46,7 +46,7 @@ export async function readSnapshot(api: Api, queues: readonly string[]): Promise
       ]);
   };
   const readDelayed = async (): Promise<void> => {
-    for (let cursor: string | null = ''; cursor !== null; ) {
+    for (let cursor: string | null = ''; cursor !== null;) {
       const page: Page<{ id: string; job: string; begins_at?: string }> = await api.read(
         `/v1/runs?state=delayed&limit=1000&cursor=${encodeURIComponent(cursor)}`,
       );

@@ -325,7 +325,7 @@ async function outcomeOf(promise: Promise<unknown>): Promise<{ value?: unknown; 
 /** Synchronous, because a handler may block the thread next. */
 function emit(line: object): void {
   const bytes = Buffer.from(`${JSON.stringify(line)}\n`);
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     try {
       written += writeSync(1, bytes, written);
     } catch (error) {

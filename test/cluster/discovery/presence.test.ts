@@ -251,16 +251,16 @@ test('a closed `Presence` sends and receives no discovery messages', () => {
   assert.equal(clock.pending, 0);
 });
 
-test('malformed discovery messages are ignored', { slow: true }, () => {
+test('malformed discovery messages are ignored', { slow: true }, async () => {
   const { clock, sent, presence, receiveBytes } = setup();
   presence.update({ stage: 'running' });
   sent.length = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => receiveBytes(bytes)),
     { numRuns: 500 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), (json) => receiveBytes(encodeFrame({ type: 'here', ...(JSON.parse(json) as object) }))),
     { numRuns: 500 },
   );

@@ -50,8 +50,8 @@ const envelopes: Arbitrary<Envelope> = fc.record({
   body: fc.uint8Array({ maxLength: 2_000 }),
 });
 
-test('an envelope survives an encode/decode round trip', () => {
-  fc.assert(
+test('an envelope survives an encode/decode round trip', async () => {
+  await fc.assert(
     fc.property(envelopes, keys, u32, ids, (envelope, key, anyBoot, anyNode) => {
       const frame = encodeEnvelope(envelope, key);
       const decoded = decodeEnvelope(frame, envelope.channel, {
@@ -118,8 +118,8 @@ for (const { title, reason, envelope, addressee, key = KEY, damage } of REJECTIO
   });
 }
 
-test('decoding arbitrary bytes never throws', () => {
-  fc.assert(
+test('decoding arbitrary bytes never throws', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       assert.equal(decodeEnvelope(bytes, 'raft', ADDRESSEE).type, 'refused');
     }),
@@ -127,9 +127,9 @@ test('decoding arbitrary bytes never throws', () => {
   );
 });
 
-test('corruption is detected at any offset of a frame', () => {
+test('corruption is detected at any offset of a frame', async () => {
   const intact = encodeEnvelope(ENVELOPE, KEY);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(intact.byteLength - 1), fc.integer({ min: 1, max: 255 }), (offset, mask) => {
       const frame = Buffer.from(intact);
       frame[offset] = (frame[offset] ?? 0) ^ mask;

@@ -32,9 +32,9 @@ for (const { title, counts, accepted } of CASES) {
   });
 }
 
-test('repeated and reordered sequence numbers within the window are each accepted once', () => {
+test('repeated and reordered sequence numbers within the window are each accepted once', async () => {
   const arrivals = fc.array(fc.tuple(fc.integer({ min: 1, max: 3_000 }), fc.nat(REPLAY_WINDOW)), { maxLength: 2_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(arrivals, fc.nat(HIGHEST - 10_000_000), (steps, start) => {
       const window = new ReplayWindow();
       const seen = new Set<number>();
@@ -51,9 +51,9 @@ test('repeated and reordered sequence numbers within the window are each accepte
   );
 });
 
-test('no sequence number is accepted twice, however large the gaps', () => {
+test('no sequence number is accepted twice, however large the gaps', async () => {
   const counts = fc.oneof(fc.nat(200), fc.nat(20_000), fc.nat(HIGHEST));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(counts, { maxLength: 500 }), (arrivals) => {
       const window = new ReplayWindow();
 

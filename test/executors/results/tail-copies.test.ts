@@ -58,14 +58,14 @@ test('a server that did not confirm storing an output tail is tried last for a w
   );
 });
 
-test('every output tail reaches enough live servers within a few resends, starting with the local server', () => {
+test('every output tail reaches enough live servers within a few resends, starting with the local server', async () => {
   const scenarios = fc.record({
     count: fc.integer({ min: 1, max: 7 }),
     deadBits: fc.nat(127),
     own: fc.option(fc.nat(6)),
     tails: fc.integer({ min: 1, max: 20 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(scenarios, ({ count, deadBits, own, tails: tailCount }) => {
       const servers = Array.from({ length: count }, (_, index) => `s${index}`);
       const alive = new Set(servers.filter((_, index) => (deadBits & (1 << index)) === 0));

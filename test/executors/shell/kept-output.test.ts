@@ -41,7 +41,7 @@ function readPart(shell: ShellExecutor, { execution }: Task, from: number): Prom
 /** Reads all kept output from an offset, and returns it with the offset at which it starts. */
 async function readAll(shell: ShellExecutor, task: Task, from = 0) {
   const parts: OutputPart[] = [];
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     const part = await readPart(shell, task, offset);
     if (part === null) break;
     parts.push(part);

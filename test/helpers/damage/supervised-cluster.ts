@@ -64,7 +64,7 @@ export class SupervisedCluster extends Cluster {
    */
   async recover(name: string): Promise<readonly string[]> {
     const logs: string[] = [];
-    for (let isReplaced = false; logs.length <= EXITS_MAX; ) {
+    for (let isReplaced = false; logs.length <= EXITS_MAX;) {
       const server = await this.#supervise(name);
       try {
         if (isReplaced)

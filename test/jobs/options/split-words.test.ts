@@ -45,12 +45,12 @@ for (const [line, words, operator] of [
   });
 }
 
-test('arbitrary quoted words round-trip', () => {
+test('arbitrary quoted words round-trip', async () => {
   const property = fc.property(fc.array(fc.string()), (words) => {
     const line = words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
 
     assert.deepEqual(splitWords(line)?.words, words);
   });
 
-  fc.assert(property);
+  await fc.assert(property);
 });

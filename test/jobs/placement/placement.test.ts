@@ -125,7 +125,7 @@ test('if there are too few live nodes, placement waits for a node whose status i
   assert.deepEqual(place([unknownStatus], { role: 'web' }), { type: 'no-target' });
 });
 
-test('placement picks the requested number of distinct, live, matching nodes, and requires free slots unless the job targets all nodes', () => {
+test('placement picks the requested number of distinct, live, matching nodes, and requires free slots unless the job targets all nodes', async () => {
   const nodes = fc.array(
     fc.record({
       tags: fc.constantFrom({ role: 'web' }, { role: 'db' }),
@@ -135,7 +135,7 @@ test('placement picks the requested number of distinct, live, matching nodes, an
     }),
     { maxLength: 12 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(nodes, fc.option(fc.integer({ min: 1, max: 8 })), fc.integer(), (nodeSpecs, count, drawSeed) => {
       const all = nodeSpecs.map(({ used, ...spec }, index) =>
         node(`${index}`, { ...spec, freeSlots: Math.max(0, spec.slots - used) }),

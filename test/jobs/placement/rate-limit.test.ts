@@ -31,8 +31,8 @@ test('rate limits are parsed from common spellings and normalised', () => {
   );
 });
 
-test('no window exceeds the rate limit, and a throttled start is allowed at the predicted time', () => {
-  fc.assert(
+test('no window exceeds the rate limit, and a throttled start is allowed at the predicted time', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 9 }),
       fc.constantFrom(1_000, 60_000),

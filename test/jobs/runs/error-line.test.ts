@@ -116,7 +116,7 @@ test("JSON in a handler's error decides the group, and the error stays as it was
   );
 });
 
-test('at level 15, plain output keeps the group that it had at level 14', () => {
+test('at level 15, plain output keeps the group that it had at level 14', async () => {
   const words = fc.constantFrom(
     'error',
     ' ',
@@ -129,12 +129,12 @@ test('at level 15, plain output keeps the group that it had at level 14', () => 
     'word '.repeat(30),
   );
   const pattern = (parts: string[], readsLogs: boolean): string => patternOf(parts.join(''), readsLogs, '', false);
-  fc.assert(fc.property(fc.array(words), (parts) => pattern(parts, true) === pattern(parts, false)));
+  await fc.assert(fc.property(fc.array(words), (parts) => pattern(parts, true) === pattern(parts, false)));
 });
 
-test('any mixture of fragments gives a bounded error', () => {
+test('any mixture of fragments gives a bounded error', async () => {
   const fragment = fc
     .tuple(fc.constantFrom(...Object.values(OUTPUTS)), fc.nat(200), fc.nat(200))
     .map(([text, start, length]) => text.slice(start, start + length));
-  fc.assert(fc.property(fc.array(fragment), (parts) => causeOf(parts.join('')).error.length <= 200));
+  await fc.assert(fc.property(fc.array(fragment), (parts) => causeOf(parts.join('')).error.length <= 200));
 });

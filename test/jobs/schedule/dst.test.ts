@@ -73,12 +73,12 @@ const RULES: readonly DstRule[] = (['skip', 'next'] as const).flatMap((missing) 
 function engineResults(schedule: Schedule, context: ScheduleContext, changeMs: number) {
   const [fromMs, toMs] = [changeMs - MARGIN_MS - 1, changeMs + MARGIN_MS - 1];
   const next: number[] = [];
-  for (let atMs = nextInstant(schedule, context, fromMs); atMs !== null && atMs <= toMs; ) {
+  for (let atMs = nextInstant(schedule, context, fromMs); atMs !== null && atMs <= toMs;) {
     next.push(atMs);
     atMs = nextInstant(schedule, context, atMs);
   }
   const previous: number[] = [];
-  for (let atMs = previousInstant(schedule, context, toMs); atMs !== null && atMs > fromMs; ) {
+  for (let atMs = previousInstant(schedule, context, toMs); atMs !== null && atMs > fromMs;) {
     previous.unshift(atMs);
     atMs = previousInstant(schedule, context, atMs - 1);
   }

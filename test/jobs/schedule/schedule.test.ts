@@ -202,11 +202,11 @@ test('extended syntax is distinguished from classic cron syntax', () => {
     assert.equal(usesExtendedSyntax(text), true, text);
 });
 
-test('parsing arbitrary text as a schedule never throws', { slow: true }, () => {
+test('parsing arbitrary text as a schedule never throws', { slow: true }, async () => {
   const plausible = fc.stringMatching(
     /^((CRON_)?TZ=[A-Za-z/]{0,10} ?)?(@(every|at|daily|after) )?[-0-9*,/ TZhms.:]{0,40}$/,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string({ unit: 'binary', maxLength: 1_200 }), plausible), (text) => {
       const parsed = parseSchedule(text);
       if (parsed.type === 'fault') assert.equal(parsed.fault.field, 'schedule');

@@ -79,7 +79,7 @@ function forStoredJobs(
   numRuns: number,
   check: (name: string, assertUnchanged: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  const property = fc.asyncProperty(generatedJobs, async (body) => {
+  const property = fc.property(generatedJobs, async (body) => {
     jobCount += 1;
     const name = `job-${jobCount}`;
     fc.pre((await node.call('PUT', `/v1/jobs/${name}`, { body })).status < 300);

@@ -156,23 +156,23 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, plain(part)]));
 }
 
-test('every Raft message round-trips through the wire format', () => {
-  fc.assert(
+test('every Raft message round-trips through the wire format', async () => {
+  await fc.assert(
     fc.property(message, (value) => assertSame(decode(encode(value)), value)),
     RUNS,
   );
 });
 
-test('every snapshot transfer message round-trips through the wire format', () => {
-  fc.assert(
+test('every snapshot transfer message round-trips through the wire format', async () => {
+  await fc.assert(
     fc.property(transfer, (value) => assertSame(decodeTransfer(encodeTransfer(value)), value)),
     RUNS,
   );
 });
 
-test('frames that are truncated or have trailing bytes are rejected', () => {
+test('frames that are truncated or have trailing bytes are rejected', async () => {
   const extra = fc.uint8Array({ minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(message, transfer, fc.nat(), extra, (value, part, cut, trailingBytes) => {
       const bytes = encode(value);
       const truncated = bytes.subarray(0, cut % bytes.length);
@@ -189,8 +189,8 @@ test('frames that are truncated or have trailing bytes are rejected', () => {
   );
 });
 
-test('a bit flip never crashes a decoder, and is detected in log entries, snapshot chunks, log headers and snapshot install markers', () => {
-  fc.assert(
+test('a bit flip never crashes a decoder, and is detected in log entries, snapshot chunks, log headers and snapshot install markers', async () => {
+  await fc.assert(
     fc.property(message, transfer, fc.nat(), fc.nat(7), (value, part, byteOffset, bit) => {
       const bytes = encode(value);
       flip(bytes, byteOffset, bit);
@@ -225,8 +225,8 @@ function flip(bytes: Buffer, byteOffset: number, bit: number): void {
   bytes[index] = (bytes[index] as number) ^ (1 << bit);
 }
 
-test('decoders never throw on random bytes', () => {
-  fc.assert(
+test('decoders never throw on random bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(9), (noise, type) => {
       const bytes = Buffer.concat([Buffer.from([1, 0, 0, type]), noise]);
       decode(noise);

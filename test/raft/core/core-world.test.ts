@@ -126,7 +126,7 @@ function loseEntries(world: CoreWorld, node: CoreNode, random: (low: number, hig
 
 function runRound(world: CoreWorld): void {
   for (const node of world.nodes.values()) world.tick(node);
-  for (let hasProgressed = true; hasProgressed; ) {
+  for (let hasProgressed = true; hasProgressed;) {
     hasProgressed = false;
     for (const node of world.nodes.values()) {
       while (world.ready(node)) hasProgressed = true;

@@ -12,8 +12,8 @@ import { entriesOf, MemoryLog, ORIGIN } from '../core-node.ts';
 
 const RUNS = { numRuns: 2_000 };
 
-test('quorum: the committed index is the highest that a majority has reached', () => {
-  fc.assert(
+test('quorum: the committed index is the highest that a majority has reached', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(12), { minLength: 1, maxLength: 7 }), (matches) => {
       let expected = 0;
       for (let index = 1; index <= 12; index += 1) {
@@ -25,9 +25,9 @@ test('quorum: the committed index is the highest that a majority has reached', (
   );
 });
 
-test('quorum: a vote is won or lost when no missing vote could change it', () => {
+test('quorum: a vote is won or lost when no missing vote could change it', async () => {
   const vote = fc.constantFrom(true, false, undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(vote, { minLength: 1, maxLength: 7 }), (votes) => {
       const winsIfMissingAre = (assumedVote: boolean): boolean =>
         votes.filter((castVote) => castVote ?? assumedVote).length * 2 > votes.length;
@@ -217,13 +217,13 @@ test('a committed log entry is never replaced, and the commit index never exceed
   assert.equal(log.commitTo(1), false);
 });
 
-test('the Raft log matches an array model under random appends, conflicts and persistence', () => {
+test('the Raft log matches an array model under random appends, conflicts and persistence', async () => {
   const step = fc.record({
     at: fc.nat(20),
     terms: fc.array(fc.nat(3), { minLength: 1, maxLength: 4 }),
     persist: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const stable = new MemoryLog();
       const log = new RaftLog(stable, 0, 0);

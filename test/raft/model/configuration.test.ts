@@ -15,8 +15,8 @@ function isQuorum({ voters, outgoing }: Electorate, has: (voter: string) => bool
   return [voters, outgoing].every((group) => group.length === 0 || group.filter(has).length * 2 > group.length);
 }
 
-test('in joint consensus, the committed index is the highest that both majorities have reached', () => {
-  fc.assert(
+test('in joint consensus, the committed index is the highest that both majorities have reached', async () => {
+  await fc.assert(
     fc.property(electorate, fc.array(fc.nat(12), { minLength: 9, maxLength: 9 }), (jointConfiguration, matches) => {
       const matchOf = (voter: string): number => matches[NODES.indexOf(voter as 'a')] ?? 0;
       let expected = 0;
@@ -29,9 +29,9 @@ test('in joint consensus, the committed index is the highest that both majoritie
   );
 });
 
-test('a joint vote is decided exactly when the missing votes cannot change the result', () => {
+test('a joint vote is decided exactly when the missing votes cannot change the result', async () => {
   const votes = fc.array(fc.constantFrom(true, false, undefined), { minLength: 9, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(electorate, votes, (jointConfiguration, castVotes) => {
       const voteOf = (voter: string): boolean | undefined => castVotes[NODES.indexOf(voter as 'a')];
       const atWorst = isQuorum(jointConfiguration, (voter) => voteOf(voter) === true);
@@ -77,8 +77,8 @@ function leaveJointIfNeeded(history: Configuration[]): void {
 
 test('any sequence of membership changes respects the size limits and creates no duplicate members', {
   slow: true,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 20 }), (changes) => {
       for (const { voters, outgoing, learners } of configurationsAfter(changes)) {
         for (const group of [voters, outgoing])
@@ -93,9 +93,9 @@ test('any sequence of membership changes respects the size limits and creates no
   );
 });
 
-test('any two quorums of consecutive configurations intersect', { slow: true }, () => {
+test('any two quorums of consecutive configurations intersect', { slow: true }, async () => {
   const subset = fc.array(fc.boolean(), { minLength: 9, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 12 }), subset, (changes, picked) => {
       const history = configurationsAfter(changes);
       const has = (voter: string): boolean => picked[NODES.indexOf(voter as 'a')] === true;

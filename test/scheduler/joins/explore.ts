@@ -89,7 +89,7 @@ export function* randomOrdering(
   random: Random,
   interventions: number,
 ): Iterable<readonly [Event, Position]> {
-  for (let position = firstPosition(graph, interventions); ; ) {
+  for (let position = firstPosition(graph, interventions); ;) {
     const events = possibleEvents(graph, position);
     if (events.length === 0) return;
     const intervenes =

@@ -288,10 +288,10 @@ test('all email addresses share four slots, and so do the processors that send t
 
 test('under failures, failovers and refused entries, notifications first arrive in order, and the newest arrives last', {
   slow: true,
-}, () => {
+}, async () => {
   const step = fc.tuple(fc.constantFrom('a', 'a', 'b', 'failover', 'refuse'), fc.constantFrom(0, 10, 60, 2_500));
   const steps = fc.array(step, { minLength: 20, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.array(fc.nat(40), { maxLength: 5 }), (actions, failing) => {
       let [sent, queued, refusals] = [0, 0, 0];
       const respond = (): DeliveryFailure | false => failing.includes(sent++) && refusal(503);

@@ -142,8 +142,8 @@ function simulate(server: Server, random: Random): readonly Node[] {
 
 test('under random node faults every run ends, no attempt starts twice, and no node is used twice by one multi-node run', {
   slow: true,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const server = new Server();
       const nodes = simulate(server, seededRandom(seed));

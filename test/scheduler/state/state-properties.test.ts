@@ -144,8 +144,8 @@ function placeSome(machine: Machine, random: Random): void {
   }
 }
 
-test('the state invariants hold under random operations', { slow: true }, () => {
-  fc.assert(
+test('the state invariants hold under random operations', { slow: true }, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const machine = new Machine();
@@ -161,8 +161,8 @@ test('the state invariants hold under random operations', { slow: true }, () => 
   );
 });
 
-test('a leader cache updated from events equals one loaded from the rows', { slow: true }, () => {
-  fc.assert(
+test('a leader cache updated from events equals one loaded from the rows', { slow: true }, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const machine = new Machine();
@@ -218,8 +218,10 @@ function timesOf(due: LeaderCache['due']): string[] {
   return times.sort();
 }
 
-test('the same log yields the same state, regardless of flushes, cache evictions and crashes', { slow: true }, () => {
-  fc.assert(
+test('the same log yields the same state, regardless of flushes, cache evictions and crashes', {
+  slow: true,
+}, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const first = new Machine();
@@ -251,8 +253,8 @@ test('the same log yields the same state, regardless of flushes, cache evictions
   );
 });
 
-test('every scheduled time has exactly one outcome, across edits and toggles', { slow: true }, () => {
-  fc.assert(
+test('every scheduled time has exactly one outcome, across edits and toggles', { slow: true }, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const machine = new Machine();

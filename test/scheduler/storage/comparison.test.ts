@@ -100,13 +100,13 @@ test('the state hash at each log index is compared once per server, and only eig
   assert.deepEqual(comparison.compareWith('b'), { index: 210, isEqual: true });
 });
 
-test('a correct server is never judged to have diverged, whichever hashes it has received and whichever server diverges', () => {
+test('a correct server is never judged to have diverged, whichever hashes it has received and whichever server diverges', async () => {
   const NODES = ['a', 'b', 'c', 'd', 'e'];
   const subset = fc.subarray(NODES);
   const received = fc.array(
     fc.record({ server: fc.constantFrom('b', 'c', 'd', 'e'), from: fc.nat(12), to: fc.nat(12) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       subset,
       subset,

@@ -170,7 +170,7 @@ export class Ledger {
       // A queued run is ended only when it reaches the front of its queue, and `keepsWaiting` ends no waiting run.
       const keptRunsOf = state.meta.restored?.keepsWaiting ? activeRunsOf : delayedRunsOf;
       const queuedTimes = keptRunsOf(state, uid).map(fireTimeOf);
-      for (let key = fireHead; key !== null; ) {
+      for (let key = fireHead; key !== null;) {
         const { generation, firstMs, lastMs, count, outcome, older } = state.get(keys.fire(uid, key)) as FireRow;
         const isQueued = queuedTimes.includes(firstMs);
         check(outcome !== 'open' || isQueued, () => `${uid}: ${firstMs} was open in the backup and is still open`);
@@ -265,7 +265,7 @@ export class Ledger {
     let covered = 0;
     let openRows = 0;
     let newer: number | null = null;
-    for (let key = status.fireHead; key !== null; ) {
+    for (let key = status.fireHead; key !== null;) {
       const fire = state.get(keys.fire(uid, key));
       check(fire !== undefined, () => `${name}: fire row ${key} is missing`);
       check(fire.newer === newer && fire.firstMs === key, () => `${name}: fire row ${key} is linked wrongly`);

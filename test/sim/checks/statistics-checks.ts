@@ -58,7 +58,7 @@ export class StatisticsChecks {
     const index = state.meta.appliedIndex;
     const stored = storedDays(state, uid, 0).map(({ day, ...figures }) => ({ index, uid, day, figures }));
     this.outcomes = [...this.outcomes.filter((outcome) => outcome.uid !== uid), ...stored];
-    for (let atMs = state.get(keys.status(uid))?.fireHead ?? null; atMs !== null; ) {
+    for (let atMs = state.get(keys.status(uid))?.fireHead ?? null; atMs !== null;) {
       const fire = state.get(keys.fire(uid, atMs));
       if (fire?.outcome === 'open') this.timesWithRun.add(`${uid} ${atMs}`);
       atMs = fire?.older ?? null;

@@ -82,7 +82,7 @@ class History {
     const [random, { world }] = [this.#random, this];
     // The ledger expects every schedule outcome to be stored, and the check of a new cluster resets the settings.
     await this.#submit({ type: 'set-settings', settings: { keepFiresMs: 2_000 * DAY_MS } });
-    for (const untilMs = world.clock.now() + days * DAY_MS; world.clock.now() < untilMs; ) {
+    for (const untilMs = world.clock.now() + days * DAY_MS; world.clock.now() < untilMs;) {
       world.skipTime(between(random, 0.2, 2) * DAY_MS);
       const run = await this.#submit({ type: 'run-job', name: pick(random, ['manual', 'everywhere']) });
       if (run.type === 'run' && chance(random, 0.2)) await this.#submit({ type: 'stop-run', run: run.run.id });

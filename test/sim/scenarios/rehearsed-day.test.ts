@@ -131,7 +131,7 @@ function findingsOf(state: State): Findings {
       if (first?.state === 'lost') lines.push(lineOf(name, 'cut-off', atMs));
     }
     const { uid } = state.get(keys.name(name)) as NameRow;
-    for (let fireKey = statusRow(state, uid).fireHead; fireKey !== null; ) {
+    for (let fireKey = statusRow(state, uid).fireHead; fireKey !== null;) {
       const fire = state.get(keys.fire(uid, fireKey)) as FireRow;
       fireKey = fire.older;
       // The run is still waiting.

@@ -118,7 +118,7 @@ export async function restoreAfter(
 
 /** Retries a restore step on the current leader until it gets a response. Returns whether the restore is done. */
 async function submitRestoreStep(world: World, workload: Workload, intent: Intent): Promise<boolean> {
-  for (let isDone: boolean | undefined; ; ) {
+  for (let isDone: boolean | undefined; ;) {
     await untilLeader(world);
     let isAnswered = false;
     workload.submit(world.leader ?? world.steadyLeader, workload.make(intent), (answer) => {

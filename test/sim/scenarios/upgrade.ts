@@ -138,7 +138,7 @@ async function saveJob(world: World, workload: Workload, name: string, targets: 
 /** Every fire from before the schedule was stopped must have run. */
 function checkFires(state: State, uid: string): void {
   const { fireHead } = statusRow(state, uid);
-  for (let key = fireHead; key !== null; ) {
+  for (let key = fireHead; key !== null;) {
     const fire = state.get(keys.fire(uid, key)) as FireRow;
     check(
       fire.outcome === 'ran' || fire.generation > 1,

@@ -72,7 +72,7 @@ test('the controls do not claim a schedule that they cannot express', () => {
   for (const schedule of schedules) assert.equal(readPattern(schedule), undefined, schedule);
 });
 
-test('what the controls write is valid, and reads back as the same controls and phrase', { slow: true }, () => {
+test('what the controls write is valid, and reads back as the same controls and phrase', { slow: true }, async () => {
   const times = fc.uniqueArray(
     fc.tuple(fc.nat(23), fc.nat(59)).map((parts) => clockTime(...parts)),
     { minLength: 1, maxLength: 2 },
@@ -83,7 +83,7 @@ test('what the controls write is valid, and reads back as the same controls and 
     fc.record({ type: fc.constant('interval'), every: fc.constantFrom('1s', '1m', '7m', '20m', '1h', '6h', '24h') }),
   );
 
-  fc.assert(
+  await fc.assert(
     fc.property(patterns, (pattern) => {
       const schedule = writePattern(pattern) ?? '';
       assert.equal(parseSchedule(schedule, 'job').type, 'schedule');

@@ -20,7 +20,7 @@ export function wavesOf(lines: readonly MissedLine[]): readonly (readonly Missed
 }
 
 function* parentsBeforeChildren(lines: readonly MissedLine[]): Generator<readonly MissedLine[]> {
-  for (let left = lines; left.length > 0; ) {
+  for (let left = lines; left.length > 0;) {
     const names = new Set(left.map(({ job }) => job));
     const later = new Set(left.filter(({ parents }) => parents.some((parent) => names.has(parent))));
     // Jobs that changed between two pages of the list can appear to form a cycle.

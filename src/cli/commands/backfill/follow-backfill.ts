@@ -13,7 +13,7 @@ export async function followBackfill(
   waits: boolean,
   onPage: (page: WholeBackfill) => void | Promise<void>,
 ): Promise<WholeBackfill> {
-  for (let skip = 0; ; ) {
+  for (let skip = 0; ;) {
     // After a failover, another server may not have the backfill yet.
     const query = { skip: String(skip), ...(waits && { wait: WAIT, consistent: 'true' }) };
     const page = answerOf(await ask({ operation: 'backfill', id, query }));

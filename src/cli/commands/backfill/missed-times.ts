@@ -68,7 +68,7 @@ export async function fetchMissed(
   };
   if (name !== undefined) return itemsOf(await ask({ operation: 'missed', name, query }));
   const lines: MissedLine[] = [];
-  for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs; ) {
+  for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs;) {
     const page = { _start: String(start), _end: String(start + size) };
     const call = { operation: 'missed', query: { ...query, ...metadataQuery(label), ...page } } as const;
     const reply = await ask(call).catch((error: unknown) => {

@@ -20,7 +20,7 @@ export async function scanScheduleMisses(
   onPage: (items: MissedSchedules['items']) => void,
 ): Promise<ScheduleMisses> {
   const others = { paused: 0, restored: 0, skipped: 0, earlier: 0, dropped: 0 };
-  for (let [query, position, count] = [selector, {}, 0]; ; ) {
+  for (let [query, position, count] = [selector, {}, 0]; ;) {
     const paged = { ...query, ...position, limit: RANGES_PER_PAGE };
     const reply = await ask({ operation: 'queue-schedule-missed', name, query: paged });
     const page = answerOf(reply);

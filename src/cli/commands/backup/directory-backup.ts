@@ -78,7 +78,7 @@ function blankingDamage(snapshot: StorageSnapshot, warn: Warn): StorageSnapshot 
   const read = async ({ from, to, limit }: ScanRange): Promise<readonly Row[]> => {
     const rows: Row[] = [];
     // Row by row, because an unreadable block fails the last page of a range, with all its intact rows.
-    for (let next = from; rows.length < limit; ) {
+    for (let next = from; rows.length < limit;) {
       const [row] = await scan({ from: next, to, limit: 1 }).catch(skipUnreadable);
       if (row === undefined) break;
       rows.push({ key: row.key, value: intactValue(row) });

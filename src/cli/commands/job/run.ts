@@ -45,7 +45,7 @@ export function addRunCommand(job: Command): void {
     .argument('<name>', 'job name')
     .option('-f, --follow', 'stream the output even when not on a terminal, for example in CI')
     .option('--no-wait', 'print the run ID and exit without waiting')
-    .addOption(new Option('--wait', 'wait for the run (the default)').hideHelp())
+    .addOption(new Option('--wait', 'wait for the run (the default)').default(true).hideHelp())
     .option('--wait-workflow', 'also wait for the jobs that depend on this one, and fail if any of them fails')
     .option('--stop-on-interrupt', 'cancel the run on Ctrl-C or SIGTERM; with --wait-workflow, its workflow run')
     .option('--command <line>', "override the job's command")

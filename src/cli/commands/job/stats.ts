@@ -110,7 +110,7 @@ async function fetchRanking(
   const reversed = DESCENDING_SORTS.some((field) => field === sort) ? 'ASC' : 'DESC';
   const order = definedFields({ _sort: sort, _order: flags.reverse === true ? reversed : undefined });
   const items: RankedJob[] = [];
-  for (let days = period; ; ) {
+  for (let days = period; ;) {
     const range = { _start: String(items.length), _end: String(limit) };
     const query = { ...days, ...metadataQuery(flags.label), ...order, ...range };
     const page = answerOf(await ask({ operation: 'job-ranking', query }));

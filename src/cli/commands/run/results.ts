@@ -13,7 +13,7 @@ export function addRunResults(run: Command): void {
     .addHelpText('after', '\nExample:\n  carillon run results "$CARILLON_BATCH" | jq .result');
   sessionAction<ClientFlags>(results, async (session, _flags, id) => {
     const { ask } = withRetries(session);
-    for (let cursor: string | null = ''; typeof cursor === 'string'; ) {
+    for (let cursor: string | null = ''; typeof cursor === 'string';) {
       const reply: Reply<'batch-results'> = await ask({
         operation: 'batch-results',
         id,

@@ -50,7 +50,7 @@ async function searchPages(session: Session, flags: SearchFlags, text: string): 
   const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
   const filter = stateQuery({ ...flags, text });
   let found: SearchPage | undefined;
-  for (let notedMs = 0; ; ) {
+  for (let notedMs = 0; ;) {
     const left = Math.min(PAGE_MAX, limit - (found?.items.length ?? 0));
     const query = definedFields({ ...filter, limit: String(left), cursor: found?.next ?? flags.cursor });
     const page = answerOf(await ask({ operation: 'run-search', query }), parseExactly);

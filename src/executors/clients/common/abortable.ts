@@ -17,7 +17,6 @@ export function abortable<Value>(
 
 /** Waits for `work` until `ms` have passed or `signal` aborts. Returns true only if it succeeded in time. */
 export function isDoneWithin(ms: number, signal: AbortSignal, work: Promise<unknown>): Promise<boolean> {
-  // Node 20 can lose the timer of a signal that only `AbortSignal.any` refers to.
   const inTime = abortable(AbortSignal.timeout(ms), work, () => {});
   return abortable(signal, inTime, () => {}).then(
     () => true,

@@ -47,7 +47,7 @@ export function followProgress(
 
 /** Skips extended headers: https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html */
 function firstFile(archive: Buffer): string {
-  for (let at = 0; at + BLOCK_BYTES <= archive.length; ) {
+  for (let at = 0; at + BLOCK_BYTES <= archive.length;) {
     const size = Number.parseInt(archive.toString('latin1', at + 124, at + 136), 8) || 0;
     const kind = archive.toString('latin1', at + 156, at + 157);
     const from = at + BLOCK_BYTES;

@@ -31,7 +31,7 @@ export function countWallSeconds(lines: CronList, from: number, limit: number): 
   let count =
     timesOn(lines, limitDay, limit - limitDay * DAY_SECONDS) - timesOn(lines, fromDay, from - fromDay * DAY_SECONDS);
   const inDay = new Map<string, number>();
-  for (let day = fromDay; day < limitDay; ) {
+  for (let day = fromDay; day < limitDay;) {
     const { year, month, day: first } = dateOf(day);
     const endDay = Math.min(limitDay, dayNumberOf(year, month) + daysInMonth(year, month));
     const matching = lines.map((line) => matchingDays(line, year, month));

@@ -18,8 +18,7 @@ import {
 } from './parse-field.ts';
 
 export type CronParseResult =
-  | { readonly type: 'line'; readonly line: Cron }
-  | { readonly type: 'fault'; readonly fault: ValidationError };
+  { readonly type: 'line'; readonly line: Cron } | { readonly type: 'fault'; readonly fault: ValidationError };
 
 export const SCHEDULE_LENGTH_MAX = 1_024;
 

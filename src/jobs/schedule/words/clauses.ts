@@ -31,7 +31,7 @@ export type Clauses = Readonly<Partial<Record<ClauseName, string>>>;
 
 export function readClauses(phrase: string): Clauses {
   const clauses: Record<string, string> = {};
-  for (let rest = phrase; rest !== ''; ) {
+  for (let rest = phrase; rest !== '';) {
     const match = firstMatch(rest);
     if (match === undefined)
       throw (

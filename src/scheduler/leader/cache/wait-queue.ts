@@ -173,7 +173,7 @@ export class WaitQueue {
         continue;
       }
       const lanes = started.get(uid) ?? [];
-      for (let unread = started.has(uid) ? 0 : ids.size; lanes.length > 0 || unread > 0; ) {
+      for (let unread = started.has(uid) ? 0 : ids.size; lanes.length > 0 || unread > 0;) {
         if (lanes.length === 0) {
           lanes.push(...this.#readLanes(uid, ids, Math.min(unread, ORDERED_LANES_MAX)));
           unread -= ORDERED_LANES_MAX;

@@ -43,7 +43,7 @@ export function keyOfPart(id: string, position: number): KeyOfKind<'backfillPart
 /** Undefined unless the time has yet to start. A binary search of the parts. */
 export function pendingPosition(source: RowLookup, row: BackfillRow, atMs: number): number | undefined {
   if (!hasTimesLeft(row) || atMs < row.firstMs || atMs > row.lastMs) return undefined;
-  for (let [low, high] = [0, Math.floor((row.total - 1) / TIMES_PER_PART)]; low <= high; ) {
+  for (let [low, high] = [0, Math.floor((row.total - 1) / TIMES_PER_PART)]; low <= high;) {
     const middle = (low + high) >>> 1;
     const times = source.get(keys.backfillPart(row.id, middle))?.times ?? [];
     const position = middle * TIMES_PER_PART + times.indexOf(atMs);

@@ -386,8 +386,7 @@ export type RunOutcome = { readonly type: 'run'; readonly run: RunView; readonly
 
 /** What the response to a list of runs needs of each. */
 export type ListedOutcome =
-  | { readonly type: 'run'; readonly run: Pick<RunView, 'id' | 'job' | 'state'>; readonly isRepeated?: true }
-  | Refusal;
+  { readonly type: 'run'; readonly run: Pick<RunView, 'id' | 'job' | 'state'>; readonly isRepeated?: true } | Refusal;
 
 export interface Refusal {
   readonly type: 'refused';

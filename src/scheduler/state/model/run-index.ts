@@ -154,10 +154,10 @@ export function* headsOf(
   const prefix = SECTION[section];
   // Reading from disk starts at the root page each time, and a queue may have thousands of types.
   const count = source.index === undefined ? HEADS_PER_DISK_READ : 1;
-  for (let start = `${prefix}${from}`; ; ) {
+  for (let start = `${prefix}${from}`; ;) {
     const heads = readIndex(source, keys.runs(uid), (index) => {
       const found: QueueHead[] = [];
-      for (let entry = index.first(prefix, start); entry !== undefined; ) {
+      for (let entry = index.first(prefix, start); entry !== undefined;) {
         const [, queue = '', order = ''] = entry.split('/');
         if (found.push({ queue, fromMs: timeOfText(order), ...waitIdOfEntry(uid, entry) }) === count) break;
         entry = index.first(prefix, `${prefix}${queue}/${LAST}`);

@@ -71,7 +71,7 @@ export class IndexReader {
   /** Returns up to `count` entries of [from, to), the last first. It searches once per leaf instead of per entry. */
   lastEntries(from: string, to: string, count: number): readonly string[] {
     const found: string[] = [];
-    for (let end = to; ; ) {
+    for (let end = to; ;) {
       const { owner, list } = this.leafOf(end);
       for (let at = positionOf(list, end); at >= 0; at -= 1) {
         const entry = at === 0 ? owner : (list[at - 1] as string);
@@ -168,10 +168,10 @@ export function* entriesOf(
   const next = (index: IndexReader, after: string | undefined): string | undefined =>
     isReversed ? index.last(prefix, after) : index.first(prefix, after === undefined ? prefix : `${after}\0`);
   const count = source.index === undefined ? ENTRIES_PER_DISK_READ : 1;
-  for (let { after } = range; ; ) {
+  for (let { after } = range; ;) {
     const entries = readIndex(source, key, (index) => {
       const found: string[] = [];
-      for (let entry = next(index, after); entry !== undefined && found.push(entry) < count; )
+      for (let entry = next(index, after); entry !== undefined && found.push(entry) < count;)
         entry = next(index, entry);
       return found;
     });

@@ -104,7 +104,7 @@ export function ownStateOf({ endedMs, counts, notifying, matching, isCancelled }
 
 /** Yields the steps from the newest to the root's. */
 export function* stepsOf(source: Rows, { id, newestStep }: Pick<WorkflowRow, 'id' | 'newestStep'>): Iterable<StepRow> {
-  for (let link = newestStep; link !== null; ) {
+  for (let link = newestStep; link !== null;) {
     const step = source.get(keyOfStep(id, link));
     if (step === undefined) return;
     yield step;

@@ -35,9 +35,7 @@ export interface EndedAttempt {
 
 /** `stale`: no attempt awaits the result. `incomplete`: parts of it are not stored yet. `orphaned`: its job is deleted. */
 type Unrecorded =
-  | { readonly type: 'stale' }
-  | { readonly type: 'incomplete' }
-  | { readonly type: 'orphaned'; readonly run: string };
+  { readonly type: 'stale' } | { readonly type: 'incomplete' } | { readonly type: 'orphaned'; readonly run: string };
 
 type NextStep =
   | { readonly type: 'settle'; readonly outcome: ExecutionOutcome }

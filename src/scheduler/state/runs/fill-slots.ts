@@ -61,7 +61,7 @@ export function fillOffer(applying: ApplyContext, { uid, modifiedIndex, workers 
 /** Returns the job's lanes, the one with the oldest run first, or none if there are too many to read for each offer. */
 function lanesInOrder(state: State, uid: string): TypeLane[] {
   const lanes: TypeLane[] = [];
-  for (let entry = firstIn(state, uid, SECTION.lanes); entry !== undefined; ) {
+  for (let entry = firstIn(state, uid, SECTION.lanes); entry !== undefined;) {
     const end = entry.indexOf('/', SECTION.lanes.length) + 1;
     const prefix = entry.slice(0, end);
     if (lanes.length > OFFER_TYPES_MAX) return [];

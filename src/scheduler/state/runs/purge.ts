@@ -90,7 +90,7 @@ export function purge(applying: ApplyContext, uid: string): void {
   let row = state.get(keys.purge(uid));
   if (row === undefined) return;
   const isDeleted = !state.has(keys.job(uid));
-  for (let removed = isDeleted ? purgeJobData(applying, uid) : 0; removed < REMOVED_PER_ENTRY; ) {
+  for (let removed = isDeleted ? purgeJobData(applying, uid) : 0; removed < REMOVED_PER_ENTRY;) {
     const purged = purgeOne(applying, uid, row, isDeleted);
     if (purged === null) return state.delete(keys.purge(uid));
     row = purged.rest;

@@ -81,7 +81,7 @@ export function onWorkflowTimer(applying: ApplyContext, id: string): void {
 /** `isRestored`: the review began before a restore, so the jobs that it would start may have run. */
 export function continueReview(applying: ApplyContext, id: string, isRestored = false): void {
   const { state } = applying;
-  for (let row = findWorkflow(state, id); row?.cursor !== undefined && mayStartChild(applying); ) {
+  for (let row = findWorkflow(state, id); row?.cursor !== undefined && mayStartChild(applying);) {
     const { cursor, ...rest } = row;
     const step = nextToReview(applying, id, cursor);
     const isDue = step.untilMs !== undefined && step.untilMs <= applying.loggedMs;
@@ -96,7 +96,7 @@ export function continueReview(applying: ApplyContext, id: string, isRestored = 
 
 /** Passes over finished steps without a write for each, as far as the entry's budget allows. */
 function nextToReview(applying: ApplyContext, id: string, cursor: StepLink): StepRow {
-  for (let link = cursor; ; ) {
+  for (let link = cursor; ;) {
     const step = linkedStep(applying.state, id, link);
     applying.work.steps += 1;
     const isOpen = step.state === 'waiting' || step.state === 'active';

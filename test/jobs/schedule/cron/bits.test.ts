@@ -14,8 +14,8 @@ import { fc } from '../../../helpers/seed.ts';
 const members = (max: number) => fc.uniqueArray(fc.nat(max), { maxLength: max + 1 });
 const bitsOf = (numbers: readonly number[]) => numbers.reduce((bits, number) => bits + 2 ** number, 0);
 
-test('bit set operations agree with a sorted list', () => {
-  fc.assert(
+test('bit set operations agree with a sorted list', async () => {
+  await fc.assert(
     fc.property(members(30), fc.integer({ min: -1, max: 32 }), (numbers, position) => {
       const bits = bitsOf(numbers);
       const below = numbers.filter((number) => number < position);
@@ -29,8 +29,8 @@ test('bit set operations agree with a sorted list', () => {
   );
 });
 
-test('60-bit set operations agree with a sorted list', () => {
-  fc.assert(
+test('60-bit set operations agree with a sorted list', async () => {
+  await fc.assert(
     fc.property(members(59), fc.integer({ min: 0, max: 60 }), (numbers, position) => {
       const low = bitsOf(numbers.filter((number) => number < 30));
       const high = bitsOf(numbers.filter((number) => number >= 30).map((number) => number - 30));

@@ -165,9 +165,9 @@ test('the cron-parser cross-check tolerates impossible dates, but reports a diff
   }
 });
 
-test('parsing arbitrary text as a cron expression never throws', { slow: true }, () => {
+test('parsing arbitrary text as a cron expression never throws', { slow: true }, async () => {
   const plausible = fc.stringMatching(/^([-0-9*?,/~#LWHa-z]{1,6}[ \t]){3,6}[-0-9*?,/LWH#]{0,6}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string({ unit: 'binary', maxLength: 1_200 }), plausible), (text) => {
       const parsed = parseCron(text);
       if (parsed.type === 'line') assert.equal(checkCronLine(parsed.line), undefined);

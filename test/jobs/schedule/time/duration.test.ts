@@ -70,13 +70,13 @@ test('durations are printed as Go prints them', () => {
   for (const [ms, expected] of table) assert.equal(formatDuration(ms), expected);
 });
 
-test('formatted durations round-trip, and parsing never throws', () => {
-  fc.assert(
+test('formatted durations round-trip, and parsing never throws', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -(10 ** 12), max: 10 ** 12 }), (ms) => {
       assert.equal(parseDuration(formatDuration(ms)), ms);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.stringMatching(/^[-+0-9., nuµmshdw]{0,120}$/), (text) => {
       const ms = parseDuration(text);
       assert.ok(ms === undefined || Number.isSafeInteger(ms));

@@ -96,7 +96,7 @@ function field(low: number, high: number, ...common: readonly string[]): Arbitra
   );
 }
 
-test("a schedule's description is read as the same times, or is refused", SLOW, (t) => {
+test("a schedule's description is read as the same times, or is refused", SLOW, async (t) => {
   const cron = fc
     .tuple(
       field(0, 59, '0', '0', '0', '0', '*/10'),
@@ -128,7 +128,7 @@ test("a schedule's description is read as the same times, or is refused", SLOW, 
   const context = { zone: UTC, anchorMs: 7_000 };
   let understood = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(schedules, (text) => {
       const schedule = scheduleOf(text);
       const words = describeSchedule(schedule);

@@ -54,8 +54,8 @@ test('slots that a priority got while no other priority was waiting do not reduc
   assert.equal(allocateSlots(turns, [6, 5], 5), '66665');
 });
 
-test('no priority with waiting runs is starved, even after a failover', () => {
-  fc.assert(
+test('no priority with waiting runs is starved, even after a failover', async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const priorities = [6, 5, 3, 1];

@@ -240,13 +240,13 @@ test('a scheduled time has exactly one outcome, however its calendar changes', (
 
 test('a scheduled time has exactly one outcome after any sequence of changes to its calendar and job', {
   slow: true,
-}, () => {
+}, async () => {
   const step = fc.record({
     hours: fc.integer({ min: 1, max: 36 }),
     closed: fc.subarray(['01-02', '01-03', '01-04', '01-05', '01-06', '01-07']),
     onClosed: fc.constantFrom(undefined, 'skip', 'next', 'previous'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
       const { machine, uid, job, updateCalendar, finalOutcomes } = monthlyJob('next', []);
 

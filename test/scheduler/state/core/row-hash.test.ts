@@ -15,8 +15,8 @@ function withReversedProperties(value: unknown): unknown {
   );
 }
 
-test('the hash of a row does not depend on the order of its properties', () => {
-  fc.assert(
+test('the hash of a row does not depend on the order of its properties', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.string(), (value, text) => {
       const row = { text, value, path: 'C:\\' };
 

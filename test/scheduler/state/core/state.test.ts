@@ -202,8 +202,8 @@ function applyRandomChange(state: State, model: Map<string, string>, random: Ran
   }
 }
 
-test('rows, scans and the row hash match a reference map, whenever flushes happen', { slow: true }, () => {
-  fc.assert(
+test('rows, scans and the row hash match a reference map, whenever flushes happen', { slow: true }, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const delay = () => randomInteger(random, 0, 5);

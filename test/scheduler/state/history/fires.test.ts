@@ -29,8 +29,8 @@ function applyContext(machine: Machine): ApplyContext {
 
 test('schedule outcomes appended and resolved in any order form a complete list of merged ranges', {
   slow: true,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
       const machine = new Machine();

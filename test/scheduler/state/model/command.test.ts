@@ -16,7 +16,7 @@ function assertSameAsFollower(command: Command): void {
   assert.equal(JSON.stringify(leader), JSON.stringify(follower), 'the order of the keys');
 }
 
-test('the leader applies exactly the command that a follower decodes', () => {
+test('the leader applies exactly the command that a follower decodes', async () => {
   const values = fc.anything({
     maxDepth: 3,
     maxKeys: 4,
@@ -27,7 +27,7 @@ test('the leader applies exactly the command that a follower decodes', () => {
 
   for (const value of unusual) assertSameAsFollower(commandWith(value));
   assertSameAsFollower({ type: 'finish', nowMs: 1, isPacked: true, finishes: [silentSuccess('a', 0.1, 0.3, LARGE)] });
-  fc.assert(fc.property(values.map(commandWith), assertSameAsFollower), { numRuns: 1_000 });
+  await fc.assert(fc.property(values.map(commandWith), assertSameAsFollower), { numRuns: 1_000 });
 });
 
 test('the leader does not parse a large command, and later changes to its objects do not reach apply', (t) => {

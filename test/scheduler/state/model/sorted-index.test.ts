@@ -26,7 +26,7 @@ function applyAndRollBack(state: State, change: () => void): void {
   assert.throws(() => state.transact(failing), /planted/);
 }
 
-test('an index is a sorted set whose rows do not depend on the order of changes, flushes or rollbacks', () => {
+test('an index is a sorted set whose rows do not depend on the order of changes, flushes or rollbacks', async () => {
   const step = fc.record({
     action: fc.constantFrom('add', 'add', 'delete'),
     from: fc.nat(4_000),
@@ -64,7 +64,7 @@ test('an index is a sorted set whose rows do not depend on the order of changes,
       assert.deepEqual(read(true), sorted.filter((entry) => entry > '01' && entry < '01500').reverse());
     }
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
 });
 
 test('a read from disk is repeated if a flush replaces pages in the middle of it', () => {
