@@ -96,7 +96,8 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
 async function senderOf(from: string): Promise<string> {
   const { default: parse } = await import('nodemailer/lib/addressparser');
   if (parse(from, { flatten: true }).some(({ address }) => address)) return from;
-  return /[^\s<>,;:"()]+@[^\s<>,;:"()]+/.exec(from)?.[0] ?? from;
+  // The address in angle brackets, or else the first one.
+  return /<([^\s<>]+@[^\s<>]+)>/.exec(from)?.[1] ?? /[^\s<>,;:"()]+@[^\s<>,;:"()]+/.exec(from)?.[0] ?? from;
 }
 
 async function openSocket(host: string, port: number, signal: AbortSignal): Promise<Socket> {

@@ -279,7 +279,12 @@ test("every email looks up its server with the system's resolver", async (contex
   assert.match(JSON.stringify(afterMove), /ECONNREFUSED 127\.0\.0\.2/);
 });
 
-for (const mailFrom of ['"ops@example.org"', '<ops@example.org> Ops', 'Ops <ops@example.org>'])
+for (const mailFrom of [
+  '"ops@example.org"',
+  '<ops@example.org> Ops',
+  'Ops <ops@example.org>',
+  'jobs@prod <ops@example.org>',
+])
   test(`the sender ${mailFrom} sends from its address`, async () => {
     const server = await startMailServer();
     after(() => server.close());
