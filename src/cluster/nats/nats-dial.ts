@@ -224,8 +224,8 @@ class PatchedProtocol extends ProtocolHandler {
   }
 
   /**
-   * If the server hangs up during a dial, the library keeps waiting for its reply, loses the error, and leaks memory
-   * until a dial succeeds. It also keeps the old connection's pings running, which then abort the next dial.
+   * The library keeps the old connection's pings running, which then abort the next dial. If the server hangs up during
+   * a dial, version 3.4, which clients may have, also waits for its reply, loses the error, and leaks memory.
    */
   override disconnected(error?: Error): Promise<void> {
     if (this.connectError === undefined) {
@@ -241,7 +241,7 @@ class PatchedProtocol extends ProtocolHandler {
     try {
       await super.close(error);
     } finally {
-      // Without a socket, the library throws before it cancels the delay for a busy server.
+      // Without a socket, version 3.4 throws before it cancels the delay for a busy server.
       this.dialDelay?.cancel();
     }
     this.resetOutbound();

@@ -15,11 +15,12 @@ import type { ClientContext } from './common/client-context.ts';
 import { REMOVAL, REMOVE_MS } from './common/remote-work-executor.ts';
 import { clusterOf } from './container/container-labels.ts';
 import { jobManifest, type KubernetesOptions } from './kubernetes/kubernetes-job.ts';
+import { yamlAsJson } from './kubernetes/lenient-yaml.ts';
 import { KubernetesApi, retryWhileUnavailable } from './kubernetes/system-kubernetes-api.ts';
 import { follow } from './kubernetes/system-kubernetes-follow.ts';
 import { AttemptJobs } from './kubernetes/system-kubernetes-jobs.ts';
 
-/** The `---` of a document with only comments, if anything. kubectl skips such documents, but `loadYaml` refuses them. */
+/** The `---` of a document with only comments, if anything. kubectl skips such documents, but the parser refuses them. */
 const EMPTY_DOCUMENT = /^---(?=(?:\s|#.*$)*(?:^---|(?![\s\S])))/gm;
 
 export async function run(options: KubernetesOptions, given: ClientContext): Promise<unknown> {
@@ -28,7 +29,7 @@ export async function run(options: KubernetesOptions, given: ClientContext): Pro
   const api = new KubernetesApi(options);
   const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
   const manifest = jobManifest(options, context, variables, (text) =>
-    loadYaml(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#'))),
+    loadYaml(yamlAsJson(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#')))),
   );
   const namespace = options.namespace || manifest.metadata.namespace || api.namespace;
   const jobs = new AttemptJobs(api, namespace, context);

@@ -105,6 +105,26 @@ spec:
   assert.match(await outputOf(`${job}---\n---\n# next\n${job}`), /expected a single document/);
 });
 
+test('a manifest may have merge keys, and lists that continue without indentation', async () => {
+  const manifest = `apiVersion: batch/v1
+kind: Job
+spec:
+  template:
+    spec:
+      securityContext: &restricted { runAsNonRoot: true }
+      containers:
+      - name: a
+        image: busybox
+        securityContext: { <<: *restricted, runAsUser: 1000 }
+        command: [echo,
+        done]
+`;
+  const task = taskOf({ kubeconfig, manifest }, { executor: 'kubernetes' });
+
+  assert.equal(textOf(await run(world.node, task)), 'done\n');
+  assert.match(JSON.stringify(world.find('jobs', task)), /\{"runAsNonRoot":true,"runAsUser":1000\}/);
+});
+
 test("a manifest's octal modes, flags and dates mean what they do to kubectl", async () => {
   const manifest = `apiVersion: batch/v1
 kind: Job

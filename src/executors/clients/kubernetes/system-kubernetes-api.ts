@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import { homedir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { KubeConfig } from '@kubernetes/client-node';
@@ -11,6 +11,7 @@ import { http } from '../../../base/net/system-http.ts';
 import { KEEP_ALIVE_PROBE_MS } from '../../../base/net/system-outgoing.ts';
 import { retryAfterMs } from '../../../base/net/system-retry-after.ts';
 import { AttemptFailure } from '../../attempt-failure.ts';
+import { yamlAsJson } from './lenient-yaml.ts';
 
 /** Request timeout. Logs and watches have none, because they last as long as the work. */
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -157,7 +158,8 @@ function ofThisPod(): KubeConfig {
 function merged(files: readonly string[]): KubeConfig {
   const all = files.map((file) => {
     const config = new KubeConfig();
-    config.loadFromFile(file);
+    config.loadFromString(yamlAsJson(readFileSync(file, 'utf8')));
+    config.makePathsAbsolute(dirname(file));
     return config;
   });
   const config = new KubeConfig();
