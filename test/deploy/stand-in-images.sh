@@ -50,7 +50,7 @@ base() {
   docker import "$cache/bookworm.tar" carillon-test/bookworm >/dev/null
 }
 
-# Like the official image: installed in /usr/local, with the user `node`. npm uses this machine's registry settings.
+# Like the official image: installed in /usr/local, with libatomic and the user `node`. npm uses this machine's registry settings.
 node() {
   local package packages=$scratch/packages image=$scratch/node
   case "$(uname -m)" in
@@ -72,9 +72,11 @@ node() {
   # Never from the cache: these may be another machine's.
   npm_settings "$image/usr/local/etc/npmrc" "$image/etc/ssl/certs/ca-certificates.crt"
   tar -C "$image" -cf "$image.settings.tar" usr/local/etc etc/ssl
-  build "$node_image" "$cache/node-$NODE_VERSION.tar" "$image.settings.tar" <<EOF
+  debian_file libatomic1 "usr/lib/$(uname -m)-linux-gnu/libatomic.so.1" "$scratch/libatomic.so.1"
+  build "$node_image" "$cache/node-$NODE_VERSION.tar" "$image.settings.tar" "$scratch/libatomic.so.1" <<EOF
 FROM carillon-test/bookworm
 ADD node-$NODE_VERSION.tar node.settings.tar /
+COPY libatomic.so.1 /usr/lib/
 RUN groupadd --gid 1000 node && useradd --uid 1000 --gid node --shell /bin/bash --create-home node
 CMD ["node"]
 EOF
