@@ -168,13 +168,15 @@ export class StreamReader {
       feed.update(({ cursor, ledger }) => ({ cursor, ledger: advanceRanges(ledger, sequence, outcome) }));
     const waiting: StreamMessage[] = [];
     let next = range.first;
+    let isEmpty = true;
     const recordGone = async (last: number): Promise<void> => {
-      const gone = last < next ? 0 : Math.min(last, await this.#lastGone(range, next));
+      const gone = last < next ? 0 : Math.min(last, await this.#lastGone(range, next, isEmpty));
       if (gone < next) return;
       await feed.runRequested(waiting.splice(0));
       await advance(gone, 'gone');
     };
     for await (const batch of this.#stored(range.first, range.last, subjects)) {
+      isEmpty = false;
       for (const message of feed.requested(batch.map((stored) => this.#messageOf(stored)))) {
         await recordGone(message.sequence - 1);
         waiting.push(message);
@@ -187,11 +189,12 @@ export class StreamReader {
   }
 
   /** Up to which sequence number a gap from `next` on may have held messages of the range. */
-  async #lastGone({ last, except }: StreamRange, next: number): Promise<number> {
+  async #lastGone({ last, except }: StreamRange, next: number, isEmpty: boolean): Promise<number> {
     const evidence = { ...(await this.#evidence()), unreadSinceMs: 0 };
     const { config, state } = evidence.info;
-    // A work queue keeps what no filter has selected.
-    if (config.retention === 'workqueue' && except.length > 0)
+    // A work queue keeps what no filter has selected, unless NATS prunes it, which removes all of the range's messages.
+    const mayBePruned = isEmpty && this.stream.prunesWorkQueues;
+    if (config.retention === 'workqueue' && except.length > 0 && !mayBePruned)
       return mayHaveDiscarded({ sequence: next - 1, storedMs: 0 }, evidence) ? state.first_seq - 1 : 0;
     return config.retention === 'limits' ? state.first_seq - 1 : last;
   }

@@ -66,6 +66,11 @@ export class NatsStream {
     return `${info?.server_id} ${info?.client_id}`;
   }
 
+  /** From 2.15.4, a restart of NATS removes a work queue's messages that a widened filter selects but has passed. */
+  get prunesWorkQueues(): boolean {
+    return (this.#connection.info?.version ?? '').localeCompare('2.15.4', 'en', { numeric: true }) >= 0;
+  }
+
   /** The first stored message from this sequence number on that matches the filter. */
   async next(seq: number, subjects: readonly string[]): Promise<StoredMsg | undefined> {
     const queries = subjects.map((subject) => ({ seq, next_by_subj: subject }));

@@ -90,7 +90,10 @@ for (const retention of ['limits', 'workqueue'] as const) {
     assert.deepEqual(await job.ranges(), []);
   };
 
-  CASES[`an expired consumer leaves the ranges open, and they can still run (${retention})`] = async (job, steps) => {
+  CASES[`an expired consumer leaves the ranges open, and they run or are reported as gone (${retention})`] = async (
+    job,
+    steps,
+  ) => {
     await steps.add({ retention });
     await widenFilter(job);
     await steps.backUp();
@@ -99,12 +102,16 @@ for (const retention of ['limits', 'workqueue'] as const) {
     await steps.cut();
     await eventually(undefined, job.consumer);
     await job.publish('eu', 'c');
+    // From 2.15.4, NATS removes it from a work queue when it restarts.
+    const isStored = (await job.manager.streams.getMessage(job.name, { seq: 1 })) !== null;
+    assert.ok(isStored || retention === 'workqueue');
     await steps.reconnect();
 
     await job.ran('a', 'b', 'c');
     await job.hasRanges('1-2 filter-changed open');
     await job.post('ranges/run?range=all');
-    await job.ran('a', 'b', 'c', 'old');
+    if (isStored) await job.ran('a', 'b', 'c', 'old');
+    else await job.hasRanges('1-2 filter-changed gone');
   };
 }
 
