@@ -113,7 +113,13 @@ async function tryFeature(name: string, feature: Feature, isFiltered: boolean): 
   await haveRun();
   // An interest stream drops other subjects at once. Whenever a reader restarts, that looks like a TTL, hence the warning.
   const isAmbiguous = isFiltered && stream['retention'] === 'interest' && 'allow_msg_ttl' in stream;
-  const ranges = (await job.ranges())
+  // `max_age` also removes the markers, one by one. A marker that expires unread looks like any other message.
+  const recorded = await job.ranges();
+  const { first_seq: firstStored } = (await manager.streams.info(name)).state;
+  const isExpiredMarker = (sequence: number): boolean =>
+    sequence > sequenceOf(8) && sequence <= sequenceOf(8) + markers && sequence < firstStored;
+  const ranges = recorded
+    .filter(({ first, last }) => !(isExpiredMarker(first) && isExpiredMarker(last)))
     .filter(({ first, last, reason }) => !(isAmbiguous && reason === 'unknown' && first === last && !isSelected(first)))
     .map(({ first, last }) => numbers(first, last).map(Number));
   const sequences = wanted.map((number) => sequenceOf(number) + (number > 8 ? markers : 0));
