@@ -39,7 +39,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     daemon = await startDockerDaemon();
     await installNatsCli();
     cluster = await SecureCluster.clone(daemon, COMPOSE_VERSION);
-    await shell(`git tag under-test; git checkout --force ${LATEST_RELEASE}`);
+    await cluster.checkOut(LATEST_RELEASE, 'under-test');
   });
   after(async () => {
     try {

@@ -48,6 +48,12 @@ export class SecureCluster {
     return cluster;
   }
 
+  /** Checks out a commit, whose Dockerfile may need other base images. `tag` marks the commit under test. */
+  async checkOut(commit: string, tag: string): Promise<void> {
+    await this.shell(`git tag ${tag}; git checkout --force ${commit}`);
+    await buildStandIns(this.#daemon, this.clone, 'Dockerfile');
+  }
+
   /** Writes `compose.override.yaml`. */
   async override(services: object): Promise<void> {
     // The test's daemon has no default bridge.

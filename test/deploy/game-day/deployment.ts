@@ -24,8 +24,8 @@ export class Deployment {
 
   /** Starts the cluster and the application of a commit. The tag `latest` marks the last commit. */
   async start(commit = 'latest'): Promise<void> {
-    await this.shell(`git tag latest; git checkout --force ${commit}
-      mkdir ~/shop; touch ~/shop/ledger ~/shop/slack.jsonl`);
+    await this.cluster.checkOut(commit, 'latest');
+    await this.shell('mkdir ~/shop; touch ~/shop/ledger ~/shop/slack.jsonl');
     const standIns = { slack: standIn('slack.mjs'), db: standIn('database.mjs') };
     await this.cluster.override({ ...servicesOf('Continuous backup'), ...standIns });
     await this.runBlock('Start the cluster');
