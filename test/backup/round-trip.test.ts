@@ -147,7 +147,6 @@ test('random payloads and jobs at the maximum nesting depth and size survive bac
     numRuns: bySize({ quick: 3, all: 5, long: 51 }),
     examples: [[['\\', '\u0001'].map((character) => ({ character, key: '語', value: '1e400' }))]],
     endOnFailure: true,
-    includeErrorInReport: true,
   });
 });
 

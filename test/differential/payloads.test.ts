@@ -18,7 +18,7 @@ import { TIMEOUT_MS } from './server.ts';
 const SECRET = 'a-secret-for-the-webhook';
 /** Short, long and stored payloads take different paths. */
 const PADDINGS = [0, 300, 0, 300, 0, 300, 70_000];
-const TEXTS = (await fc.sample(jsonTexts, casesBySize(42))).map((text, at) => {
+const TEXTS = (await fc.sample(jsonTexts, { numRuns: casesBySize(42) })).map((text, at) => {
   const padding = PADDINGS[at % PADDINGS.length];
   return padding ? `["${'x'.repeat(padding)}",${text}]` : text;
 });
@@ -131,7 +131,7 @@ test('a list that the release accepted in several parts is recognised when it is
   const directory = await temporaryDirectory();
   const texts = await fc.sample(
     jsonTexts.filter((text) => isJson(text) && !/proto|\[{20}|secret/.test(text)),
-    300,
+    { numRuns: 300 },
   );
   const body = `{${listOf(texts.map((text) => `["${'\\"é'.repeat(300)}",${text}]`))}}`;
   const idsOn = async (command?: DevNodeOptions['command']) => {

@@ -26,7 +26,7 @@ test('partsOf and membersOf split any JSON array or object into its elements', {
 
 test('compactJson matches JSON.stringify, but preserves number literals, key order and duplicate keys', async () => {
   await fc.assert(
-    fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
+    fc.property(fc.jsonValue({ stringUnit: 'binary' }), (value) => {
       assert.equal(compactJson(JSON.stringify(value, null, 2)), JSON.stringify(value));
     }),
   );
@@ -36,7 +36,7 @@ test('compactJson matches JSON.stringify, but preserves number literals, key ord
 
 test('parseExactly round-trips JSON and keeps large integers exact', async () => {
   await fc.assert(
-    fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
+    fc.property(fc.jsonValue({ stringUnit: 'binary' }), (value) => {
       const parsed = parseExactly(JSON.stringify(value, null, 2));
       assert.equal(writeJson(parsed as JsonOut), JSON.stringify(value));
     }),

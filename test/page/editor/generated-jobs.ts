@@ -88,7 +88,7 @@ const options = fc.record(
 );
 
 export const generatedJobs: Arbitrary<string> = fc
-  .tuple(options, trigger, task, fc.constantFrom(...INPUTS), fc.infiniteStream(fc.boolean()))
+  .tuple(options, trigger, task, fc.constantFrom(...INPUTS), fc.iterator(fc.boolean(), { minLength: Infinity }))
   .map(([fields, when, what, input, coins]) => {
     const some = Object.fromEntries(Object.entries(fields).filter(() => coins.next().value));
     const job = Object.assign(some, when, what, { starts_at: '2098-01-01T00:00:00Z' });

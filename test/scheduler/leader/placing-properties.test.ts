@@ -160,6 +160,6 @@ test('under random node faults every run ends, no attempt starts twice, and no n
         assert.equal(new Set(runs).size, runs.length, `${node.name} has two targets of one run`);
       }
     }),
-    { numRuns: casesBySize(40), includeErrorInReport: true },
+    { numRuns: casesBySize(40) },
   );
 });

@@ -157,7 +157,7 @@ test('the state invariants hold under random operations', { slow: true }, async 
         checkState(machine);
       }
     }),
-    { numRuns: casesBySize(25), includeErrorInReport: true },
+    { numRuns: casesBySize(25) },
   );
 });
 
@@ -181,7 +181,7 @@ test('a leader cache updated from events equals one loaded from the rows', { slo
 
       assert.deepEqual(contentsOf(incremental, machine), contentsOf(loadCache(machine), machine));
     }),
-    { numRuns: casesBySize(50), includeErrorInReport: true },
+    { numRuns: casesBySize(50) },
   );
 });
 
@@ -249,7 +249,7 @@ test('the same log yields the same state, regardless of flushes, cache evictions
       second.crash(random, 'any-subset');
       assert.equal(second.state.rowHash(), first.state.rowHash());
     }),
-    { numRuns: casesBySize(20), includeErrorInReport: true },
+    { numRuns: casesBySize(20) },
   );
 });
 
@@ -297,7 +297,7 @@ test('every scheduled time has exactly one outcome, across edits and toggles', {
         );
       });
     }),
-    { numRuns: casesBySize(100), includeErrorInReport: true },
+    { numRuns: casesBySize(100) },
   );
 });
 

@@ -75,7 +75,7 @@ test('no priority with waiting runs is starved, even after a failover', async ()
         assert.ok(skipped < skipLimit, `${trackedPriority} was skipped ${skipped} times`);
       }
     }),
-    { numRuns: 100, includeErrorInReport: true },
+    { numRuns: 100 },
   );
 });
 

@@ -234,7 +234,7 @@ test('rows, scans and the row hash match a reference map, whenever flushes happe
       for (const [name, value] of model) sum = (sum + hashRow(name, encodeRow(row(value)))) >>> 0;
       assert.equal(state.rowHash(), sum);
     }),
-    { numRuns: 100, includeErrorInReport: true },
+    { numRuns: 100 },
   );
 });
 

@@ -68,7 +68,7 @@ test('schedule outcomes appended and resolved in any order form a complete list 
       }
       assert.deepEqual([...recorded], [...expected]);
     }),
-    { numRuns: 100, includeErrorInReport: true },
+    { numRuns: 100 },
   );
 });
 
