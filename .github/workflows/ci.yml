@@ -23,13 +23,5 @@ jobs:
           # Upgrade tests build earlier commits.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.15"
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.27"
-          cache: false
-      # The runner's user owns the checkout, but the container runs as root.
-      - run: git config --system --add safe.directory '*'
+      - uses: ./.github/actions/toolchains
       - run: .ci/run

@@ -35,18 +35,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.15"
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.27"
-          cache: false
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      # The runner's user owns the checkout, but the container runs as root.
-      - run: git config --system --add safe.directory '*'
+      - uses: ./.github/actions/toolchains
       - run: npm ci --no-audit --no-fund
       - run: npm run test:long -- ${{ matrix.suites }}
         # Leaves time to upload the logs.

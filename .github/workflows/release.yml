@@ -24,18 +24,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.15"
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.27"
-          cache: false
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      # The runner's user owns the checkout, but the container runs as root.
-      - run: git config --system --add safe.directory '*'
+      - uses: ./.github/actions/toolchains
       - run: npm ci --no-audit --no-fund
       - run: npm run test:long
       - uses: actions/upload-artifact@v4
@@ -58,18 +47,10 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.15"
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.27"
-          cache: false
+      - uses: ./.github/actions/toolchains
       - uses: azure/setup-helm@v4
         with:
           version: v4.2.0
-      # The runner's user owns the checkout, but the container runs as root.
-      - run: git config --system --add safe.directory '*'
       - run: .ci/release "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
