@@ -12,6 +12,7 @@ import { KEEP_ALIVE_PROBE_MS } from '../../../base/net/system-outgoing.ts';
 import { retryAfterMs } from '../../../base/net/system-retry-after.ts';
 import { AttemptFailure } from '../../attempt-failure.ts';
 import { yamlAsJson } from './lenient-yaml.ts';
+import { cloudAuthProvider } from './system-auth-provider.ts';
 
 /** Request timeout. Logs and watches have none, because they last as long as the work. */
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -163,6 +164,7 @@ function merged(files: readonly string[]): KubeConfig {
     return config;
   });
   const config = new KubeConfig();
+  config.addAuthenticator(cloudAuthProvider);
   config.loadFromOptions({
     clusters: firstOfName(all.flatMap(({ clusters }) => clusters)),
     users: firstOfName(all.flatMap(({ users }) => users)),
