@@ -11,6 +11,7 @@ import type { Drops } from '../api/transports/nats-buffer.ts';
 import type { ConsumerHistory } from './consumer-history.ts';
 import { controlKindOf, readsAll, storedHeaders } from './nats-features.ts';
 import { type GapEvidence, isCreatedSince, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
+import { mayBePruned } from './nats-pruning.ts';
 import { type NatsStream, positionOf } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
 
@@ -168,15 +169,13 @@ export class StreamReader {
       feed.update(({ cursor, ledger }) => ({ cursor, ledger: advanceRanges(ledger, sequence, outcome) }));
     const waiting: StreamMessage[] = [];
     let next = range.first;
-    let isEmpty = true;
     const recordGone = async (last: number): Promise<void> => {
-      const gone = last < next ? 0 : Math.min(last, await this.#lastGone(range, next, isEmpty));
+      const gone = last < next ? 0 : Math.min(last, await this.#lastGone(range, next, subjects));
       if (gone < next) return;
       await feed.runRequested(waiting.splice(0));
       await advance(gone, 'gone');
     };
     for await (const batch of this.#stored(range.first, range.last, subjects)) {
-      isEmpty = false;
       for (const message of feed.requested(batch.map((stored) => this.#messageOf(stored)))) {
         await recordGone(message.sequence - 1);
         waiting.push(message);
@@ -189,12 +188,12 @@ export class StreamReader {
   }
 
   /** Up to which sequence number a gap from `next` on may have held messages of the range. */
-  async #lastGone({ last, except }: StreamRange, next: number, isEmpty: boolean): Promise<number> {
+  async #lastGone(range: StreamRange, next: number, subjects: readonly string[]): Promise<number> {
+    const { last, except } = range;
     const evidence = { ...(await this.#evidence()), unreadSinceMs: 0 };
     const { config, state } = evidence.info;
-    // A work queue keeps what no filter has selected, unless NATS prunes it, which removes all of the range's messages.
-    const mayBePruned = isEmpty && this.stream.prunesWorkQueues;
-    if (config.retention === 'workqueue' && except.length > 0 && !mayBePruned)
+    // A work queue keeps what no filter has selected, unless NATS prunes it.
+    if (config.retention === 'workqueue' && except.length > 0 && !(await mayBePruned(this.stream, range, subjects)))
       return mayHaveDiscarded({ sequence: next - 1, storedMs: 0 }, evidence) ? state.first_seq - 1 : 0;
     return config.retention === 'limits' ? state.first_seq - 1 : last;
   }

@@ -21,6 +21,7 @@ import { inactiveMsOf } from './consumer-history.ts';
 import { expiryWarningsOf, subjectsOf, warningsOf } from './nats-features.ts';
 import { isCreatedSince, positionAt } from './nats-gaps.ts';
 import { lastStored, verifyCursor } from './nats-identity.ts';
+import { recordPruned } from './nats-pruning.ts';
 import type { StreamReader } from './nats-reader.ts';
 import { filterOf, type NatsStream } from './nats-requests.ts';
 
@@ -307,6 +308,7 @@ async function catchUp(
   await reader.readStored(progress.cursor.sequence, last, source.subjects);
   await reader.passTo(last);
   if (!isChanged) return;
+  if (info.config.retention === 'workqueue') await recordPruned(stream, feed);
   await feed.update((current) =>
     withUnprotected(changeFilter(current, filterOf(consumer), nowMs), info, { isRestored, isExposed: true }),
   );

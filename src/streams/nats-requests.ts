@@ -66,7 +66,7 @@ export class NatsStream {
     return `${info?.server_id} ${info?.client_id}`;
   }
 
-  /** From 2.15.4, a restart of NATS removes a work queue's messages that a widened filter selects but has passed. */
+  /** See `nats-pruning.ts`. */
   get prunesWorkQueues(): boolean {
     return (this.#connection.info?.version ?? '').localeCompare('2.15.4', 'en', { numeric: true }) >= 0;
   }

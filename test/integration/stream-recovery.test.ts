@@ -30,6 +30,41 @@ async function setThreshold(job: StreamJob, ms: number): Promise<void> {
   await job.ran('a', 'b');
 }
 
+CASES["the empty remainder of a work queue's range is not reported as gone"] = async (job, steps) => {
+  await steps.add({ retention: 'workqueue' });
+  await widenFilter(job);
+  await job.post('ranges/run?range=1-1');
+  await job.ran('a', 'old');
+  await job.hasRanges('2-2 filter-changed open');
+
+  await job.post('ranges/run?range=all');
+
+  await job.hasRanges();
+};
+
+CASES["a second widening does not hide what NATS has pruned from a work queue's range"] = async (job, steps) => {
+  await steps.add({ retention: 'workqueue' });
+  await job.publish('eu.fr', 'old');
+  await job.publish('us.ny', 'kept');
+  await job.publish('eu.de', 'a');
+  await job.filter('eu.de');
+  await job.acknowledged(3);
+  await job.filter('eu.*');
+  await job.hasRanges('1-3 filter-changed open');
+  await steps.cut();
+  const isStored = (await job.manager.streams.getMessage(job.name, { seq: 1 })) !== null;
+  await steps.reconnect();
+
+  await job.filter('*.*');
+  await eventually(`${job.name}.*.*`, async () => (await job.consumer())?.config.filter_subject);
+  await job.publish('us.ny', 'new');
+  await job.ran('a', 'new');
+  await job.post('ranges/run?range=all');
+
+  await job.ran('a', 'new', ...(isStored ? ['old'] : []), 'kept');
+  await job.hasRanges(...(isStored ? [] : ['1-3 filter-changed gone']));
+};
+
 for (const retention of ['limits', 'workqueue'] as const) {
   for (const consumer of ['with', 'without'])
     for (const count of [2, 15])
