@@ -13,7 +13,7 @@ import { SystemClock } from '../../base/system-clock.ts';
 import { resolveHost } from './nats-dns.ts';
 import { clientOptions, type NatsEndpoint, tlsOptions } from './nats-endpoint.ts';
 import { NatsSocket } from './nats-socket.ts';
-import { BusyServers } from './reconnect-backoff.ts';
+import { BusyServers, redialDelayMs } from './reconnect-backoff.ts';
 
 /**
  * `name` is the connection name that NATS shows. An aborted dial releases its resources, but may never settle. Pass the
@@ -34,6 +34,10 @@ export async function dialNats(
   protocol.busy = busy;
   protocol.isBuiltIn = endpoint.isBuiltIn === true;
   protocol.onFailed = onFailed;
+  protocol.options.reconnectDelayHandler = () => {
+    forgetFutureDials(protocol);
+    return redialDelayMs(performance.now());
+  };
   client.protocol = protocol;
   if (endpoint.only !== undefined) protocol.servers.setServers([endpoint.only]);
   else if (endpoint.first !== undefined) setPool(protocol, endpoint.servers, endpoint.first);
@@ -78,6 +82,11 @@ function setPool({ servers: pool }: ProtocolHandler, servers: readonly string[],
   // `reconnectToServer` picks the server that was dialled longest ago.
   if (next !== current || !current.didConnect) Object.assign(next, { lastConnect: -1 });
   return next !== current;
+}
+
+/** The library waits from the wall time of a server's last dial, so a clock set back an hour would stop it for an hour. */
+function forgetFutureDials({ servers }: ProtocolHandler): void {
+  for (const server of servers.getServers()) if (server.lastConnect > Date.now()) server.lastConnect = 0;
 }
 
 /**

@@ -10,7 +10,7 @@ import {
 } from 'nats';
 import { decodeText } from '../../base/text/decode.ts';
 import { isSignedBy } from '../tls/cluster-ca.ts';
-import { BusyServers, RedialDelay } from './reconnect-backoff.ts';
+import { BusyServers } from './reconnect-backoff.ts';
 
 /** NATS addresses and credentials. Plain data, so that it can be passed to another thread. */
 export interface NatsEndpoint {
@@ -57,7 +57,6 @@ export function hostOf(address: string): string {
 /** Returns client options that reconnect indefinitely. `name` is the connection name that NATS shows. */
 export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new BusyServers()): ConnectionOptions {
   const { servers, user, password = '', passwordFile, token, nkeySeed, creds, credsFile, tls } = endpoint;
-  const redial = new RedialDelay();
   const readPassword = (): string => readTextFile(passwordFile)?.replace(/[\r\n]+$/, '') ?? password;
   return {
     servers: [...servers],
@@ -67,7 +66,6 @@ export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new B
     // Keep retrying: an operator may fix the credentials.
     ignoreAuthErrorAbort: true,
     maxReconnectAttempts: -1,
-    reconnectDelayHandler: () => redial.next(Date.now(), performance.now()),
     // Try the server that was just lost last: if it is stalled, dialling it costs a full timeout.
     reconnectToServer(known) {
       const nowMs = performance.now();
@@ -103,14 +101,11 @@ function bytesOf(text: string | undefined): Uint8Array | undefined {
 }
 
 /**
- * Returns the wall time of the last dial. A time in the future (the clock was set back) counts as never. A server that
- * NATS advertised but that never connected may be unreachable, for example inside a container network, so it is tried
- * only when all others have just been dialled.
+ * Returns the wall time of the last dial. A server that NATS advertised but that never connected may be unreachable, for
+ * example inside a container network, so it is tried only when all others have just been dialled.
  */
 function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
-  const now = Date.now();
-  const tried = lastConnect > now ? 0 : lastConnect;
-  return gossiped && !didConnect ? Math.max(tried, now - JUST_NOW_MS) : tried;
+  return gossiped && !didConnect ? Math.max(lastConnect, Date.now() - JUST_NOW_MS) : lastConnect;
 }
 
 /**

@@ -37,35 +37,8 @@ export class BusyServers {
 /** Delay between two dials of the same server. */
 export const REDIAL_MS = 200;
 const JITTER_MS = 100;
-/** A larger drift between the wall and monotonic clocks means that the wall clock was set. */
-const TOLERANCE_MS = 100;
-/** More than the number of servers in any NATS cluster. */
-const DIALS_MAX = 16;
 
-/**
- * Computes the NATS client's reconnect delay. The client measures it from the wall time of its last dial, so setting
- * the clock back an hour would stop it dialling for an hour. The jump is therefore subtracted from the delay until
- * every server can have been dialled once under the new time.
- */
-export class RedialDelay {
-  /** Wall clock minus monotonic clock at the time of earlier dials. */
-  #offsetMs = Number.NEGATIVE_INFINITY;
-  #dials = 0;
-
-  /** Returns the delay in ms. It is negative when compensating for a clock jump. */
-  next(wallMs: number, monotonicMs: number): number {
-    // Nodes started at different times, so the monotonic clock serves as jitter.
-    const delayMs = REDIAL_MS + (Math.floor(monotonicMs) % JITTER_MS);
-    const offsetMs = wallMs - monotonicMs;
-    const lostMs = this.#offsetMs - offsetMs;
-    if (lostMs <= TOLERANCE_MS) {
-      this.#offsetMs = Math.max(this.#offsetMs, offsetMs);
-      return delayMs;
-    }
-    this.#dials += 1;
-    if (this.#dials <= DIALS_MAX) return delayMs - lostMs;
-    this.#dials = 0;
-    this.#offsetMs = offsetMs;
-    return delayMs;
-  }
+/** Nodes started at different times, so the monotonic clock serves as jitter. */
+export function redialDelayMs(monotonicMs: number): number {
+  return REDIAL_MS + (Math.floor(monotonicMs) % JITTER_MS);
 }

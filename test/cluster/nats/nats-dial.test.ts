@@ -430,3 +430,20 @@ test('a NATS cluster that rejects the credentials is tried only once, even thoug
 
   await assert.rejects(dial('wrong'), AuthorizationError);
 });
+
+test('a client keeps dialling if the clock is set back just after a failed dial', async (context) => {
+  const server = await serve();
+  const { now } = Date;
+  let failures = 0;
+  const client = await dialNats(endpointOf(server), 's1/raft', undefined, undefined, () => {
+    if (++failures === 1) context.mock.method(Date, 'now', () => now() - 3_600_000);
+  });
+  after(() => client.close());
+  const { counts } = statusesOf(client);
+
+  await server.stop('SIGKILL');
+  await until('it dials again', async () => (failures > 2 ? true : undefined));
+  await serve({ port: server.port, token: server.token });
+
+  await until('it reconnects', async () => counts.get('reconnect'));
+});
