@@ -68,7 +68,7 @@ interface Execution {
   readonly reason_code?: string | undefined;
 }
 
-/** From the end of a failed attempt to the run's `next_try_at`. */
+/** From when a handler got an attempt that it failed, to the run's `next_try_at`. */
 export interface RetryDelay {
   readonly run: string;
   readonly attempt: number;

@@ -200,9 +200,12 @@ export class TypedLoad {
       for (const { id, next_try_at: next = '' } of items) {
         if (!(Date.parse(next) > Date.now() + DELAY_TOLERANCE_MS)) continue;
         const last = (await this.#api.read<WholeRun>(`/v1/runs/${id}`)).executions.at(-1);
-        const delayMs = Date.parse(next) - Date.parse(last?.finished_at ?? '');
-        if (last !== undefined)
-          delays.push({ run: id, attempt: last.attempt, isExact: last.reason === 'exact', delayMs });
+        // The recorded times of an attempt come from its server's clock, which a fault may have set wrong.
+        const seen = attempts.find(({ run, attempt }) => run === id && attempt === last?.attempt);
+        if (seen !== undefined) {
+          const delayMs = Math.round(Date.parse(next) - performance.timeOrigin - seen.startMs);
+          delays.push({ run: id, attempt: seen.attempt, isExact: last?.reason === 'exact', delayMs });
+        }
         await this.#api.send(`POST /v1/runs/${id}/now`);
       }
       const { count } = await this.#api.read<{ count: number }>(`/v1/runs/count?${active}`);
