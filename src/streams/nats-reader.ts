@@ -193,7 +193,8 @@ export class StreamReader {
     const evidence = { ...(await this.#evidence()), unreadSinceMs: 0 };
     const { config, state } = evidence.info;
     // A work queue keeps what no filter has selected, unless NATS prunes it.
-    if (config.retention === 'workqueue' && except.length > 0 && !(await mayBePruned(this.stream, range, subjects)))
+    const isKept = config.retention === 'workqueue' && except.length > 0;
+    if (isKept && !(await mayBePruned(this.stream, config, range, subjects)))
       return mayHaveDiscarded({ sequence: next - 1, storedMs: 0 }, evidence) ? state.first_seq - 1 : 0;
     return config.retention === 'limits' ? state.first_seq - 1 : last;
   }

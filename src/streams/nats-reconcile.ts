@@ -308,7 +308,7 @@ async function catchUp(
   await reader.readStored(progress.cursor.sequence, last, source.subjects);
   await reader.passTo(last);
   if (!isChanged) return;
-  if (info.config.retention === 'workqueue') await recordPruned(stream, feed);
+  await recordPruned(stream, info.config, feed);
   await feed.update((current) =>
     withUnprotected(changeFilter(current, filterOf(consumer), nowMs), info, { isRestored, isExposed: true }),
   );
