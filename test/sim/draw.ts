@@ -64,5 +64,6 @@ export const STREAMS = {
   jobBurstPlan: 103,
   jobBursts: 104,
   conflictingLog: 105,
+  lateOrder: 106,
   levelHolds: 112,
 } as const;

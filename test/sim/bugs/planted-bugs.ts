@@ -309,9 +309,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'executors/session-lease.js',
     find: 'return nowMs - this.#answeredMs <= this.#leaseMs;',
     replace: 'return this.#answeredMs > Number.NEGATIVE_INFINITY;',
-    // Attempts of a closed session get another minute, which is longer than most partitions and pauses.
-    also: [{ file: 'dispatcher/orders.js', find: '>= returnWaitMs', replace: '>= 0' }],
-    seedsMax: 1_000,
+    seedsMax: 3,
   },
   {
     name: 'a failed write is treated as successful',

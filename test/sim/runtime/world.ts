@@ -309,6 +309,7 @@ export class World {
         const onStart = (task: Task): AttemptBehaviour => {
           this.trace.add(node.name, `starts ${task.execution}`);
           this.guard(() => this.invariants.started(node, task, this.clock.monotonic()));
+          this.guard(() => this.invariants.leases.started(node.name, task.execution));
           this.guard(() => this.invariants.payloads.received(task.run, payloadIn(task.config)));
           const behaviour = this.behaviourOf(task);
           if (behaviour !== undefined) return behaviour;

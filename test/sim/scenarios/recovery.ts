@@ -26,6 +26,7 @@ import type { Workload } from '../workload/workload.ts';
 import { testConflictingLog } from './conflicting-log.ts';
 import { testHungDisk } from './hung-disk.ts';
 import { testLargeFanOut } from './large-fan-out.ts';
+import { testLateOrder } from './late-order.ts';
 import { testFalseHints, testLeadershipTransfer } from './leadership.ts';
 import { testQueues } from './queue-scenario.ts';
 import { testRollback } from './rollback.ts';
@@ -105,6 +106,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   if (world.plan.hasQueueScenario) await testQueues(world);
   if (world.plan.hasWorkflowScenario) await addWorkflowScenario(world);
   await testConflictingLog(world);
+  await testLateOrder(world);
 }
 
 /**
