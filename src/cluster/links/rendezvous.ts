@@ -3,6 +3,8 @@
  * at every NATS server that it knows, and moves to one where it hears the leader. If there is no leader anywhere, the
  * servers join the largest group or, among equal groups, the one with the lowest node ID. With all routes intact, every
  * NATS server carries the same messages, so no node moves.
+ *
+ * An agent that keeps hearing the leader but gets no lease reconnects, because NATS may have lost its subscription.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
@@ -23,6 +25,8 @@ export interface RendezvousOptions {
   /** Scans all known NATS servers, including the current one. */
   readonly scan: (current: string) => Promise<readonly Scan[]>;
   readonly moveTo: (address: string) => void;
+  /** Subscribes again, on another NATS server if there is one. */
+  readonly reconnect: () => void;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -30,20 +34,22 @@ export interface RendezvousOptions {
 /** Longer than an ordinary election. The wait doubles with each round, because usually there really is no leader. */
 const FIRST_WAIT_MS = 2_000;
 const WAIT_MS_MAX = { server: 8_000, agent: 30_000 };
+/** Consecutive scans that hear the leader before an agent reconnects. A new leader needs seconds to answer a large fleet. */
+const UNANSWERED_SCANS = 3;
 
 export class Rendezvous {
   readonly #options: RendezvousOptions;
   /** Null while there is a leader. */
-  #search: { round: number; dueMs: number } | null = null;
+  #search: { round: number; dueMs: number; unanswered: number } | null = null;
 
   constructor(options: RendezvousOptions) {
     this.#options = options;
   }
 
   observe(hasLeader: boolean): void {
-    const { serverId, scan, moveTo, clock, random } = this.#options;
+    const { serverId, scan, moveTo, reconnect, clock, random } = this.#options;
     const nowMs = clock.monotonic();
-    this.#search = hasLeader ? null : (this.#search ?? { round: 0, dueMs: nowMs + FIRST_WAIT_MS });
+    this.#search = hasLeader ? null : (this.#search ?? { round: 0, dueMs: nowMs + FIRST_WAIT_MS, unanswered: 0 });
     const search = this.#search;
     const current = this.#options.current();
     if (search === null || current === undefined || nowMs < search.dueMs) return;
@@ -55,7 +61,10 @@ export class Rendezvous {
       const waitMsMax = WAIT_MS_MAX[serverId === null ? 'agent' : 'server'];
       search.dueMs = clock.monotonic() + Math.min(FIRST_WAIT_MS * 2 ** search.round, waitMsMax);
       search.round += 1;
+      const isHeard = scans.some((one) => one.address === current && one.hasLeader);
+      search.unanswered = isHeard ? search.unanswered + 1 : 0;
       if (target !== undefined) moveTo(target);
+      else if (serverId === null && search.unanswered >= UNANSWERED_SCANS) reconnect();
     });
   }
 }

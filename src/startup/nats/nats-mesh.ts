@@ -74,6 +74,10 @@ export class NatsMesh {
         this.#movedMs = clock.monotonic();
         this.#steer(server);
       },
+      reconnect: () => {
+        log.warn('this agent hears the leader but gets no answer, so it starts no jobs', { server: connection.server });
+        connection.tryOther();
+      },
       clock,
       random: Math.random,
     });

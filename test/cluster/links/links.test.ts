@@ -5,7 +5,7 @@ import type { Msg } from 'nats';
 import { linkWarning, readLinkReport, summarizeLinks } from '../../../src/cluster/discovery/link-report.ts';
 import { AgentLinks } from '../../../src/cluster/links/agent-links.ts';
 import { LinkLog } from '../../../src/cluster/links/link-log.ts';
-import { chooseNatsServer, type Scan } from '../../../src/cluster/links/rendezvous.ts';
+import { chooseNatsServer, Rendezvous, type Scan } from '../../../src/cluster/links/rendezvous.ts';
 import { type LinkPeer, ServerLinks } from '../../../src/cluster/links/server-links.ts';
 import type { Diagnosis } from '../../../src/cluster/links/system-route-probe.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
@@ -174,6 +174,42 @@ test('a server switches to the NATS server with more peers regardless of their I
   assert.equal(choose('a', 'n1', [scanOf('n1', 'a', 'b'), scanOf('n2', 'a', 'b', 'c')]), 'n2');
   assert.equal(choose('b', 'n2', [scanOf('n1', 'a', 'b'), scanOf('n2', 'a', 'b')], true), undefined);
 });
+
+test('an agent that keeps hearing a leader without getting a lease reconnects, and a server does not', async () => {
+  const isHeard = () => true;
+
+  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard }), [9, 17, 33, 63]);
+  assert.deepEqual(await reconnectSeconds({ serverId: 'a', isHeard }), []);
+});
+
+test('an agent does not reconnect while there is no leader, nor as soon as a leader appears', async () => {
+  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard: () => false }), []);
+  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard: (second) => second < 8 || second > 30 }), []);
+});
+
+test('an agent does not reconnect if it regains its lease in between', async () => {
+  const hasLease = (second) => second % 8 === 0;
+
+  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard: () => true, hasLease }), []);
+});
+
+async function reconnectSeconds({ serverId, isHeard, hasLease = (_second) => false }) {
+  const clock = new VirtualClock();
+  const seconds: number[] = [];
+  let second = 0;
+  const rendezvous = new Rendezvous({
+    ...{ serverId, clock, random: () => 0, current: () => 'n1' },
+    scan: async () => [{ ...scanOf('n1', 'a'), hasLeader: isHeard(second) }],
+    moveTo: () => assert.fail('there is no other NATS server'),
+    reconnect: () => void seconds.push(second),
+  });
+  for (second = 1; second <= 70; second += 1) {
+    clock.advance(1_000);
+    rendezvous.observe(hasLease(second));
+    await settle();
+  }
+  return seconds;
+}
 
 function scanOf(address: string, ...servers: readonly string[]): Scan {
   return { address, hasLeader: false, servers: new Set(servers) };
