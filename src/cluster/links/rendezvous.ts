@@ -4,7 +4,7 @@
  * servers join the largest group or, among equal groups, the one with the lowest node ID. With all routes intact, every
  * NATS server carries the same messages, so no node moves.
  *
- * An agent that keeps hearing the leader but gets no lease reconnects, because NATS may have lost its subscription.
+ * An agent that keeps hearing the leader but gets no lease moves too, because NATS may have lost its subscription.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
@@ -25,8 +25,8 @@ export interface RendezvousOptions {
   /** Scans all known NATS servers, including the current one. */
   readonly scan: (current: string) => Promise<readonly Scan[]>;
   readonly moveTo: (address: string) => void;
-  /** Subscribes again, on another NATS server if there is one. */
-  readonly reconnect: () => void;
+  /** The agent hears the leader but has no lease. `other` is another NATS server that carries the leader's messages. */
+  readonly onUnanswered: (other: string | undefined) => void;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -34,7 +34,7 @@ export interface RendezvousOptions {
 /** Longer than an ordinary election. The wait doubles with each round, because usually there really is no leader. */
 const FIRST_WAIT_MS = 2_000;
 const WAIT_MS_MAX = { server: 8_000, agent: 30_000 };
-/** Consecutive scans that hear the leader before an agent reconnects. A new leader needs seconds to answer a large fleet. */
+/** Consecutive scans that hear the leader before an agent moves. A new leader needs seconds to answer a large fleet. */
 const UNANSWERED_SCANS = 3;
 
 export class Rendezvous {
@@ -47,7 +47,7 @@ export class Rendezvous {
   }
 
   observe(hasLeader: boolean): void {
-    const { serverId, scan, moveTo, reconnect, clock, random } = this.#options;
+    const { serverId, scan, moveTo, onUnanswered, clock, random } = this.#options;
     const nowMs = clock.monotonic();
     this.#search = hasLeader ? null : (this.#search ?? { round: 0, dueMs: nowMs + FIRST_WAIT_MS, unanswered: 0 });
     const search = this.#search;
@@ -61,10 +61,12 @@ export class Rendezvous {
       const waitMsMax = WAIT_MS_MAX[serverId === null ? 'agent' : 'server'];
       search.dueMs = clock.monotonic() + Math.min(FIRST_WAIT_MS * 2 ** search.round, waitMsMax);
       search.round += 1;
-      const isHeard = scans.some((one) => one.address === current && one.hasLeader);
-      search.unanswered = isHeard ? search.unanswered + 1 : 0;
       if (target !== undefined) moveTo(target);
-      else if (serverId === null && search.unanswered >= UNANSWERED_SCANS) reconnect();
+      const led = scans.flatMap(({ address, hasLeader }) => (hasLeader ? address : []));
+      search.unanswered = led.includes(current) ? search.unanswered + 1 : 0;
+      if (serverId !== null || search.unanswered < UNANSWERED_SCANS) return;
+      const others = led.filter((address) => address !== current);
+      onUnanswered(others[Math.floor(random() * others.length)]);
     });
   }
 }

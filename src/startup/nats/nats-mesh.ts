@@ -74,9 +74,11 @@ export class NatsMesh {
         this.#movedMs = clock.monotonic();
         this.#steer(server);
       },
-      reconnect: () => {
+      onUnanswered: (other) => {
+        // Before `begin`, the agent is still joining and has not asked for a lease.
+        if (this.#timer === undefined) return;
         log.warn('this agent hears the leader but gets no answer, so it starts no jobs', { server: connection.server });
-        connection.tryOther();
+        this.#steer(other);
       },
       clock,
       random: Math.random,

@@ -175,40 +175,43 @@ test('a server switches to the NATS server with more peers regardless of their I
   assert.equal(choose('b', 'n2', [scanOf('n1', 'a', 'b'), scanOf('n2', 'a', 'b')], true), undefined);
 });
 
-test('an agent that keeps hearing a leader without getting a lease reconnects, and a server does not', async () => {
-  const isHeard = () => true;
-
-  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard }), [9, 17, 33, 63]);
-  assert.deepEqual(await reconnectSeconds({ serverId: 'a', isHeard }), []);
+test('an agent that keeps hearing a leader without getting a lease switches to another NATS server with that leader, and a server does not', async () => {
+  assert.deepEqual(await unanswered({}), ['9 s: n3', '17 s: n3', '33 s: n3', '63 s: n3']);
+  assert.deepEqual(await unanswered({ serverId: 'a' }), []);
 });
 
-test('an agent does not reconnect while there is no leader, nor as soon as a leader appears', async () => {
-  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard: () => false }), []);
-  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard: (second) => second < 8 || second > 30 }), []);
+test('an agent without a lease stays on its NATS server if no other one has the leader', async () => {
+  const [first] = await unanswered({ ledAt: () => ['n1'] });
+
+  assert.equal(first, '9 s: stays');
 });
 
-test('an agent does not reconnect if it regains its lease in between', async () => {
-  const hasLease = (second) => second % 8 === 0;
-
-  assert.deepEqual(await reconnectSeconds({ serverId: null, isHeard: () => true, hasLease }), []);
+test('an agent without a lease does not switch while there is no leader, nor as soon as a leader appears', async () => {
+  assert.deepEqual(await unanswered({ ledAt: () => [] }), []);
+  assert.deepEqual(await unanswered({ ledAt: (second) => (second < 8 || second > 30 ? ['n1', 'n3'] : []) }), []);
 });
 
-async function reconnectSeconds({ serverId, isHeard, hasLease = (_second) => false }) {
+test('an agent does not switch if it keeps regaining its lease', async () => {
+  assert.deepEqual(await unanswered({ hasLease: (second) => second % 8 === 0 }), []);
+});
+
+/** Runs a node on `n1` for 70 seconds, and returns when and where it would switch. */
+async function unanswered({ serverId = null, ledAt = (_second) => ['n1', 'n3'], hasLease = (_second) => false }) {
   const clock = new VirtualClock();
-  const seconds: number[] = [];
+  const calls: string[] = [];
   let second = 0;
   const rendezvous = new Rendezvous({
     ...{ serverId, clock, random: () => 0, current: () => 'n1' },
-    scan: async () => [{ ...scanOf('n1', 'a'), hasLeader: isHeard(second) }],
-    moveTo: () => assert.fail('there is no other NATS server'),
-    reconnect: () => void seconds.push(second),
+    scan: async () => ['n1', 'n2', 'n3'].map((one) => ({ ...scanOf(one), hasLeader: ledAt(second).includes(one) })),
+    moveTo: (address) => void calls.push(`moves to ${address}`),
+    onUnanswered: (other) => void calls.push(`${second} s: ${other ?? 'stays'}`),
   });
   for (second = 1; second <= 70; second += 1) {
     clock.advance(1_000);
     rendezvous.observe(hasLease(second));
     await settle();
   }
-  return seconds;
+  return calls;
 }
 
 function scanOf(address: string, ...servers: readonly string[]): Scan {
