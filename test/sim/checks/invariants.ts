@@ -35,7 +35,6 @@ import { commandsOf } from './entry-commands.ts';
 import { EventChecks } from './event-checks.ts';
 import { FollowUpChecks } from './follow-up-checks.ts';
 import { KeyOrderChecks } from './key-order-checks.ts';
-import { LeaseChecks } from './lease-checks.ts';
 import { Ledger } from './ledger.ts';
 import type { LostCluster } from './lost-cluster.ts';
 import { OrderChecks } from './order-checks.ts';
@@ -100,7 +99,6 @@ export class Invariants {
   readonly events = new EventChecks();
   readonly payloads = new PayloadChecks();
   readonly checkpoints = new CheckpointChecks();
-  readonly leases = new LeaseChecks();
   readonly workflows = new WorkflowChecks();
   /** Null unless this cluster was restored. */
   lost: LostCluster | null = null;
@@ -391,7 +389,6 @@ export class Invariants {
     this.#runs.record(state, event);
     this.#delays.record(state, event);
     this.followUps.record(state, event);
-    this.leases.record(event);
     switch (event.type) {
       case 'fired':
         return this.ledger.fired(event, state.meta.loggedMs);

@@ -27,6 +27,7 @@ import { payloadIn } from '../checks/event-checks.ts';
 import { Levels } from '../checks/feature-levels.ts';
 import { Invariants } from '../checks/invariants.ts';
 import { checkLeaderCompleteness } from '../checks/leader-completeness.ts';
+import { LeaseChecks } from '../checks/lease-checks.ts';
 import { NotificationChecks } from '../checks/notification-checks.ts';
 import { RaftChecks } from '../checks/raft-checks.ts';
 import { check, Violation } from '../checks/violation.ts';
@@ -73,6 +74,7 @@ export class World {
   readonly staleCopies: StaleCopies;
   readonly levels: Levels;
   readonly messages: NotificationChecks;
+  readonly #leases = new LeaseChecks();
   readonly hosts: SimHosts;
   readonly nodes: readonly SimNode[];
   readonly servers: readonly SimNode[];
@@ -309,7 +311,7 @@ export class World {
         const onStart = (task: Task): AttemptBehaviour => {
           this.trace.add(node.name, `starts ${task.execution}`);
           this.guard(() => this.invariants.started(node, task, this.clock.monotonic()));
-          this.guard(() => this.invariants.leases.started(node.name, task.execution));
+          this.guard(() => this.#leases.started(node.name, task.execution));
           this.guard(() => this.invariants.payloads.received(task.run, payloadIn(task.config)));
           const behaviour = this.behaviourOf(task);
           if (behaviour !== undefined) return behaviour;
@@ -351,6 +353,7 @@ export class World {
               if (isFirst && !isTimerPoll(events)) this.lastChangeIndex = entry.index;
               if (isFirst) this.levels.applied(state.meta.featureLevel);
               if (isFirst) for (const event of events) this.messages.record(state, event);
+              if (isFirst) for (const event of events) this.#leases.record(event);
               if (isFirst)
                 this.onCommitted?.(state, entry.kind === 'command' ? decodeCommand(entry.data) : undefined, events);
               this.trace.add(node.name, `applies ${entry.index} of term ${entry.term}, state ${hash}`);
