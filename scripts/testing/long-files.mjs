@@ -13,6 +13,7 @@ export const LONG = {
     'integration/cluster-join',
     'integration/cluster-links',
     'integration/cluster-logins',
+    'integration/cluster-lost-subscription',
     'integration/cluster-minority',
     'integration/cluster-monitoring',
     'integration/cluster-moves-to-join',
