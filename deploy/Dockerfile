@@ -4,7 +4,7 @@
 # For arm64, package with `-- arm64` and build with `--platform linux/arm64 --build-arg ARCHITECTURE=arm64`. Any Docker
 # can build it, also without BuildKit.
 FROM debian:bookworm-slim
-ARG VERSION=0.17.0
+ARG VERSION=0.18.0
 ARG ARCHITECTURE=x64
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="Carillon" \

@@ -1,6 +1,6 @@
 /**
  * Installs a package on a minimal Debian. Needs root and debootstrap. Usage:
- * `CARILLON_PACKAGE=.build/package/carillon_0.17.0_amd64.deb npm test -- deploy/package`.
+ * `CARILLON_PACKAGE=.build/package/carillon_0.18.0_amd64.deb npm test -- deploy/package`.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

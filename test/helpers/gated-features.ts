@@ -144,6 +144,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'clock-jumps',
   'backup-problems',
   'cluster-problems',
+  'corrected-defaults',
   'deletion-gaps',
   'discard-notices',
   'error-lines',

@@ -6,8 +6,8 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
 
-export const LATEST_RELEASE = '841d5fd0';
-export const LATEST_RELEASE_LEVEL = 16;
+export const LATEST_RELEASE = '997759ef7';
+export const LATEST_RELEASE_LEVEL = 17;
 
 const STARTER = 'src/executors/shell/starter';
 const run = promisify(execFile);

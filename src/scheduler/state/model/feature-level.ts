@@ -13,7 +13,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { type Feature, levelOf } from '../../../base/features.ts';
 
 /** The highest feature level that this build supports. */
-export const KNOWN_LEVEL = 17;
+export const KNOWN_LEVEL = 18;
 /** The first level of data format 2. The frozen server runs the clusters below it. */
 export const FORMAT_2_LEVEL = 11;
 
