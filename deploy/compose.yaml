@@ -2,7 +2,6 @@
 # compose.yaml in the root of the repository; docs/compose.md says how to move there.
 #   npm ci && npm run package
 #   deploy/make-secrets.sh
-#   echo CARILLON_DEFAULTS=2027 >>deploy/.env   # for a new cluster
 #   docker compose --file deploy/compose.yaml up --build --detach
 # Sign in at http://127.0.0.1:8080/ui/ with deploy/secrets/api-token. `.env` has the settings, and compose.tls.yaml adds HTTPS.
 # `down` stops the cluster and keeps its data, `down --volumes` deletes the data. If a container is unhealthy, this says why:
@@ -51,7 +50,6 @@ x-server-environment: &server-environment
   # Servers schedule, agents work.
   CARILLON_SLOTS: "0"
   # Both come from .env, where make-secrets.sh turns on the second for a new cluster.
-  CARILLON_DEFAULTS:
   CARILLON_LITERAL_PAYLOADS:
   CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
   # For links in notifications and from the CLI. Set CARILLON_UI_PORT in .env to publish the balancer on another port.

@@ -30,9 +30,6 @@ tlsNames: []
 # Null: true for a new installation without kubernetesJobs, and unchanged by an upgrade.
 isolateJobs: null
 
-# The set of defaults that a new cluster stores: see docs/defaults.md. Use 2027 for a new installation.
-defaults: null
-
 # Whether payloads arrive unchanged, without resolving secret references: see docs/secrets.md.
 # Null: true for a new installation, and unchanged by an upgrade. With `helm template` or Argo CD, set it yourself.
 literalPayloads: null

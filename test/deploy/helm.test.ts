@@ -182,11 +182,6 @@ describe('the Helm chart', { skip }, () => {
     await assert.rejects(render({ isolateJobs: true, 'kubernetesJobs.enabled': true }), /cannot be combined/);
   });
 
-  test('the chart selects a set of defaults only on request', async () => {
-    assert.doesNotMatch(JSON.stringify(await render({})), /CARILLON_DEFAULTS/);
-    assert.match(JSON.stringify(await render({ defaults: 2027 })), /"CARILLON_DEFAULTS","value":"2027"/);
-  });
-
   test('the chart enables the literal-payloads setting in a new installation, but not on an upgrade', async () => {
     const isLiteral = async (values: Readonly<Record<string, unknown>>, ...flags: readonly string[]) =>
       JSON.stringify(await render(values, flags)).includes('{"name":"CARILLON_LITERAL_PAYLOADS","value":"true"}');

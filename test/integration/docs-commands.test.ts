@@ -49,10 +49,9 @@ const NEEDS_ROOT = 'needs root and systemd: test/systemd installs the package';
 const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   'README.md': [
     { prefix: 'npm ci && npm start', skipped: 'builds the program under test: covered by .ci/run' },
-    { prefix: 'echo CARILLON_DEFAULTS', skipped: NEEDS_DOCKER },
+    { prefix: 'docker compose', skipped: NEEDS_DOCKER },
   ],
   'docs/compose.md': [
-    { prefix: 'echo CARILLON_DEFAULTS', skipped: NEEDS_DOCKER },
     { prefix: 'docker compose', skipped: NEEDS_DOCKER },
     { prefix: 'mkdir', skipped: NEEDS_DOCKER },
     { prefix: 'alias carillon', skipped: NEEDS_DOCKER },
@@ -87,7 +86,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   'docs/schedules.md': [
     {
       prefix: 'carillon schedule preview',
-      before: 'carillon dev --defaults 2027; until_up',
+      before: 'carillon dev; until_up',
       varies: /the clock goes.*/g,
     },
   ],
@@ -98,7 +97,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon job add greet', before: 'carillon dev --executors-dir executors; until_up' },
   ],
   'docs/queue.md': [
-    { prefix: 'carillon queue create remind --command', before: 'carillon dev --defaults 2027; until_up' },
+    { prefix: 'carillon queue create remind --command', before: 'carillon dev; until_up' },
     { prefix: 'curl http://127.0.0.1:8080/v1/queues', varies: /pending|running|succeeded/g },
     { prefix: 'carillon job add summary', varies: /batch \w+/g },
   ],
@@ -107,7 +106,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon job add migrate', before: "echo '#!/bin/sh' >migrate; chmod +x migrate" },
   ],
   'docs/workflows.md': [
-    { prefix: 'carillon job add extract', before: 'carillon dev --defaults 2027; until_up' },
+    { prefix: 'carillon job add extract', before: 'carillon dev; until_up' },
     { prefix: 'carillon workflow show', before: 'until_prints approv carillon workflow show "$release"' },
     // Around a clock change, 72 hours can contain two or four nights.
     { prefix: 'carillon job backfill', varies: /[234] times/g },
@@ -123,7 +122,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'DEPLOY_HOST=', before: 'cp jobs/backup.yaml jobs.template' },
     { prefix: 'crontab -l', before: "crontab() { echo '0 4 * * * /opt/sweep.sh'; }" },
   ],
-  'docs/migrate.md': [{ prefix: 'carillon job pause', before: 'begin_dkron' }],
+  'docs/migrate.md': [{ prefix: 'carillon cluster set', before: 'begin_dkron' }],
   'docs/api.md': [
     { prefix: 'curl http://127.0.0.1:8080/v1/jobs -d', before: 'carillon dev --tag my_role=db; until_up' },
     { prefix: 'curl -N http', skipped: 'never terminates: covered by events-routes.test.ts' },

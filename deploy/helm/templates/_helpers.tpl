@@ -141,10 +141,6 @@ cannot be looked up.
 - name: CARILLON_LITERAL_PAYLOADS
   value: "false"
 {{- end }}
-{{- with .Values.defaults }}
-- name: CARILLON_DEFAULTS
-  value: {{ quote . }}
-{{- end }}
 {{- if (.Values.backup).dir }}
 {{ include "carillon.backupEnv" . }}
 {{- end }}
