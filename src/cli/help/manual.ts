@@ -84,7 +84,12 @@ function sectionOf(words: readonly string[]): Section {
 
 function serverOf(flags: Address): string {
   try {
-    return flags.url || process.env['CARILLON_URL'] || selectContext(flags, undefined, () => {})?.url || URL_DEFAULT;
+    return (
+      flags.url ||
+      (!flags.context && process.env['CARILLON_URL']) ||
+      selectContext(flags, undefined, () => {})?.url ||
+      URL_DEFAULT
+    );
   } catch {
     // Help must also work with an unknown or damaged context.
     return URL_DEFAULT;

@@ -366,8 +366,8 @@ test("the CLI does not send a saved context's credential to a different URL", as
   await carillon(['whoami'], { ...env, CARILLON_URL: url });
   const { error } = await carillon(['whoami', '--context', 'prod', '--url', url], env);
 
-  assert.deepEqual(received, [undefined, undefined]);
-  assert.match(error, /context prod is ignored/);
+  assert.deepEqual(received, [undefined]);
+  assert.match(error, /--context selects .*, but --url is /);
   assert.match((await carillon(['whoami', '--url', `${balancer.url}/`], env)).out, /^ROLE +admin$/m);
 });
 

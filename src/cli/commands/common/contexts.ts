@@ -3,7 +3,6 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 import { CodedError, messageOf } from '../../../base/errors.ts';
-import { redactUrl } from '../../../client/client.ts';
 import { type Address, withScheme } from './server-address.ts';
 
 export interface SavedContext {
@@ -81,8 +80,8 @@ export function requestedContext({ context }: Address): string {
 }
 
 /**
- * Returns the context that a command uses. With `url`, from `--url` or `CARILLON_URL`, only a context saved for exactly
- * that URL applies, so that its credential goes nowhere else.
+ * Returns the requested context, unless `--url` overrides `CARILLON_CONTEXT`. Otherwise, with `url`, only a context saved
+ * for exactly that URL applies, so that its credential goes nowhere else.
  */
 export function selectContext(
   flags: Address,
@@ -92,48 +91,13 @@ export function selectContext(
   const requested = requestedContext(flags);
   if (requested !== '') {
     const context = contextNamed(readContexts(), requested);
-    if (url === undefined || isSameUrl(url, context.url)) return context;
-    warn(
-      `context ${requested} is ignored, because ${flags.url === undefined ? 'CARILLON_URL' : '--url'} sets another address`,
-    );
-    return undefined;
+    const isOverridden = !flags.context && flags.url !== undefined && !isSameUrl(flags.url, context.url);
+    if (!isOverridden) return context;
   }
   const { current, contexts } = url === undefined ? readContexts() : readContextsOrNone(warn);
   const candidates = contexts.filter((one) => url === undefined || isSameUrl(url, one.url));
   const only = url !== undefined && candidates.length === 1 ? candidates[0] : undefined;
   return candidates.find(({ name }) => name === current) ?? only;
-}
-
-/** An environment variable that overrides the cluster of the requested context. */
-export interface ContextConflict {
-  readonly context: string;
-  readonly variable: 'CARILLON_URL' | 'CARILLON_CLUSTER';
-  /** The context's cluster and the one in use, as shown to the user. */
-  readonly saved: string;
-  readonly used: string;
-}
-
-/** Returns the flags that address the cluster in use, which is not always that of the requested context. */
-export function resolveAddress(flags: Address): { readonly address: Address; readonly conflict?: ContextConflict } {
-  const context = requestedContext(flags);
-  if (context === '') return { address: flags };
-  const saved = contextNamed(readContexts(), context);
-  const url = flags.url ?? (process.env['CARILLON_URL'] || saved.url);
-  const [savedUrl, usedUrl] = [redactUrl(saved.url), redactUrl(withScheme(url))];
-  if (!isSameUrl(url, saved.url)) {
-    const { context: _ignored, ...rest } = flags;
-    const conflict = { context, variable: 'CARILLON_URL', saved: savedUrl, used: usedUrl } as const;
-    // An address on the command line is no surprise.
-    return { address: { ...rest, url }, ...(flags.url === undefined && { conflict }) };
-  }
-  // Several clusters can share one NATS address.
-  const cluster = flags.cluster === undefined && !/^https?:/i.test(usedUrl) && process.env['CARILLON_CLUSTER'];
-  if (!cluster || saved.cluster === undefined || cluster === saved.cluster) return { address: flags };
-  const describe = (name: string): string => `cluster ${name} at ${savedUrl}`;
-  return {
-    address: { ...flags, cluster },
-    conflict: { context, variable: 'CARILLON_CLUSTER', saved: describe(saved.cluster), used: describe(cluster) },
-  };
 }
 
 /** A damaged file must not break commands that do not depend on it. */

@@ -26,14 +26,15 @@ import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { parseWholeNumber } from '../../../jobs/values/scalars.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
-import { resolveAddress, type SavedContext, selectContext } from './contexts.ts';
+import type { SavedContext } from './contexts.ts';
+import { guardClient } from './guard-client.ts';
 import { readText } from './read-input.ts';
-import { type Address, connectionFlags, readCaPin, webUiRoot, withScheme } from './server-address.ts';
+import { type Address, connectionFlags, webUiRoot } from './server-address.ts';
 import { warningPrinter } from './server-warnings.ts';
 import { withSuggestion } from './suggestions.ts';
+import { resolveTarget, targetOfContext } from './target.ts';
 import { completeShortWrites, printError, printOut } from './terminal.ts';
 import type { Ask, Call, Reply } from './typed-calls.ts';
-import { createWriteGuard, DeclinedError, guardClient } from './write-guard.ts';
 
 /** A JSON object that no server has validated, such as a job in a file. */
 export type Document = Readonly<Record<string, unknown>>;
@@ -128,15 +129,9 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   };
   try {
     const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
-    const { address, conflict } = flags.saved ? { address: flags } : resolveAddress(flags);
-    where = connectionFlags(address);
-    // Between two variables, the precedence is the usual way to address another cluster once.
-    const writeGuard = conflict && flags.context !== undefined && createWriteGuard(conflict);
+    where = connectionFlags(flags);
     const open = await openClient({ ...readOptions(flags, reporter), ...own });
-    const guard = async (call: ClientCall): Promise<void> => {
-      if (writeGuard) await writeGuard(call);
-      await requireLevelFor(open, call);
-    };
+    const guard = (call: ClientCall): Promise<void> => requireLevelFor(open, call);
     client = guardClient(open, guard);
     // Scripts get the warnings without links.
     const printWarning = warningPrinter(
@@ -160,8 +155,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
       },
       print: (text) => printOut(text),
     });
-  } catch (cause) {
-    const error = cause instanceof DeclinedError ? new CodedError('invalid', cause.message) : cause;
+  } catch (error) {
     // With --json, keep the server's message unchanged.
     fail(isJson || client === undefined ? error : await withSuggestion(error, { client, where }), flags);
   } finally {
@@ -283,37 +277,17 @@ export function cellText(value: unknown): string {
   return typeof value === 'string' ? value : writeJson(value as JsonOut);
 }
 
-/** Flags take precedence over environment variables, and those over the context. */
-function readOptions(given: ClientFlags, { warn }: Reporter) {
-  const [flags, env]: readonly [ClientFlags, NodeJS.ProcessEnv] = given.saved ? [{}, {}] : [given, process.env];
-  const url = flags.url ?? (env['CARILLON_URL'] || undefined);
-  const context = given.saved ?? selectContext(flags, url, warn);
-  const cluster = flags.cluster ?? (env['CARILLON_CLUSTER'] || context?.cluster);
-  const credsFile = flags.natsCreds ?? env['CARILLON_NATS_CREDS'] ?? context?.nats_creds;
-  const ownToken = given.saved ? undefined : readToken(flags);
-  const token = ownToken ?? context?.token;
-  const isSaved = context !== undefined && ownToken === undefined && given.saved === undefined;
+function readOptions(flags: ClientFlags, { warn }: Reporter) {
+  const target = flags.saved ? targetOfContext(flags.saved) : resolveTarget(flags, warn);
+  const { url, caPin, cluster, natsCredsFile, token, login } = target;
   return {
-    caPin: readCaPin(flags.caPin ?? (env['CARILLON_CA_PIN'] || context?.ca_pin)),
-    url: withScheme(url ?? context?.url ?? URL_DEFAULT),
-    names: isSaved ? { ...NAMES, token: `log in with: carillon login --context ${context.name}` } : NAMES,
+    caPin,
+    url,
+    names: login === undefined ? NAMES : { ...NAMES, token: `log in with: carillon login --context ${login}` },
     ...(cluster === undefined ? {} : { cluster }),
-    ...(credsFile ? { natsCreds: Buffer.from(readText(credsFile, '--nats-creds', 'credential')) } : {}),
+    ...(natsCredsFile ? { natsCreds: Buffer.from(readText(natsCredsFile, '--nats-creds', 'credential')) } : {}),
     ...(token === undefined ? {} : { token }),
   };
-}
-
-/** Reads the API token. Errors never quote the value, in case the user passed some other secret by mistake. */
-export function readToken(flags: ClientFlags): string | undefined {
-  const variable = process.env['CARILLON_TOKEN'];
-  if (flags.tokenFile === undefined && (variable === undefined || variable === '')) return undefined;
-  const { source, text } =
-    flags.tokenFile === undefined
-      ? { source: 'CARILLON_TOKEN', text: variable ?? '' }
-      : { source: `--token-file ${flags.tokenFile}`, text: readText(flags.tokenFile, '--token-file', 'credential') };
-  const token = text.trim();
-  if (/^[!-~]+$/.test(token)) return token;
-  throw new CodedError('invalid', `${source}: not a token; allowed: visible ASCII characters`);
 }
 
 export function collect(value: string, earlier: readonly string[] | undefined): string[] {

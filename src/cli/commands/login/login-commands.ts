@@ -22,12 +22,12 @@ import {
   clientGroup,
   createReporter,
   fail,
-  readToken,
   requestAction,
   type Session,
   withClientFlags,
   withSession,
 } from '../common/session.ts';
+import { readToken } from '../common/target.ts';
 import { printOut } from '../common/terminal.ts';
 import { signIn } from './browser-sign-in.ts';
 
