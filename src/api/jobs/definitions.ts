@@ -186,6 +186,7 @@ export const JOB_OPERATIONS = {
       until: param(timeText, '`2h`, `06:00`, `Monday 06:00`, or a time; default: until resumed'),
       metadata: LABELS,
       all: param(yesOrNo, '`true`: pause all jobs'),
+      replace: param(yesOrNo, '`true`: replace the current pause even if it would last longer'),
       hold: param(
         yesOrNo,
         '`true`: for one job, also hold manual and enqueued runs until this pause ends; default: as in the current pause',

@@ -3,7 +3,14 @@
 import { levelOf } from '../../base/features.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { hasPauseEnded, PAUSE_REASON_MAX, readUntil, UNTIL_SYNTAX, type Pause } from '../../jobs/pause.ts';
+import {
+  hasPauseEnded,
+  PAUSE_REASON_MAX,
+  readUntil,
+  reasonSuffix,
+  UNTIL_SYNTAX,
+  type Pause,
+} from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
@@ -125,13 +132,17 @@ function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiRes
 async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   rejectMisplacedUntil(request);
   const { of, reason, until } = readPauseQuery(request);
-  const { hold } = readFields({ hold: OPERATIONS.pause.query.hold }, request.query);
+  const { hold, replace } = readFields(OPERATIONS.pause.query, request.query);
   if (hold === 'true' && of.type !== 'job') throw invalidField('hold', hold, 'false', 'requires the name of a job');
   const untilMs = until === '' ? null : readFutureTime('until', until, await jobWallClock(context, request.name));
   const level = levelOf('pause-holds');
   if (hold === 'true') await requireFeatureLevel(context, 'hold', level);
   const holding = hold !== undefined && (await hasFeatureLevel(context, level)) && { isHolding: hold === 'true' };
-  const answer = await setPause(context, request, { of, pause: { untilMs, reason, ...holding } });
+  const answer = await setPause(context, request, {
+    of,
+    pause: { untilMs, reason, ...holding },
+    ...(replace === 'true' && { replaces: true }),
+  });
   const isShared = of.type !== 'job' && untilMs !== null;
   return withWarnings(answer, isShared ? await otherZones(context, request.query, until) : []);
 }
@@ -215,19 +226,17 @@ async function setPause(context: ApiContext, request: ApiRequest, change: PauseC
     { type: 'set-pause', ...change },
     { body: JSON.stringify(request.query) },
   );
-  if (result.type === 'job') return withWarnings(changed(context, request, result.job), shortenedWarnings(result));
+  if (result.type === 'job') return withWarnings(changed(context, request, result.job), longerPauseNotes(result));
   const { pauses, ...rest } = expectResult(result, 'pauses');
   const nowMs = clusterNow(context);
   const body = pauses.filter((pause) => !hasPauseEnded(pause, nowMs)).map(writePause);
-  return withWarnings({ status: 200, headers: {}, body }, shortenedWarnings(rest));
+  return withWarnings({ status: 200, headers: {}, body }, longerPauseNotes(rest));
 }
 
-function shortenedWarnings({ shortened }: { readonly shortened?: Pause }): readonly string[] {
-  if (shortened === undefined) return [];
-  const reason = shortened.reason === '' ? '' : ` (${shortened.reason})`;
-  return [
-    `this pause replaces one without an end${reason}, so runs will start when it is over: to prevent that, pause again without until`,
-  ];
+function longerPauseNotes({ longerPause }: { readonly longerPause?: Pause }): readonly string[] {
+  if (longerPause === undefined) return [];
+  const remedy = 'to shorten it, pause again with --replace (replace=true in the API)';
+  return [`the current pause${reasonSuffix(longerPause.reason)} lasts longer, and keeps its end: ${remedy}`];
 }
 
 /** Requires exactly one of a job name, a label and `all=true`. */

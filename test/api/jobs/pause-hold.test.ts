@@ -103,16 +103,33 @@ test('`idle_scheduled=false` lists a scheduled job with `on_pause: hold` only wh
   assert.equal(await total('idle_scheduled=false'), 2);
 });
 
-test('a timed pause warns if it replaces an open-ended one of the same job, label or cluster', async () => {
-  const { call } = await setup();
+test('a pause that ends sooner does not shorten the current one, unless it replaces it', async () => {
+  const { call, ok } = await setup();
+  const current = async () => at(await ok('GET', '/v1/jobs/sync?consistent=true'), 'paused');
 
-  for (const url of ['/v1/jobs/sync/pause?', '/v1/pause?metadata[team]=a&', '/v1/pause?all=true&']) {
-    const warnings: unknown[] = [];
-    for (const query of ['reason=first', 'reason=bad%20data', 'until=2m', 'until=1m', 'reason=again'])
-      warnings.push((await call('POST', url + query)).headers['carillon-warning']);
+  for (const url of ['/v1/jobs/sync/pause?', '/v1/pause?all=true&']) {
+    await ok('POST', `${url}reason=bad%20data`);
+    const { headers } = await call('POST', `${url}until=2h&reason=deploy`);
+    assert.match(String(headers['carillon-warning']), /current pause \(bad data\) lasts longer.*replace=true/);
+    assert.partialDeepStrictEqual(await current(), { until: null, reason: 'bad data' });
 
-    assert.match(String(warnings[2]), /replaces one without an end \(bad data\).*pause again without until/);
-    assert.deepEqual(warnings.toSpliced(2, 1), Array(4).fill(undefined), url);
-    assert.equal(at((await call('GET', '/v1/jobs/sync?consistent=true')).json, 'paused.until'), null);
+    await ok('POST', `${url}until=2h&reason=fixed&replace=true`);
+    const replaced = await current();
+    await ok('POST', `${url}until=1h`);
+    assert.notEqual(at(replaced, 'until'), null);
+    assert.deepEqual(await current(), replaced);
+
+    await ok('POST', `${url}until=3h&reason=longer`);
+    assert.equal(at(await current(), 'reason'), 'longer');
+    await ok('POST', url.replace('pause', 'resume'));
   }
+});
+
+test('a shorter pause adds its hold to the current one', async () => {
+  const { ok } = await setup();
+  await ok('POST', '/v1/jobs/sync/pause');
+
+  const job = await ok('POST', '/v1/jobs/sync/pause?until=1h&hold=true');
+
+  assert.partialDeepStrictEqual(at(job, 'paused'), { until: null, hold: true });
 });

@@ -227,7 +227,13 @@ const INTENTS: IntentDraws = {
       const pause = chance(random, 0.5) ? null : { untilMs, reason: 'to see' };
       const of: PauseChange['of'] = drawAnyOf(random, PAUSE_TARGETS);
       const setsHold = pause && of.type === 'job' && state && hasFeature(state, 'pause-holds') && chance(random, 0.5);
-      return { type: 'set-pause', of, pause: setsHold ? { ...pause, isHolding: chance(random, 0.8) } : pause };
+      const replacing = untilMs !== null && untilMs % 2 === 0 && { replaces: true as const };
+      return {
+        type: 'set-pause',
+        of,
+        pause: setsHold ? { ...pause, isHolding: chance(random, 0.8) } : pause,
+        ...replacing,
+      };
     },
   },
   /** An operator acknowledges a job's problem. */

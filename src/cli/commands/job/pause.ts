@@ -30,6 +30,7 @@ interface PauseFlags extends ClientFlags {
   readonly reason?: string;
   readonly until?: string;
   readonly hold?: boolean;
+  readonly replace?: boolean;
 }
 
 const HELP = {
@@ -59,6 +60,7 @@ export function addPauseCommands(group: Command): void {
     .description(help.pause)
     .option('--reason <text>', `reason to show with each paused ${noun}`)
     .option('--until <time>', `when to resume: 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00" (${help.zone})`)
+    .option('--replace', 'replace the current pause even if it would last longer')
     .option(
       '--hold',
       'also hold new manual and enqueued runs until the pause ends, and set on_pause: hold (the default of queues)',
@@ -77,7 +79,8 @@ export function addPauseCommands(group: Command): void {
         .option('--label <name=value>', 'all jobs with this label, including those created later')
         .option('--all', 'all jobs');
     const operation = command === pause ? 'pause' : 'resume';
-    sessionAction<PauseFlags>(command, async (session, { reason, until, label, all, hold = false }, ...names) => {
+    sessionAction<PauseFlags>(command, async (session, flags, ...names) => {
+      const { reason, until, label, all, replace, hold = false } = flags;
       // --label may be combined with --all, and narrows it.
       const isShared = (label ?? all) !== undefined;
       if (isShared === names.length > 0)
@@ -86,6 +89,7 @@ export function addPauseCommands(group: Command): void {
       const query = definedFields({
         reason,
         until,
+        replace: replace ? 'true' : undefined,
         ...(label === undefined && all === true ? { all: 'true' } : metadataQuery(label)),
       });
       return forEachItem(session, isShared ? [undefined] : names, async (name) => {

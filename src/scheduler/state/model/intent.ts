@@ -320,6 +320,8 @@ export interface PauseChange {
     | { readonly type: 'all' };
   /** Null ends the pause. */
   readonly pause: Omit<Pause, 'sinceMs' | 'by'> | null;
+  /** It may shorten the current pause. */
+  readonly replaces?: true;
 }
 
 /** One mutating request. */
@@ -402,8 +404,8 @@ export interface Refusal {
 
 /** The result of a submission, remembered under its request id for ten minutes of cluster time. */
 export type Result =
-  /** `shortened`: the open-ended pause to which the request has given an end. A repeated request does not get it. */
-  | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean; readonly shortened?: Pause }
+  /** `longerPause`: the current pause, which stays because it outlasts the requested one. A repeated request does not get it. */
+  | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean; readonly longerPause?: Pause }
   /** In request order. */
   | { readonly type: 'jobs'; readonly jobs: readonly JobResult[] }
   /** `isRepeated`: an earlier request with the same request id or key created the run. */
@@ -412,7 +414,7 @@ export type Result =
   | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }
   | { readonly type: 'node'; readonly node: string; readonly name: string }
-  | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[]; readonly shortened?: Pause }
+  | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[]; readonly longerPause?: Pause }
   | { readonly type: 'limits'; readonly limits: readonly SharedLimit[] }
   | BackfillChange
   | { readonly type: 'record' }

@@ -68,8 +68,8 @@ const SHARED_MAX = 100;
 const ENDED_RETENTION_MS = 3_600_000;
 
 export function setPause(applying: ApplyContext, command: PauseChange): Applied {
-  const { of, pause } = command;
-  if (of.type === 'job') return pauseJob(applying, of.name, pause);
+  const { of } = command;
+  if (of.type === 'job') return pauseJob(applying, of.name, command);
   const { state, loggedMs } = applying;
   const label = of.type === 'label' ? of.label : null;
   const isTarget = (shared: SharedPause): boolean => isSameLabel(shared.label, label);
@@ -77,41 +77,51 @@ export function setPause(applying: ApplyContext, command: PauseChange): Applied 
     (shared) => !isTarget(shared) && !hasPauseEnded(shared, loggedMs - ENDED_RETENTION_MS),
   );
   const before = state.pauses.find(isTarget) ?? null;
-  const changed = updatedPause(applying, before, pause);
+  const changed = updatedPause(applying, before, command);
   if (changed !== null && others.length >= SHARED_MAX)
     return refused('overloaded', `there are ${SHARED_MAX} pauses by label already: end one first`);
   state.meta = { ...state.meta, pauses: changed === null ? others : [...others, { ...changed, label }] };
   return {
-    result: { type: 'pauses', pauses: state.pauses, ...shortenedBy(pause, before) },
+    result: { type: 'pauses', pauses: state.pauses, ...outlasting(applying, before, command) },
     answer: { type: 'pauses' },
   };
 }
 
-function pauseJob(applying: ApplyContext, name: string, pause: PauseChange['pause']): Applied {
+function pauseJob(applying: ApplyContext, name: string, command: PauseChange): Applied {
   const { state } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const { paused: before } = statusRow(state, row.uid);
-  patchStatus(state, row.uid, { paused: updatedPause(applying, before, pause) });
+  patchStatus(state, row.uid, { paused: updatedPause(applying, before, command) });
   const applied = appliedToJob(state, row);
-  return { ...applied, result: { ...applied.result, ...shortenedBy(pause, before) } };
+  return { ...applied, result: { ...applied.result, ...outlasting(applying, before, command) } };
 }
 
-function shortenedBy(wanted: PauseChange['pause'], before: Pause | null): { readonly shortened?: Pause } {
-  return before?.untilMs === null && wanted !== null && wanted.untilMs !== null ? { shortened: before } : {};
+/** A deployment's short pause must not end the pause of an incident. */
+function outlasting(
+  { state, loggedMs }: ApplyContext,
+  before: Pause | null,
+  { pause, replaces }: PauseChange,
+): { readonly longerPause?: Pause } {
+  if (before === null || hasPauseEnded(before, loggedMs) || pause === null || pause.untilMs === null) return {};
+  const isKept = !replaces && hasFeature(state, 'corrected-defaults') && !hasPauseEnded(before, pause.untilMs);
+  return isKept ? { longerPause: before } : {};
 }
 
 /** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
-function updatedPause(
-  { state, loggedMs, signature }: ApplyContext,
-  before: Pause | null,
-  wanted: PauseChange['pause'],
-): Pause | null {
+function updatedPause(applying: ApplyContext, before: Pause | null, command: PauseChange): Pause | null {
+  const { state, loggedMs, signature } = applying;
+  const wanted = command.pause;
   const isOn = before !== null && !hasPauseEnded(before, loggedMs);
   if (wanted === null) return isOn ? { ...before, untilMs: loggedMs } : before;
   // A new end or reason keeps the hold.
   const { isHolding = isOn && before.isHolding, ...terms } = wanted;
   const hold = isHolding === true && hasFeature(state, 'pause-holds') && { isHolding };
+  const { longerPause } = outlasting(applying, before, command);
+  if (longerPause !== undefined) {
+    const { isHolding: _previous, ...kept } = longerPause;
+    return { ...kept, ...hold };
+  }
   return { ...terms, ...hold, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };
 }
 

@@ -96,10 +96,10 @@ test('a pause survives an edit and blocks parent triggers, but not manual runs',
   checkState(machine);
 });
 
-test('updating a pause keeps its start time, and replaces its end', () => {
+test('updating a pause keeps its start time, and extends its end', () => {
   const { machine, uid, setPause } = setup();
 
-  setPause(JOB, null);
+  setPause(JOB, NOON_MS + 2 * MINUTE_MS);
   machine.nowMs += MINUTE_MS;
   setPause(JOB, NOON_MS + 5 * MINUTE_MS);
 
