@@ -23,7 +23,7 @@ export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
   [/executor_config:/, 'reference/executors'],
   [/pipefail|\b(a|its|the) pipe| hides |fails the run|run fails if|was not checked/, 'defaults#pipelines'],
-  [/\bsecrets?[ :]|not masked/, 'secrets#refer-to-a-secret'],
+  [/\bsecrets?[ :]/, 'secrets#refer-to-a-secret'],
   [/executor_config\.mem/, 'reference/job-fields#memory'],
   [/expectCode|redirect|content.type/i, 'jobs#http-jobs'],
   [/\b(command|shell|script)\b|exit.codes/, 'jobs#shell-jobs'],

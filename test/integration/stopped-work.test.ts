@@ -53,7 +53,7 @@ describe('with one default Slack receiver', { concurrency: true }, () => {
     const store = () => ok('PUT', '/v1/secrets/db', { value: 'sample-value' });
     await store();
     await put('dump', { env: { PASSWORD: 'secret:db' } });
-    await ok('DELETE', '/v1/secrets/db');
+    await ok('DELETE', '/v1/secrets/db?force=true');
     await ok('POST', '/v1/jobs/dump/run');
 
     await expectIncident('dump', 'failed-run', /failed.*secret.*\n.*recovered/, () =>

@@ -111,8 +111,10 @@ test('an admin sets, replaces and deletes a secret, whose value is never shown',
   assert.equal(await tab.getByLabel('Value').inputValue(), '');
   await fill(tab, { Value: 'pin' });
   assert.deepEqual(await accessibilityViolations(tab), []);
+  assert.equal(await button(tab, 'Replace').isDisabled(), true);
+  await tab.getByLabel('Store it although it is too short to be masked').check();
   await button(tab, 'Replace').click();
-  await tab.getByText('it is not masked in job output').waitFor();
+  await tab.getByRole('dialog').waitFor({ state: 'detached' });
 
   await remove(tab, 'Delete', 'db');
   assert.deepEqual((await cluster.call('GET', '/v1/secrets')).items, []);

@@ -2,6 +2,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Secret } from '../../src/api/secrets/schemas.ts';
+import { MASKED_CHARACTERS_MIN } from '../../src/base/text/mask.ts';
 import { describeUsers } from '../../src/jobs/secrets/describe-users.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
@@ -54,7 +55,7 @@ export function SecretsSection(): ReactNode {
         <RemoveDialog
           verb="Delete"
           what={`secret ${deleting}`}
-          request={{ method: 'DELETE', path: `/v1/secrets/${encodeSegment(deleting)}` }}
+          request={{ method: 'DELETE', path: `/v1/secrets/${encodeSegment(deleting)}${affected ? '?force=true' : ''}` }}
           onClose={() => setDeleting(undefined)}
         >
           {affected ? (
@@ -103,12 +104,15 @@ function SecretDialog({ updated, known, onClose }: SecretDialogProps): ReactNode
   const [name, setName] = useState(updated);
   const [value, setValue] = useState('');
   const isReplacing = known.some((secret) => secret.name === name);
-  const isValid = name !== '' && nameFault(name) === undefined && value !== '';
+  const [isUnmasked, setIsUnmasked] = useState(false);
+  const isShort = value !== '' && value.length < MASKED_CHARACTERS_MIN;
+  const isValid = name !== '' && nameFault(name) === undefined && value !== '' && (!isShort || isUnmasked);
+  const path = `/v1/secrets/${encodeSegment(name)}${isShort ? '?unmasked=true' : ''}`;
   return (
     <FormDialog
       title={updated === '' ? 'New secret' : `Update secret ${updated}`}
       yes={isReplacing ? 'Replace' : 'Save'}
-      request={isValid ? { method: 'PUT', path: `/v1/secrets/${encodeSegment(name)}`, body: { value } } : undefined}
+      request={isValid ? { method: 'PUT', path, body: { value } } : undefined}
       onDone={() => showToast(`Secret ${name} was saved.`)}
       onClose={onClose}
     >
@@ -131,6 +135,12 @@ function SecretDialog({ updated, known, onClose }: SecretDialogProps): ReactNode
             fault={faultOf('value')}
             isMultiline
           />
+          {isShort && (
+            <label className="check">
+              <input type="checkbox" checked={isUnmasked} onChange={({ target }) => setIsUnmasked(target.checked)} />
+              <span>Store it although it is too short to be masked in job output</span>
+            </label>
+          )}
         </>
       )}
     </FormDialog>

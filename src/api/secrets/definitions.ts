@@ -1,7 +1,7 @@
 /** Operation definitions for secrets. No operation returns a secret's value. */
 import { listOf } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { plain } from '../query-parsers.ts';
+import { plain, yesOrNo } from '../query-parsers.ts';
 import { REKEYED, SECRET } from './schemas.ts';
 
 export const SECRET_OPERATIONS = {
@@ -18,15 +18,19 @@ export const SECRET_OPERATIONS = {
     role: 'admin',
     http: ['PUT /v1/secrets/:secret'],
     nats: 'secret.set',
+    query: {
+      unmasked: param(yesOrNo, '`true`: accept a value of under six characters, which is not masked in output'),
+    },
     fields: { value: param(plain, 'the value: text of at most 16 KiB') },
     answer: SECRET,
     changes: 'cluster',
   },
   'secret-delete': {
-    does: 'deletes a secret; later runs of jobs that use it fail',
+    does: 'deletes a secret that no job uses',
     role: 'admin',
     http: ['DELETE /v1/secrets/:secret'],
     nats: 'secret.delete',
+    query: { force: param(yesOrNo, '`true`: delete it although jobs use it, so that their later runs fail') },
     answer: SECRET,
     changes: 'cluster',
   },

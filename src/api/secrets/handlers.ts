@@ -25,8 +25,10 @@ import type { RecordChange, RecordRow } from '../../scheduler/state/model/record
 import { parseJson, shorten } from '../json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
+import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
+import { SECRET_OPERATIONS } from './definitions.ts';
 import type { Secret } from './schemas.ts';
 
 export const SECRET_HANDLERS = {
@@ -51,23 +53,25 @@ async function setSecret(context: ApiContext, request: ApiRequest): Promise<ApiR
   const { box, warnings } = keyOf(context);
   const intent = { type: 'set-record', kind: 'secret', name, value: { sealed: box.seal(name, value) } } as const;
   expectResult(await submit(context, request, intent, { body: box.fingerprint(value) }), 'record');
-  const isShort = value.length < MASKED_CHARACTERS_MIN;
-  const short = `shorter than ${MASKED_CHARACTERS_MIN} characters: it is not masked in job output`;
-  const headers = warningHeader([...(isShort ? [short] : []), ...warnings]);
+  const headers = warningHeader(warnings);
   return { status: 200, headers, body: writeSecret(await readAfterWrite(find(context, name)), box) };
 }
 
 async function deleteSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { force } = readFields(SECRET_OPERATIONS['secret-delete'].query, request.query);
+  // A job that uses the secret may just have been saved through another server.
+  await context.backend.catchUp();
   const found = await find(context, request.name);
   const body = writeSecret(found, context.secrets?.box, (await context.backend.secrets.users()).get(found.name));
+  if (body.used_by && force !== 'true') {
+    const remedy = 'remove it from those jobs first, or delete it with --force (force=true in the API)';
+    throw new CodedError('conflict', `secret ${found.name} is used by ${describeUsers(body.used_by)}: ${remedy}`);
+  }
   expectResult(
     await submit(context, request, { type: 'set-record', kind: 'secret', name: request.name, value: null }),
     'record',
   );
-  const warnings = body.used_by
-    ? [`secret ${found.name} is still used by ${describeUsers(body.used_by)}, which will fail until you set it again`]
-    : [];
-  return { status: 200, headers: warningHeader(warnings), body };
+  return { status: 200, headers: {}, body };
 }
 
 /** Re-encrypts secrets and receivers one at a time, so that a retry continues where this request stopped. */
@@ -167,7 +171,8 @@ async function find({ backend }: ApiContext, name: string): Promise<RecordRow<'s
 }
 
 /** Errors never include the value. */
-function readValue({ body }: ApiRequest): string {
+function readValue({ body, query }: ApiRequest): string {
+  const { unmasked } = readFields(SECRET_OPERATIONS['secret-set'].query, query);
   const sent: unknown = body.byteLength === 0 ? {} : parseJson(body);
   const { value } = Object(sent) as { readonly value?: unknown };
   const message =
@@ -178,9 +183,16 @@ function readValue({ body }: ApiRequest): string {
         : Buffer.byteLength(value) > VALUE_BYTES_MAX
           ? `has ${Buffer.byteLength(value)} bytes`
           : undefined;
-  if (message === undefined) return value as string;
-  const allowed = `a string of 1 to ${VALUE_BYTES_MAX} bytes in the value field of the body`;
-  throw invalid('the secret', [{ field: 'value', value: null, allowed, message }]);
+  const refuse = (allowed: string, message: string): CodedError =>
+    invalid('the secret', [{ field: 'value', value: null, allowed, message }]);
+  if (message !== undefined)
+    throw refuse(`a string of 1 to ${VALUE_BYTES_MAX} bytes in the value field of the body`, message);
+  if ((value as string).length < MASKED_CHARACTERS_MIN && unmasked !== 'true')
+    throw refuse(
+      `at least ${MASKED_CHARACTERS_MIN} characters, or fewer with --unmasked (unmasked=true in the API)`,
+      'is so short that it cannot be masked in job output',
+    );
+  return value as string;
 }
 
 export function keyOf({ secrets }: ApiContext): { readonly box: SecretBox; readonly warnings: readonly string[] } {

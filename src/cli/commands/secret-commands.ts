@@ -20,6 +20,11 @@ import type { Reply } from './common/typed-calls.ts';
 
 interface SetFlags extends ClientFlags {
   readonly file?: string;
+  readonly unmasked?: boolean;
+}
+
+interface DeleteFlags extends ClientFlags {
+  readonly force?: boolean;
 }
 
 export function secretCommands(): Command {
@@ -30,11 +35,12 @@ export function secretCommands(): Command {
       .description('create or update a secret, reading its value from standard input')
       .argument('<name>', 'secret name, such as db-password')
       .option('--file <file>', 'read the value from this file')
+      .option('--unmasked', 'accept a value of under six characters, which is not masked in output')
       .addHelpText(
         'after',
         '\nExamples:\n  printf %s "$PASSWORD" | carillon secret set db-password\n  carillon secret set db-password --file password.txt',
       ),
-    async ({ ask, isJson, print, where }, { file }, name = '') => {
+    async ({ ask, isJson, print, where }, { file, unmasked }, name = '') => {
       const text = file === undefined && process.stdin.isTTY ? await readHidden(`value of ${name}: `) : undefined;
       const value = text ?? withoutLineEnd(readText(file ?? '-', 'the value in', 'credential'));
       if (value === '')
@@ -43,7 +49,12 @@ export function secretCommands(): Command {
           `the value of ${name} is empty: printf %s "$PASSWORD" | carillon secret set ${name}${where}`,
         );
       const body = JSON.stringify({ value });
-      const reply = await ask({ operation: 'secret-set', name, body });
+      const reply = await ask({
+        operation: 'secret-set',
+        name,
+        body,
+        ...(unmasked && { query: { unmasked: 'true' } }),
+      });
       print(isJson ? `${reply.text}\n` : `${name} is set: jobs refer to it as '\${secret:${name}}'\n`);
       return 0;
     },
@@ -56,9 +67,14 @@ export function secretCommands(): Command {
   requestAction(
     secret
       .command('delete')
-      .description('delete secrets; jobs that refer to them will fail')
-      .argument('<name...>', 'secret names'),
-    (_flags, name) => ({ operation: 'secret-delete', name }),
+      .description('delete secrets that no job uses')
+      .argument('<name...>', 'secret names')
+      .option('--force', 'delete them although jobs use them, so that their later runs fail'),
+    ({ force }: DeleteFlags, name) => ({
+      operation: 'secret-delete',
+      name,
+      ...(force && { query: { force: 'true' } }),
+    }),
     (_reply, _session, name) => `${name} is deleted\n`,
   );
   requestAction(
