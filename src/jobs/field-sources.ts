@@ -120,6 +120,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   limits: ALL,
   env: ALL,
   pipefail: ALL,
+  errexit: ALL,
   processes: ALL,
   notify: ALL,
   mustStartWithinMs: SCHEDULE_AND_PARENT,

@@ -31,6 +31,7 @@ export const FULL_JOB = {
   streams: 'split',
   env: { X: 'a,b', Y: 'l1\nl2' },
   pipefail: true,
+  errexit: true,
   processes: 55,
   background: 'end',
   calendars: ['holidays', 'inventory'],

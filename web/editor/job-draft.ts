@@ -29,7 +29,7 @@ interface State extends StoredDraft {
 /** Fields that are swapped when the executor changes. */
 const EXECUTOR_FIELDS = [
   ...['command', 'executor', 'executor_config', 'env'],
-  ...['pipefail', 'processes', 'background', 'memory', 'streams'],
+  ...['pipefail', 'errexit', 'processes', 'background', 'memory', 'streams'],
 ];
 
 export function useJobDraft(page: string, first: BaseVersion): JobDraft {

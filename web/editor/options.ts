@@ -43,7 +43,7 @@ export const PARENT_FIELDS: readonly string[] = ['after', 'after_any', 'parent_j
 /** Fields that no question matches go under `other`. */
 const QUESTIONS: readonly (readonly [Question, RegExp])[] = [
   ['name', /^(description|owner|metadata)$/],
-  ['what', /^(env|pipefail|background|processes|memory|inputs|tags|targets)$/],
+  ['what', /^(env|pipefail|errexit|background|processes|memory|inputs|tags|targets)$/],
   ['when', /^(after|approve_|calendars|on_closed|blackout|clock_change|jitter|starts_at|expires_at|max_runs)/],
   ['when', /^(catch_up|disabled|concurrency|start_within|webhook_|nats_|gather)/],
   ['failure', /^(timeout|grace|retries|retry|on_lost|pause_after|notify|owner_email|must_)/],
@@ -52,7 +52,7 @@ const QUESTIONS: readonly (readonly [Question, RegExp])[] = [
 const COMMON_FIELDS = ['timeout', 'retries', 'notify.to'];
 /** These have a `form`, but most jobs leave them alone. */
 const RARE_OPTIONS = ['expectCode', 'redirectToGet', 'timeout'];
-const SHELL_FIELDS = ['env', 'pipefail', 'processes', 'background', 'streams'];
+const SHELL_FIELDS = ['env', 'pipefail', 'errexit', 'processes', 'background', 'streams'];
 
 /** Replaces descriptions that cover a whole object, or explain a syntax which the control hides. */
 const DESCRIPTIONS: Readonly<Record<string, string>> = {

@@ -47,7 +47,7 @@ const JOB: Headings = {
     'defaults',
     'run-on-create',
   ],
-  'What runs': ['command', 'executor*', 'env', 'inputs', 'pipefail', 'background'],
+  'What runs': ['command', 'executor*', 'env', 'inputs', 'pipefail', 'errexit', 'background'],
   'HTTP request': ['http-url', 'method', 'header', 'body', 'expect-*'],
   Schedule: ['schedule', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'max-runs'],
   Calendars: ['calendars', 'on-closed', 'blackout'],

@@ -1,9 +1,10 @@
-/** Validates the job fields `env`, `pipefail`, `processes` and `inputs`, and merges them into the executor options. */
+/** Validates the job fields `env`, `pipefail`, `errexit`, `processes` and `inputs`, and merges them into the executor options. */
 
 import type { ValidationError } from '../../base/errors.ts';
 import type { Job } from '../job.ts';
 import { JOB_DEFAULTS } from '../job-fields.ts';
-import type { ExecutorConfig } from '../options/option-reader.ts';
+import { type ExecutorConfig, parseGoBool } from '../options/option-reader.ts';
+import { lineForShell } from '../options/shell-syntax.ts';
 import { isManualOnly } from '../triggers.ts';
 import { asVariables, defaultInputs, requiredInputs, withInputFields } from '../values/inputs.ts';
 import { joinVariables, VARIABLE_NAME, VARIABLE_NAME_SYNTAX, writeVariables } from '../values/variables.ts';
@@ -20,14 +21,18 @@ export function configWithFields(job: Job): ExecutorConfig {
   return {
     ...config,
     ...(env === null && inputs === null ? {} : { env: joinVariables(...variables) }),
-    ...(pipefail ? { pipefail: 'true' } : {}),
-    ...(pipefail &&
-      job.defaults > JOB_DEFAULTS.defaults && {
-        pipefail: config['pipefail'] ?? 'true',
-        allow_sigpipe: config['allow_sigpipe'] ?? 'true',
-      }),
+    ...(pipefail && { pipefail: config['pipefail'] ?? 'true', allow_sigpipe: config['allow_sigpipe'] ?? 'true' }),
+    ...(hasErrexit(job) && { command: `set -e; ${config['command']}` }),
     ...(processes === JOB_DEFAULTS.processes ? {} : { processes: String(processes) }),
   };
+}
+
+/** The command carries `set -e` itself, so that a node of any version applies it. */
+export function hasErrexit({ errexit, executorConfig }: Pick<Job, 'errexit' | 'executorConfig'>): boolean {
+  const { command, shell, errexit: option } = executorConfig ?? {};
+  if (!(typeof option === 'string' ? (parseGoBool(option.trim()) ?? errexit) : errexit)) return false;
+  const line = lineForShell(command, shell);
+  return line.trim() !== '' && !line.startsWith('#!');
 }
 
 export function checkInputs(job: Job): readonly ValidationError[] {
@@ -56,7 +61,8 @@ export function checkInputs(job: Job): readonly ValidationError[] {
   ];
 }
 
-export function checkShellFields({ executor, env, pipefail, processes, background }: Job): readonly ValidationError[] {
+export function checkShellFields(job: Job): readonly ValidationError[] {
+  const { executor, env, pipefail, errexit, processes, background } = job;
   if (executor === 'shell') {
     return Object.entries(env ?? {}).flatMap(([name, value]) => {
       if (!VARIABLE_NAME.test(name))
@@ -72,6 +78,7 @@ export function checkShellFields({ executor, env, pipefail, processes, backgroun
   const given = {
     env,
     pipefail: pipefail || null,
+    errexit: errexit || null,
     processes: processes === JOB_DEFAULTS.processes ? null : processes,
     // Custom executors also start processes, so they support `background`.
     background: background === JOB_DEFAULTS.background || kindOf(executor) === undefined ? null : background,

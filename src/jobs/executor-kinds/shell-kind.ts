@@ -26,8 +26,9 @@ export const SHELL = executorKind({
     pipefail: booleanOption({ meaning: 'same as the job field `pipefail`' }),
     allow_sigpipe: booleanOption({
       meaning:
-        'with `pipefail`, a last pipeline such as `producer | head` succeeds although SIGPIPE ends the producer; on with the [2027 defaults](../defaults.md#pipelines)',
+        'with `pipefail`, a pipeline such as `producer | head` succeeds although SIGPIPE ends the producer; on with the job field `pipefail`',
     }),
+    errexit: booleanOption({ meaning: 'same as the job field `errexit`' }),
     processes: text({ meaning: 'same as the job field `processes`', standard: '1024' }),
     su: text({
       meaning:

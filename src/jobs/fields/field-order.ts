@@ -80,4 +80,5 @@ export const FIELD_ORDER = [
   'natsEncoding',
   'defaults',
   'description',
+  'errexit',
 ] as const;

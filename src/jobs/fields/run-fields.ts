@@ -184,8 +184,16 @@ export const RUN_FIELDS = {
     json: 'pipefail',
     kind: flag,
     standard: false,
-    meaning:
-      'fail a `shell` job if any command in a pipeline fails, not only the last one. With the 2026 defaults, this includes SIGPIPE, as in `yes | head -1`',
+    standardText: 'true for a new command with a pipeline',
+    meaning: 'fail a `shell` job if any command in a pipeline fails, not only the last one',
+  }),
+  errexit: field({
+    json: 'errexit',
+    kind: flag,
+    standard: false,
+    standardText: 'true for a new script of several commands',
+    meaning: 'stop a `shell` job at the first command that fails, as `sh -e` does; not for a script with a `#!` line',
+    level: 18,
   }),
   processes: field({
     json: 'processes',

@@ -45,6 +45,8 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
   const isPipefail = reader.parsed('pipefail', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   const { words, interpreter } = readCommand(reader, isPipefail);
   const allowsSigpipe = reader.parsed('allow_sigpipe', parseGoBool, BOOLEAN_SYNTAX) ?? false;
+  // Only validated here: the leader has put `set -e` into the command.
+  reader.parsed('errexit', parseGoBool, BOOLEAN_SYNTAX);
   const environment = readEnvironment(reader);
   const directory = reader.parsed('cwd', withoutNul, 'a directory') ?? '';
   const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);

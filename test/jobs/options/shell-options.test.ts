@@ -24,7 +24,13 @@ test('saving a job warns if pipefail has no effect', () => {
 test("a shell job's fields are passed to the executor, and the job's `env` overrides `executor_config.env`", () => {
   const config = configWithLimits({ ...JOB, env: { B: 'x,y' }, pipefail: true, processes: 7 });
 
-  assert.deepEqual(config, { command: 'date', env: '{"A":"1","B":"x,y"}', pipefail: 'true', processes: '7' });
+  assert.deepEqual(config, {
+    command: 'date',
+    env: '{"A":"1","B":"x,y"}',
+    pipefail: 'true',
+    allow_sigpipe: 'true',
+    processes: '7',
+  });
   assert.deepEqual(configWithLimits(JOB), JOB.executorConfig);
 });
 

@@ -20,6 +20,7 @@ const task = fc.oneof(
       command: one('true', 'false | cat', '#!/bin/sh\necho "a" # b\n', ' echo  a '),
       env: fc.record({ A: text }),
       pipefail: fc.boolean(),
+      errexit: fc.boolean(),
       memory: one('64MB', '100000001B'),
     },
     { requiredKeys: ['command'] },
@@ -68,8 +69,19 @@ const trigger = fc.oneof(
   ),
 );
 
-const { command, executor_config, schedule, env, pipefail, processes, streams, background, memory, ...general } =
-  FULL_JOB;
+const {
+  command,
+  executor_config,
+  schedule,
+  env,
+  pipefail,
+  errexit,
+  processes,
+  streams,
+  background,
+  memory,
+  ...general
+} = FULL_JOB;
 const options = fc.record(
   {
     ...Object.fromEntries(Object.entries(general).map(([field, value]) => [field, one(value)])),

@@ -59,6 +59,7 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
     draw: ({ job, random }) =>
       job.executor === 'shell' ? { command: 'true', ...(chance(random, 0.1) && pick(random, EXIT_CODE_LISTS)) } : null,
   },
+  errexit: { share: 0.2, draw: ({ job }) => job.executor === 'shell' },
   env: { share: 0.1, draw: ({ job }) => (job.executor === 'shell' ? { REGION: 'north' } : null) },
   graceMs: { share: 0.2, draw: ({ random }) => randomInteger(random, 0, 10_000) },
   keepOutputBytes: { share: 0.1, draw: ({ random }) => pick(random, [0, 100]) },
