@@ -15,7 +15,7 @@ jobs:
       # A job may take six hours at most, so the tier is split.
       matrix:
         include:
-          - suites: runtimes old-releases benchmarks
+          - suites: runtimes benchmarks
           - suites: clients apps migration proxies brokers keycloak stoppages
           - suites: year fuzzer damage
           - suites: deploy

@@ -11,8 +11,6 @@ const FIRST = [
   'integration/cluster-full-disk',
   'integration/cluster-join',
   'integration/cluster-moves-to-join',
-  'integration/upgrade-format-crashes',
-  'integration/upgrade-format-rolling',
   'integration/upgrade-from',
   'integration/upgrade-hold',
   'integration/cluster-agents',

@@ -73,12 +73,8 @@ export const LONG = {
   upgrade: [
     'integration/format-conversion',
     'integration/lifecycle-phases',
-    'integration/upgrade-format-crashes',
-    'integration/upgrade-format-nats',
-    'integration/upgrade-format-rolling',
     'integration/upgrade-hold',
     'integration/upgrade-incidents',
-    'integration/upgrade-incidents-latest',
     'integration/upgrade-to-encryption',
   ],
   damage: ['integration/seeded-damage'],

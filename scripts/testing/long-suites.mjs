@@ -55,7 +55,6 @@ const RELEASE = {
   upgrade: {
     about: 'the upgrade from the latest release, rollbacks, encryption, and the switch to data format 2',
     items: filesOf('upgrade', 'integration/upgrade-').map((file) => test(file)),
-    debian: ['libfaketime'],
   },
   system: { about: 'examples and operator scenarios', items: testsOf('system'), debian: SYSTEM_TOOLS },
   page: { about: 'the web UI in Chromium', items: testsOf('page'), debian: ['chromium'] },
@@ -99,16 +98,6 @@ const EXTENDED = {
       ),
     ].map((item) => (/^(runner\/|manual\/|planted\/|[^/]+$)/.test(item.file) ? { ...item, reads: EVERYTHING } : item)),
     debian: SYSTEM_TOOLS,
-  },
-  'old-releases': {
-    about: 'rolling upgrades from earlier releases, and the differential test against five',
-    items: [
-      against('9c52d5a6', 'integration/upgrade-from'),
-      ...['887c6b13', 'b4f45f00', 'a4a1ec50'].map((commit) => against(commit, 'integration/upgrade-hold')),
-      ...['integration/upgrade-from', 'differential/differential', 'released/client-types'].flatMap((file) =>
-        ['5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00', 'a4a1ec50'].map((commit) => against(commit, file)),
-      ),
-    ],
   },
   clients: {
     about: 'installing the client libraries, the outbox recipe, a generated client, the released libraries',
@@ -228,13 +217,6 @@ function test(file, { size = 'all', node = 'node', env = {}, reads = [], ...fiel
     reads: ['scripts/testing/test-bundle.mjs', ...reads],
     ...fields,
   };
-}
-
-function against(commit, file) {
-  return test(file, {
-    name: `${file} ${commit}`,
-    env: { CARILLON_UPGRADE_FROM: commit, DIFFERENTIAL_RELEASE: commit },
-  });
 }
 
 function inDocker(file) {

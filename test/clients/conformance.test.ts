@@ -2,18 +2,16 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Cluster } from '../helpers/cluster.ts';
-import { type DevNode, type DevNodeOptions, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
-import { releasedMain } from '../helpers/released-build.ts';
 import { Barrier } from './barrier.ts';
-import { DRIVERS, IS_LIBRARY_BEFORE_17 } from './driver-programs.ts';
+import { DRIVERS } from './driver-programs.ts';
 import { ScenarioContext, type Scenarios } from './scenario-context.ts';
 import { APPLICATION_SCENARIOS } from './scenarios/application.ts';
 import { BACKPRESSURE_SCENARIOS } from './scenarios/backpressure.ts';
 import { CHECKPOINT_SCENARIOS, CRASH_SCENARIOS } from './scenarios/checkpoints.ts';
 import { HANDLER_SCENARIOS, RUN_OPTION_SCENARIOS } from './scenarios/handler.ts';
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
-import { OLDER_CLUSTER_SCENARIOS, OLDER_RELEASE } from './scenarios/older-cluster.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
 import { POLICY_SCENARIOS } from './scenarios/policies.ts';
 import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
@@ -41,12 +39,11 @@ const drivers = await Promise.all(
   }),
 );
 let contextCount = 0;
-const since17 = <Servers>(scenarios: Scenarios<Servers>) => (IS_LIBRARY_BEFORE_17 ? {} : scenarios);
 
 describe('client libraries', { concurrency: true }, () => {
   suite(
     'on a faulty network',
-    { ...since17(CRASH_SCENARIOS), ...NETWORK_SCENARIOS, ...RECOVERY_SCENARIOS, ...REQUEST_STREAM_SCENARIOS },
+    { ...CRASH_SCENARIOS, ...NETWORK_SCENARIOS, ...RECOVERY_SCENARIOS, ...REQUEST_STREAM_SCENARIOS },
     4,
     oneNode,
   );
@@ -63,13 +60,15 @@ describe('client libraries', { concurrency: true }, () => {
         ...RUN_OPTION_SCENARIOS,
         ...WORKER_SCENARIOS,
         ...APPLICATION_SCENARIOS,
-        ...since17({ ...TYPE_SCENARIOS, ...POLICY_SCENARIOS, ...CHECKPOINT_SCENARIOS, ...SLOT_SCENARIOS }),
+        ...TYPE_SCENARIOS,
+        ...POLICY_SCENARIOS,
+        ...CHECKPOINT_SCENARIOS,
+        ...SLOT_SCENARIOS,
       },
       2,
       oneNode,
     );
     suite('on a node that restarts', RESTART_SCENARIOS, 1, restartableNode);
-    suite('on an older node', since17(OLDER_CLUSTER_SCENARIOS), 1, olderNode);
     suite('on three servers', CLUSTER_SCENARIOS, 1, threeServers);
   });
 });
@@ -115,9 +114,9 @@ async function oneNode() {
   return { servers: node, nodes: () => [node], close: () => node.stop('SIGKILL') };
 }
 
-async function restartableNode(firstStart: DevNodeOptions = {}) {
+async function restartableNode() {
   const options = { directory: await temporaryDirectory(), args: ['--http-addr', `127.0.0.1:${await freePort()}`] };
-  let node = await startDevNode({ ...options, ...firstStart });
+  let node = await startDevNode(options);
   const servers = {
     stop: (signal: NodeJS.Signals) => node.stop(signal),
     async start() {
@@ -125,11 +124,6 @@ async function restartableNode(firstStart: DevNodeOptions = {}) {
     },
   };
   return { servers, nodes: () => [node], close: () => node.stop('SIGKILL') };
-}
-
-/** A restart upgrades it to this build. */
-async function olderNode() {
-  return restartableNode({ command: [process.execPath, await releasedMain(OLDER_RELEASE)], checksSchemas: false });
 }
 
 async function threeServers() {

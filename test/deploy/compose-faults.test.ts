@@ -3,15 +3,15 @@
  * and all containers must recover automatically. A complete run writes `bench/study/containers.json`.
  */
 import assert from 'node:assert/strict';
-import { copyFile, readFile, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import { parse } from 'yaml';
 import { MACHINE, sourceCommit } from '../../bench/study/results.ts';
 import { until } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { LATEST_RELEASE } from '../helpers/released-build.ts';
 import {
   aliveMembers,
   buildImages,
@@ -28,7 +28,7 @@ import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-da
 import { prepareEarlierImage } from './earlier-image.ts';
 
 /** The release to upgrade from. */
-const PREVIOUS_RELEASE = process.env['CARILLON_UPGRADE_FROM'] ?? '9c52d5a6';
+const PREVIOUS_RELEASE = process.env['CARILLON_UPGRADE_FROM'] ?? LATEST_RELEASE;
 /** The long suites choose an untracked file. */
 const MEASUREMENTS = process.env['CARILLON_MEASUREMENTS'] ?? 'bench/study/containers.json';
 const UP = ['up', '--no-build', '--detach'] as const;
@@ -164,12 +164,6 @@ describe('a cluster in containers', { skip: skipReason !== undefined }, () => {
     await setImage(previousImage.tag);
     await cluster.compose(...UP);
     await untilReady(cluster, START_MS_MAX);
-    // The load generator uses the load balancer, which the earlier build did not have.
-    const { services } = parse(await readFile(join(projectRoot(), 'deploy/compose.yaml'), 'utf8'));
-    const balancer = join(cluster.directory, 'balancer.yaml');
-    await writeFile(balancer, JSON.stringify({ services: { balancer: services.balancer } }));
-    await copyFile(join(projectRoot(), 'deploy/Caddyfile'), join(cluster.directory, 'Caddyfile'));
-    await cluster.compose('--file', balancer, ...UP, '--no-deps', 'balancer');
     load = await startLoad(cluster);
     await untilAllOnline(cluster);
 
@@ -179,7 +173,7 @@ describe('a cluster in containers', { skip: skipReason !== undefined }, () => {
     await injectFault('both go back', () => redeploy(previousImage.tag, 's2', 's1'));
     await injectFault('all servers are upgraded, then the rest', async () => {
       await redeploy('carillon:local', ...SERVERS);
-      await cluster.compose('--file', balancer, ...UP);
+      await cluster.compose(...UP);
     });
     await copyDeploy(projectRoot(), cluster.directory);
     await injectFault('the current Compose file is applied', () => cluster.compose(...UP, '--remove-orphans'));

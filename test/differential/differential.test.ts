@@ -1,7 +1,6 @@
-/** The current build behaves like a release, by default the latest. See README.md. */
+/** The current build behaves like the latest release. See README.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LATEST_RELEASE } from '../helpers/released-build.ts';
 import { bySize } from '../helpers/size.ts';
 import { compareMetrics } from './metrics.ts';
 import { CI_SEEDS, runSequence, scenarioOf, startServers } from './run-sequence.ts';
@@ -29,20 +28,19 @@ const REQUIRED_FEATURES = {
   refusals: ['status 400', 'status 404', 'status 409', 'status 429'],
 };
 
-const release = process.env['DIFFERENTIAL_RELEASE'] ?? LATEST_RELEASE;
 const replaySeeds = process.env['DIFFERENTIAL_SEED']?.split(',').map(Number);
 const long = Array.from({ length: 40 }, (_, index) => index + 1);
 const seeds = replaySeeds ?? bySize({ quick: CI_SEEDS, all: CI_SEEDS, long });
 
-test(`the current build behaves like release ${release}`, { concurrency: CI_SEEDS.length }, async (context) => {
-  const servers = await startServers(release);
+test('the current build behaves like the latest release', { concurrency: CI_SEEDS.length }, async (context) => {
+  const servers = await startServers();
   context.after(() => both(servers, (server) => server.stop()));
   const results: ReadonlySet<string>[] = [];
 
   await Promise.all(
     seeds.map((seed) =>
       context.test(`seed ${seed} (${scenarioOf(seed).name})`, async () => {
-        results.push(await runSequence(servers, seed, release));
+        results.push(await runSequence(servers, seed));
       }),
     ),
   );

@@ -20,9 +20,8 @@ export const NATS_SCENARIO: Scenario = {
     await saveJob(sequence, 'orders', { nats_subjects: [sequence.name('orders.*')] });
     await saveJob(sequence, 'reports', { schedule: '@manually' });
     await repeatEvent(sequence, 'Nats-Msg-Id');
-    // 5c8facfa ignores this header, and b9ba543a wrongly drops different events that share it.
-    if (sequence.release !== '5c8facfa') await repeatEvent(sequence, 'Idempotency-Key');
-    if (sequence.release !== 'b9ba543a') await forwardKey(sequence);
+    await repeatEvent(sequence, 'Idempotency-Key');
+    await forwardKey(sequence);
     await callApi(sequence);
   },
   operations: [

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildMutant, type SourceChange } from '../helpers/mutant-build.ts';
-import { LATEST_RELEASE, releasedMain } from '../helpers/released-build.ts';
 import { compareMetrics } from './metrics.ts';
 import { CI_SEEDS, runSequence, scenarioOf, startServers } from './run-sequence.ts';
 import { DifferenceError } from './sequence.ts';
@@ -61,12 +60,12 @@ const MUTATIONS: readonly Mutation[] = [
 
 for (const mutation of MUTATIONS) {
   test(`the differential test detects that ${mutation.title}`, async (context) => {
-    const servers = await startServers(LATEST_RELEASE, join(await buildMutant(mutation), 'main.js'));
+    const servers = await startServers(join(await buildMutant(mutation), 'main.js'));
     context.after(() => both(servers, (server) => server.stop()));
     const seeds = CI_SEEDS.filter((seed) => scenarioOf(seed).name === mutation.scenario);
 
     const run = async (): Promise<void> => {
-      for (const seed of seeds) await runSequence(servers, seed, LATEST_RELEASE);
+      for (const seed of seeds) await runSequence(servers, seed);
     };
 
     await assert.rejects(run, ({ message, cause }: Error) => {
@@ -79,11 +78,14 @@ for (const mutation of MUTATIONS) {
   });
 }
 
-test('the differential test detects the NATS events and metric series that b9ba543a lost', async (context) => {
-  const servers = await startServers('5c8facfa', await releasedMain('b9ba543a'));
+test('the differential test detects a lost metric series', async (context) => {
+  const mutation = {
+    file: 'store/system-disk-space.js',
+    from: /this\.#published\.has\(part\)\)\s+this\.#metrics/,
+    to: 'false) this.#metrics',
+  };
+  const servers = await startServers(join(await buildMutant(mutation), 'main.js'));
   context.after(() => both(servers, (server) => server.stop()));
-  const seed = CI_SEEDS.find((candidate) => scenarioOf(candidate).name === 'nats') ?? assert.fail();
 
-  await assert.rejects(runSequence(servers, seed, '5c8facfa'), /orders\.paid \.status: released 200, current 422/);
   await assert.rejects(compareMetrics(servers), /carillon_data_bytes\{part="state"\} is missing/);
 });

@@ -20,15 +20,15 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 /** `main` replaces the current build. */
-export async function startServers(release: string, main?: string): Promise<Pair<Server>> {
-  return Promise.all([startServer(await releasedMain(release)), startServer(main)]);
+export async function startServers(main?: string): Promise<Pair<Server>> {
+  return Promise.all([startServer(await releasedMain()), startServer(main)]);
 }
 
 /** Returns the features that the sequence reached. A pair of servers can run each seed once. */
-export async function runSequence(servers: Pair<Server>, seed: number, release: string): Promise<ReadonlySet<string>> {
+export async function runSequence(servers: Pair<Server>, seed: number): Promise<ReadonlySet<string>> {
   const { name, steps, setUp, operations } = scenarioOf(seed);
   const weighted = operations.flatMap(([weight, operation]) => Array.from({ length: weight }, () => operation));
-  const sequence = new Sequence(servers, seed, release);
+  const sequence = new Sequence(servers, seed);
   try {
     await setUp(sequence);
     await sequence.settle();
@@ -49,7 +49,7 @@ export async function runSequence(servers: Pair<Server>, seed: number, release: 
       cause instanceof Error ? cause.message : String(cause),
       'Last steps:',
       ...sequence.trace.map((line, index) => `  ${index + 1}. ${line}`).slice(-TRACE_LINES),
-      `Replay: DIFFERENTIAL_RELEASE=${release} DIFFERENTIAL_SEED=${seed} npm test -- differential/differential`,
+      `Replay: DIFFERENTIAL_SEED=${seed} npm test -- differential/differential`,
     ];
     throw new Error(lines.join('\n'), { cause });
   }

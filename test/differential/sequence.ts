@@ -27,8 +27,6 @@ const READS_MAX = 150;
 export class Sequence {
   /** Coverage: the features observed in the release's responses. */
   readonly reached = new Set<string>();
-  /** The commit of the released build. */
-  readonly release: string;
   readonly trace: string[] = [];
   readonly jobs = new Set<string>();
   readonly batches = new Set<string>();
@@ -39,12 +37,10 @@ export class Sequence {
   readonly #servers: Pair<Server>;
   readonly #prefix: string;
   readonly #random: Random;
-  readonly #comparer: Comparer;
+  readonly #comparer = new Comparer(INTENDED_DIFFERENCES);
   #counter = 0;
 
-  constructor(servers: Pair<Server>, seed: number, release: string) {
-    this.release = release;
-    this.#comparer = new Comparer(INTENDED_DIFFERENCES[release]);
+  constructor(servers: Pair<Server>, seed: number) {
     this.#servers = servers;
     this.#prefix = `seed${seed}_`;
     this.#random = seededRandom(seed);

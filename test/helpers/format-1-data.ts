@@ -1,24 +1,19 @@
-/** Data of the last release in format 1, and the check that a node has all of it. */
+/** Data in format 1, written by the frozen server, and the check that a node has all of it. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { ClassicLevel } from 'classic-level';
 import { connect } from '../../src/client/connect.ts';
 import { type DevNode, type Reply, startDevNode, temporaryDirectory, until } from './dev-node.ts';
-import { releasedMain } from './released-build.ts';
 
 export interface Format1Data {
-  /** Runs the released build. */
-  readonly command: readonly [string, string];
   /** A directory whose log has an acknowledged entry that its state lacks. Start nodes only on copies. */
   readonly killed: string;
   /** The same data after a graceful shutdown. */
   readonly stopped: string;
   readonly backup: string;
-  /** What the released build serves from this data. */
+  /** What the frozen server serves from this data. */
   readonly contents: unknown;
 }
 
@@ -27,7 +22,7 @@ type Headers = Readonly<Record<string, string>>;
 /** The payloads of the runs of the job `waiting`, in order. A restore or a recovery ends these runs. */
 export const WAITING = ['first', 'second', 'third'];
 
-const RELEASE = '5c8facfa';
+const environment = { CARILLON_TEST_FORMAT_2: '0' };
 const FINISHED_RUNS = 150;
 /** Their payloads are large and incompressible, so that a test has time to interrupt the conversion. */
 const DELAYED_RUNS = 800;
@@ -35,31 +30,28 @@ const PAYLOAD_BYTES = 6_000;
 const KILLS_MAX = 5;
 
 export async function createFormat1Data(): Promise<Format1Data> {
-  const command = [process.execPath, await releasedMain(RELEASE)] as const;
-  let node = await startDevNode({ command });
+  let node = await startDevNode({ environment });
   const killed = node.directory;
   await populate(node);
   // The state is written once per second, which may happen just before the kill.
   for (let kills = 1; !(await killWithUnappliedEntry(node)); kills += 1) {
     assert.ok(kills < KILLS_MAX, 'no kill has left an unapplied entry');
-    node = await startDevNode({ command, directory: killed });
+    node = await startDevNode({ environment, directory: killed });
   }
 
-  const reference = await startDevNode({ command, directory: await copyOf(killed) });
+  const reference = await startDevNode({ environment, directory: await copyOf(killed) });
   const contents = await contentsOf(reference);
   assert.equal(contents.finished.length, FINISHED_RUNS + 1);
   assert.ok(contents.delayed.length > DELAYED_RUNS);
   const backup = join(await temporaryDirectory(), 'backup.jsonl.gz');
-  await releasedCli(reference, 'backup', backup);
+  await succeed(reference, 'backup', backup);
   await reference.stop();
-  return { command, killed, stopped: reference.directory, backup, contents };
+  return { killed, stopped: reference.directory, backup, contents };
 }
 
-/** Rejects unless the command succeeds. */
-export async function releasedCli(node: DevNode, ...args: readonly string[]): Promise<void> {
-  await promisify(execFile)(process.execPath, [await releasedMain(RELEASE), ...args], {
-    env: { CARILLON_URL: node.url },
-  });
+export async function succeed(node: DevNode, ...args: readonly string[]): Promise<void> {
+  const { code, error } = await node.cli(...args);
+  assert.equal(code, 0, error);
 }
 
 export async function copyOf(directory: string, parent?: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** A single node converts the data of the last format-1 release to format 2. */
+/** A single node converts data of format 1 to format 2. */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -11,7 +11,7 @@ import { TinyDisk } from '../chaos/cluster/tiny-disk.ts';
 import { bytesIn, STAGES, statesIn, suspendAt } from '../helpers/conversion-stages.ts';
 import { dataFormatOf } from '../helpers/data-format.ts';
 import { carillon, type DevNode, spawnNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { contentsOf, copyOf, createFormat1Data, releasedCli, WAITING } from '../helpers/format-1-data.ts';
+import { contentsOf, copyOf, createFormat1Data, succeed, WAITING } from '../helpers/format-1-data.ts';
 import { createGate, createMarker } from '../helpers/marker.ts';
 import { bySize } from '../helpers/size.ts';
 
@@ -21,50 +21,32 @@ const SMALL_RESERVE = ['--min-free-mib', '1'];
 const NO_SPACE = 'cannot convert to data format 2';
 
 const data = await createFormat1Data();
-const { command } = data;
 
-test('a data directory with unapplied log entries is converted, and the previous release then refuses it without damaging it', async () => {
+test('a data directory with unapplied log entries is converted once', async () => {
   const directory = await copyOf(data.killed);
 
   const node = await startDevNode({ directory });
   await assertIntact(node, 2);
   assert.equal((await node.stop()).code, 0);
-  const refused = await (await spawnNode('dev', { command, directory, args: ['--http-addr', '127.0.0.1:0'] })).ended;
   const restarted = await startDevNode({ directory });
 
-  assert.equal(refused.code, 5, refused.error);
   assert.doesNotMatch(restarted.log(), /converting the state/);
   await assertIntact(restarted, 2);
   await assertQueueContinues(restarted);
   await restarted.stop();
 });
 
-test("the previous release's CLI restores a format-1 backup into a format-2 node, and takes a restorable backup of that node", async () => {
+test('a format-2 node restores a format-1 backup, and its own backup can be restored', async () => {
   const [first, second] = await Promise.all([startDevNode(), startDevNode()]);
   const backup = join(await temporaryDirectory(), 'format-2.jsonl.gz');
 
-  await releasedCli(first, 'restore', data.backup);
+  await succeed(first, 'restore', data.backup);
   await assertIntact(first, 2);
-  await releasedCli(first, 'backup', backup);
-  await releasedCli(second, 'restore', backup);
+  await succeed(first, 'backup', backup);
+  await succeed(second, 'restore', backup);
 
   await assertIntact(second, 2);
   await Promise.all([first.stop(), second.stop()]);
-});
-
-test('with format conversion disabled, a data directory keeps its old format and the previous release can still open it', async () => {
-  const directory = await copyOf(data.killed);
-  const node = await startDevNode({ directory, environment: { CARILLON_TEST_FORMAT_2: '0' } });
-  await assertIntact(node, 1);
-  await assertQueueContinues(node);
-  const contents = await contentsOf(node);
-  await node.stop();
-
-  const released = await startDevNode({ command, directory });
-
-  assert.equal(await levelOf(released), 10);
-  assert.deepEqual(await contentsOf(released), contents);
-  await released.stop();
 });
 
 for (const signal of IS_LONG ? (['SIGKILL', 'SIGTERM'] as const) : (['SIGKILL'] as const)) {

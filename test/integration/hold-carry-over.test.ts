@@ -1,9 +1,8 @@
-/** Holds and maintenance periods between clusters and versions. */
+/** Holds that move between clusters. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { carillon } from '../cli/cli.ts';
 import { type DevNodeOptions, startDevNode } from '../helpers/dev-node.ts';
-import { releasedMain } from '../helpers/released-build.ts';
 
 async function start(t: TestContext, options: DevNodeOptions = {}) {
   const node = await startDevNode(options);
@@ -32,16 +31,4 @@ test('an exported hold still holds runs, under a longer shared pause and at a he
       assert.equal(typeof Object(body['paused']).until, 'string');
     }
   }
-});
-
-test('against 0.13.0, `--hold` sets on_pause and `--maintenance` fails', async (t) => {
-  const { cli } = await start(t, { command: [process.execPath, await releasedMain('887c6b13')] });
-  await cli('job put --name sync --schedule @manually --command true');
-
-  const held = await cli('job pause sync --hold --json');
-  const silenced = await cli('job acknowledge sync --maintenance');
-
-  assert.deepEqual([held.code, JSON.parse(held.out).on_pause], [0, 'hold']);
-  assert.deepEqual([silenced.code, silenced.out], [125, '']);
-  assert.match(silenced.error, /too old for --maintenance/);
 });

@@ -7,7 +7,6 @@ import { text as readAll } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { carillon } from '../cli/cli.ts';
 import { type DevNodeOptions, startDevNode, until } from '../helpers/dev-node.ts';
-import { releasedMain } from '../helpers/released-build.ts';
 import { shellWords } from '../helpers/shell-words.ts';
 
 async function start(options: DevNodeOptions = {}) {
@@ -158,26 +157,22 @@ test('`job update --all --defaults 2027` shows and adopts the defaults of more j
   assert.deepEqual(await fields('j9', 'defaults targets'), [2027, 1]);
 });
 
-for (const [where, options] of [
-  ['the previous release', async () => ({ command: [process.execPath, await releasedMain('887c6b13')] as const })],
-  ['a cluster that holds level 13', async () => ({ args: ['--hold-feature-level', '13'] })],
-] as const)
-  test(`on ${where}, \`job add\` and \`update\` set the defaults that they can, and name the others`, async () => {
-    const { node, cli, ok, fields } = await start(await options());
+test('on a cluster that holds level 13, `job add` and `update` set the defaults that they can, and name the others', async () => {
+  const { node, cli, ok, fields } = await start({ args: ['--hold-feature-level', '13'] });
 
-    const plain = await cli("job add dump --schedule '0 2 * * *' --command 'true | cat'");
-    const post = await cli(`job add post --http-url ${node.url} --method POST`);
-    const again = await cli('job update post --defaults 2027');
-    await ok('job copy dump copy');
+  const plain = await cli("job add dump --schedule '0 2 * * *' --command 'true | cat'");
+  const post = await cli(`job add post --http-url ${node.url} --method POST`);
+  const again = await cli('job update post --defaults 2027');
+  await ok('job copy dump copy');
 
-    assert.match(plain.error, /^warning: job dump: defaults is not stored until [^"\n]*\n$/);
-    assert.equal((await cli('job update copy --retries 1')).error, '');
-    for (const { error } of [post, again]) assert.match(error, /^warning: job post: .*POST into a GET[^\n]*\n$/);
-    assert.deepEqual(await fields('copy', 'targets pipefail clock_change.missing retries'), [1, true, 'next', 1]);
-    assert.match(String(await fields('post', 'executor_config.expectCode')), /^200,201/);
-    assert.match((await cli('job add dump --command date')).error, /already exists/);
-    assert.match(await ok('plan -f -', await ok('job export')), /^no change/);
-  });
+  assert.match(plain.error, /^warning: job dump: defaults is not stored until [^"\n]*\n$/);
+  assert.equal((await cli('job update copy --retries 1')).error, '');
+  for (const { error } of [post, again]) assert.match(error, /^warning: job post: .*POST into a GET[^\n]*\n$/);
+  assert.deepEqual(await fields('copy', 'targets pipefail clock_change.missing retries'), [1, true, 'next', 1]);
+  assert.match(String(await fields('post', 'executor_config.expectCode')), /^200,201/);
+  assert.match((await cli('job add dump --command date')).error, /already exists/);
+  assert.match(await ok('plan -f -', await ok('job export')), /^no change/);
+});
 
 test('a change to jobs or their calendar warns once if it skips their next scheduled time', async () => {
   for (const name of ['skip-a', 'skip-b']) await ok(`job add ${name} --schedule '0 3 1 1 *' --command true`);

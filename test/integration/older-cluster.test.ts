@@ -7,10 +7,8 @@ import { type Connection, createClient } from '../../src/client/connect.ts';
 import { carillon, type DevNodeOptions, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { freeJoinPort, freePort } from '../helpers/free-port.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
-import { releasedMain } from '../helpers/released-build.ts';
 
-/** 0.16.0, the last release without types and policies. */
-const RELEASED = { command: [process.execPath, await releasedMain('841d5fd0')], checksSchemas: false } as const;
+const CAUSE = /feature level 17: hold-feature-level is set on s1/;
 const REFUSAL = { code: 'conflict', reason: 'upgrade-pending' };
 
 /** A server with the built-in NATS, and a client for each transport with a `runner` token for the queue `mail` only. */
@@ -67,38 +65,34 @@ const NEW_COMMANDS = [
   'run cancel --job mail --type a',
 ];
 
-for (const [name, options, cause] of [
-  ['version 0.16', RELEASED, /feature level 17: upgrade the cluster to 0\.17/],
-  ['a held level', { args: ['--hold-feature-level', '16'] }, /feature level 17: hold-feature-level is set on s1/],
-] as const)
-  test(`with ${name}, new options are refused and change nothing, and a typed worker waits for the upgrade`, async (t) => {
-    const { cli, clients, upgrade } = await setup(t, options);
-    const errors: Error[] = [];
-    const handled: unknown[] = [];
-    const [first] = clients as [Connection];
-    await first.getQueue('mail').enqueue('untyped');
+test('with a held level, new options are refused and change nothing, and a typed worker waits for the upgrade', async (t) => {
+  const { cli, clients, upgrade } = await setup(t, { args: ['--hold-feature-level', '16'] });
+  const errors: Error[] = [];
+  const handled: unknown[] = [];
+  const [first] = clients as [Connection];
+  await first.getQueue('mail').enqueue('untyped');
 
-    for (const client of clients) {
-      for (const [option, call] of newCalls(client)) {
-        await assert.rejects(call(), { ...REFUSAL, message: option });
-        await assert.rejects(call(), { message: cause });
-      }
-      const onError = (error: Error): void => void errors.push(error);
-      const worker = client.work('mail', (payload) => handled.push(payload), { types: ['a'], onError });
-      await assert.rejects(worker.setSlots(2), REFUSAL);
+  for (const client of clients) {
+    for (const [option, call] of newCalls(client)) {
+      await assert.rejects(call(), { ...REFUSAL, message: option });
+      await assert.rejects(call(), { message: CAUSE });
     }
-    for (const line of NEW_COMMANDS) assert.match((await cli(line)).error, cause, line);
-    await until('both workers have reported the cause', async () => errors.length >= 2 || undefined);
+    const onError = (error: Error): void => void errors.push(error);
+    const worker = client.work('mail', (payload) => handled.push(payload), { types: ['a'], onError });
+    await assert.rejects(worker.setSlots(2), REFUSAL);
+  }
+  for (const line of NEW_COMMANDS) assert.match((await cli(line)).error, CAUSE, line);
+  await until('both workers have reported the cause', async () => errors.length >= 2 || undefined);
 
-    for (const { message } of errors) assert.match(message, cause);
-    assert.deepEqual(
-      (await first.call('run-list', { job: 'mail' })).items.map(({ state }) => state),
-      ['pending'],
-    );
+  for (const { message } of errors) assert.match(message, CAUSE);
+  assert.deepEqual(
+    (await first.call('run-list', { job: 'mail' })).items.map(({ state }) => state),
+    ['pending'],
+  );
 
-    await upgrade();
-    const enqueue = () => first.start('mail', { payload: 'typed', type: 'a' }).catch(() => undefined);
-    await first.wait(await until('the cluster has the level', enqueue, 60_000), 60_000);
+  await upgrade();
+  const enqueue = () => first.start('mail', { payload: 'typed', type: 'a' }).catch(() => undefined);
+  await first.wait(await until('the cluster has the level', enqueue, 60_000), 60_000);
 
-    assert.deepEqual(handled, ['typed']);
-  });
+  assert.deepEqual(handled, ['typed']);
+});

@@ -12,7 +12,6 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { connect } from '../../src/client/connect.ts';
 import { Cluster } from '../helpers/cluster.ts';
-import { dataFormatOf } from '../helpers/data-format.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { HalfFinishedJoins } from '../helpers/half-finished-joins.ts';
 import { QueuedRuns } from '../helpers/queued-runs.ts';
@@ -54,9 +53,7 @@ test('a rolling upgrade from a release keeps the API token, jobs, clients, waiti
     pathToFileURL(join(dirname(main), 'client', 'connect.js')).href
   );
   await cluster.untilAllServeNats();
-  // Before 0.10.0 jobs have no `lease`, so the upgrade notes advise upgrading the workers' library first.
-  const library = /\b0\.\d\.\d/.test(await releasedCli('--version')) ? { connect } : releasedClient;
-  await queuedRuns.start(await library.connect(cluster.nats.url, { cluster: cluster.name }));
+  await queuedRuns.start(await releasedClient.connect(cluster.nats.url, { cluster: cluster.name }));
   await queuedRuns.enqueueRound();
   const joins = new HalfFinishedJoins(cluster);
   await joins.start();
@@ -77,8 +74,6 @@ test('a rolling upgrade from a release keeps the API token, jobs, clients, waiti
     assert.match(await releasedCli('job', 'run', 'by-hand'), /done/);
   }
 
-  for (const [name, { directory }] of cluster.servers)
-    await until(`${name} is in data format 2`, async () => dataFormatOf(directory) === 2 || undefined);
   await cluster.untilNewestLevel();
   await cluster.call('POST', '/v1/tokens/ann', { status: 201, body: { role: 'viewer' } });
   for (const server of cluster.servers.values()) {

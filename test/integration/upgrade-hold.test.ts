@@ -23,8 +23,7 @@ const OLD = [process.execPath, await releasedMain(RELEASE)] as const;
 const OLD_LEVEL = await knownLevelOf(RELEASE);
 const hold = (level: number) => ({ CARILLON_HOLD_FEATURE_LEVEL: String(level) });
 const HOLD = hold(OLD_LEVEL);
-/** 0.13.0 cannot read the rows, and later releases refuse the feature level. */
-const TOO_OLD = /start a newer carillon|with 5:.*this build of carillon is too old/s;
+const TOO_OLD = /with 5:.*this build of carillon is too old/s;
 
 async function cli(node: DevNode, ...args: string[]): Promise<string> {
   const { code, out, error } = await node.cli(...args);

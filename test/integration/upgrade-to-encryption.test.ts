@@ -1,4 +1,4 @@
-/** The manual's migration to a secure cluster, starting from the last release without encryption. */
+/** The manual's migration to a secure cluster, starting from a cluster of the latest release without encryption. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -18,7 +18,7 @@ test('a running --join cluster moves to encryption, agent identities and a new k
   const cluster = await Cluster.create({ join: SERVERS, token, serverArgs: [], checksSchemas: false });
   const [oldKey, newKey] = [cluster.keyFile, await secretFile()];
   t.after(() => cluster.close());
-  const releasedCommand = [process.execPath, await releasedMain('9c52d5a6')] as const;
+  const releasedCommand = [process.execPath, await releasedMain()] as const;
   const restartAll = async (names: readonly string[], key: string, ...extra: readonly string[]): Promise<void> => {
     for (const name of names) {
       await cluster.restart(name, ['--cluster-key-file', key, ...extra]);

@@ -1,13 +1,15 @@
-/** TypeScript programs written for the latest release still compile against the current package's declarations. */
+/** TypeScript programs written for the latest release still compile, except for the changelog's breaking changes. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { releasedBuild } from '../helpers/released-build.ts';
+import { assertBreaksAreListed } from './breaks.ts';
+import { type InterfaceTable, readReleased } from './interface-table.ts';
 
 /** What a program passes in: each released value must still be accepted. */
 const INPUTS =
@@ -18,19 +20,17 @@ const OUTPUTS =
 /** Classes with private fields are never assignable to one another, so only their member names are compared. */
 const CLASSES = 'CodedError Connection Queue RefusedRunsError RunFailedError Worker';
 
-/** Methods that gained an options parameter after 9c52d5a6, as programs of both releases use them. */
+/** Methods with an optional last parameter, used as callbacks and with that parameter. */
 const CALLBACKS = `
 import type { Connection, WorkContext, Worker } from 'carillon';
 declare const client: Connection;
 declare const worker: Worker;
 
-// 9c52d5a6
 const ids: Promise<string>[] = [{ payload: 1 }].map(client.start.bind(client, 'a'));
 [{ payload: 1 }].map(client.run.bind(client, 'a'));
 process.once('SIGTERM', worker.close.bind(worker));
 process.once('SIGTERM', client.close.bind(client));
 
-// 5c8facfa
 client.start.bind(client, 'a')({}, { requestId: 'once' });
 client.close.bind(client, { timeout: '1s' });
 const closing: Parameters<Worker['close']> = [{ timeout: 1 }];
@@ -40,37 +40,39 @@ const double: Pick<Connection, 'start' | 'close'> = {
 };
 // @ts-expect-error
 client.start('a', {}, { requestID: 'once' });
-// This needs a required snooze, so a context literal written for 9c52d5a6 must add one.
 function handle(to: string | null, context: WorkContext): string {
   if (to === null) context.snooze('1m');
   return to;
 }`;
 
-const release = await releasedBuild(process.env['CARILLON_UPGRADE_FROM']);
-const latest = await releasedBuild();
+const release = await releasedBuild();
 const read = (path: string): string => readFileSync(join(release, path), 'utf8');
 
-test("the released client's examples and types compile against the current package", async () => {
+test("the released client's examples and types compile against the current package", async (context) => {
   const [producer, worker, result] = codeBlocks('docs/queue.md');
   const files = {
     'run-job.mts': read('examples/run-job.ts'),
     'resize.mts': read('examples/workers/resize.ts'),
     'guide.mts': codeBlocks('docs/clients/typescript.md').join('\n'),
     'readme.mts': codeBlocks('clients/typescript/README.md').join('\n'),
-    'bullmq.mts': codeBlocks(existsSync(join(release, 'docs/bullmq.md')) ? 'docs/bullmq.md' : 'docs/migrate.md').join(
-      '\n',
-    ),
+    'migrate.mts': codeBlocks('docs/migrate.md').join('\n'),
     'executors.mts': codeBlocks('docs/executors.md').join('\n'),
     'producer.mts': `${producer}`,
     'worker.mts': `${worker}\n${result}`,
-    'exports.mts': `${reexports('connect', 'carillon')}\n${reexports('testing', 'carillon/testing')}`,
     'callbacks.mts': CALLBACKS,
     'types.mts': typeChecks(),
   };
 
   const { status, stdout } = await compile(files);
 
-  assert.equal(status, 0, stdout);
+  const lines = files['types.mts'].split('\n');
+  const broken = [...stdout.matchAll(/^(?:(\w[\w-]*)\.mts\((\d+),\d+\): )?\S.*/gm)].map(([error, file, line]) => {
+    const entry = file === 'types' ? lines[Number(line) - 1]?.split(' // ')[1] : file && `example ${file}`;
+    return entry ?? assert.fail(error);
+  });
+  assert.equal(status === 0, broken.length === 0, stdout);
+  if (stdout !== '') context.diagnostic(stdout);
+  assertBreaksAreListed('compiler', [...new Set(broken)]);
 });
 
 function codeBlocks(page: string): readonly string[] {
@@ -79,35 +81,37 @@ function codeBlocks(page: string): readonly string[] {
   return blocks;
 }
 
-function reexports(module: string, specifier: string): string {
+function reexports(module: string, specifier: string): readonly string[] {
   const exports = read(`dist/src/client/${module}.d.ts`).matchAll(/^export (?:type )?\{(.*?)\}/gm);
   const names = [...exports].flatMap(([, list = '']) => list.match(/\w+(?= *(?:,|$))/g) ?? []);
   assert.ok(names.length > 0, `${module} has no exports`);
-  return `export type { ${names.join(', ')} } from '${specifier}';`;
+  return names.map((name) => `export type { ${name} as ${module}${name} } from '${specifier}'; // type ${name}`);
 }
 
+/** A comment gives each check's entry, by which the changelog lists it. */
 function typeChecks(): string {
-  const each = (names: string, check: (name: string) => string): readonly string[] => names.split(' ').map(check);
+  const each = (names: string, check: (name: string) => string): readonly string[] =>
+    names.split(' ').map((name) => `assignable<${check(name)}>(); // type ${name}`);
+  const operations = new Set(Object.values(readReleased<InterfaceTable>('promises.json')['route'] ?? assert.fail()));
+  // Releases add checks to `doctor`.
+  operations.delete('doctor');
   return [
     "import type * as Current from 'carillon';",
-    "import type * as Latest from 'latest';",
     "import type * as Released from 'released';",
     'declare function assignable<From extends To, To>(): void;',
-    ...each(INPUTS, (name) => `assignable<Released.${name}, Current.${name}>();`),
-    ...each(OUTPUTS, (name) => `assignable<Current.${name}, Released.${name}>();`),
-    // The compiler lists the operations whose response no longer fits, for example because an enum has grown.
-    'type Misfits = { [N in Released.CallName]: Current.AnswerOf<N> extends Released.AnswerOf<N> ? never : N };',
-    // Values that a later release has added cannot be withdrawn. The run against the latest release checks those operations.
-    'type Grown = { [N in Released.CallName]: Latest.AnswerOf<N> extends Released.AnswerOf<N> ? never : N };',
-    // Releases add checks to `doctor`.
-    "assignable<Misfits[Released.CallName], Grown[Released.CallName] | 'doctor'>();",
+    ...reexports('connect', 'carillon'),
+    ...reexports('testing', 'carillon/testing'),
+    ...each(INPUTS, (name) => `Released.${name}, Current.${name}`),
+    ...each(OUTPUTS, (name) => `Current.${name}, Released.${name}`),
     // Assignability alone misses a removed optional field.
-    ...each(
-      `${INPUTS} ${OUTPUTS} ${CLASSES}`,
-      (name) => `assignable<keyof Released.${name}, keyof Current.${name}>();`,
+    ...each(`${INPUTS} ${OUTPUTS} ${CLASSES}`, (name) => `keyof Released.${name}, keyof Current.${name}`),
+    // A response no longer fits if, for example, an enum has grown.
+    'type Misfits = { [N in Released.CallName]: N extends Current.CallName ? (Current.AnswerOf<N> extends Released.AnswerOf<N> ? never : N) : N };',
+    ...[...operations].map(
+      (name) => `assignable<Misfits['${name}' & Released.CallName], never>(); // answer-type ${name}`,
     ),
     // Fails if either import has silently become `any`.
-    ...each('Released Latest Current', (side) => `// @ts-expect-error\nassignable<${side}.Run['id'], number>();`),
+    ...['Released', 'Current'].map((side) => `// @ts-expect-error\nassignable<${side}.Run['id'], number>();`),
   ].join('\n');
 }
 
@@ -126,10 +130,7 @@ async function compile(files: Readonly<Record<string, string>>): Promise<{ statu
     module: 'nodenext',
     types: ['node'],
     // Not a package, because the compiler treats two packages with the same name and version as one.
-    paths: {
-      released: [join(release, 'dist/src/client/connect.d.ts')],
-      latest: [join(latest, 'dist/src/client/connect.d.ts')],
-    },
+    paths: { released: [join(release, 'dist/src/client/connect.d.ts')] },
   };
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: Object.keys(files) }));
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);

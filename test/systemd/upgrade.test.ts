@@ -1,4 +1,4 @@
-/** An upgrade from the package of a release without job isolation. */
+/** An upgrade from the package of the latest release. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -8,10 +8,11 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { LATEST_RELEASE } from '../helpers/released-build.ts';
 import { CACHE } from './lab/base-system.ts';
 import { finishLongJob, hasCleanedUp, MARKER_DIR, singleServer, startLongJob } from './single-server.ts';
 
-const COMMIT = process.env['CARILLON_UPGRADE_FROM'] ?? '9c52d5a6';
+const COMMIT = process.env['CARILLON_UPGRADE_FROM'] ?? LATEST_RELEASE;
 const BUILD = `
 git clone --quiet --no-checkout "$0" .
 git checkout --quiet "$1"
@@ -23,8 +24,8 @@ mv "$2.new" "$2"`;
 test("an upgrade keeps a running job, the data, the working directory and the jobs' user, and the next reboot is graceful", async (t) => {
   const machine = await singleServer(t, { 'drain-timeout': '1s' }, await releasedPackage());
   const before = await machine.run('carillon --version');
-  await machine.run('carillon job put --name where --schedule @manually --command pwd');
-  const directory = await machine.run('carillon job run where');
+  await machine.run('carillon job put --name where --schedule @manually --command "pwd; id -un"');
+  const where = await machine.run('carillon job run where');
   const run = await startLongJob(machine, 'long');
 
   await machine.install();
@@ -35,23 +36,17 @@ test("an upgrade keeps a running job, the data, the working directory and the jo
   await machine.until(`carillon cluster members | grep -F ${version}`);
   assert.match(await finishLongJob(machine, 'long', run), /finished/);
   assert.equal(await machine.run(`cat ${MARKER_DIR}/long.starts`), 'started');
-  assert.match(directory, /^\/$/m);
-  assert.match(await machine.run('carillon job run where'), /^\/$/m);
+  const place = /^\/.*\ncarillon-job$/m;
+  assert.equal(
+    place.exec(await machine.run('carillon job run where'))?.[0],
+    place.exec(where)?.[0] ?? assert.fail(where),
+  );
 
   await startLongJob(machine, 'next');
   await machine.reboot();
 
   assert.ok(await hasCleanedUp(machine, 'next'));
   await machine.until('carillon health');
-
-  // Jobs keep their user and their privileges until the administrator opts in.
-  await machine.run(
-    `carillon job put --name who --schedule @manually --command 'id -un; grep NoNewPrivs /proc/self/status'`,
-  );
-  assert.match(await machine.run('carillon job run who'), /^carillon\nNoNewPrivs:\s+0$/m);
-  await machine.run('/usr/lib/carillon/package/deploy/package/isolate-jobs.sh; systemctl restart carillon@server');
-  await machine.until('carillon health');
-  assert.match(await machine.run('carillon job run who'), /^carillon-job\nNoNewPrivs:\s+1$/m);
 });
 
 /** Builds the released package once, with that commit's own scripts. */

@@ -44,7 +44,7 @@ test('both transports pass on precondition and deadline headers, case-insensitiv
 test("a request is treated as coming from an old CLI version only if it has the headers of Node's plain HTTP client", () => {
   const accept = 'application/json';
   const table = [
-    // The headers that `test/released/round-trip.test.ts` sends.
+    // The headers that the CLI of the first release sends.
     [{ accept, host: 'a', connection: 'keep-alive' }, true],
     // Python's `http.client`, PHP's libcurl, and `fetch`.
     [{ accept, host: 'a', 'accept-encoding': 'identity' }, false],

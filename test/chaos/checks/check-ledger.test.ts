@@ -146,7 +146,7 @@ test('an expected failure excuses only its own rule and symptom, in its own circ
 test('the faults of the previous release are not excused in a later one', () => {
   assert.equal(
     LATEST_RELEASE,
-    '841d5fd0',
+    '997759ef7',
     'revise `previous-release`, `previous-level`, `hasOldNodes` and `rollsBack`',
   );
 });

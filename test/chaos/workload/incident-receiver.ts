@@ -26,9 +26,7 @@ async function subscribe({ admin, witness }: World): Promise<void> {
   await admin.send(`PUT /v1/receivers/${NAME}`, { type: 'slack', url: witness.receiverUrl(NAME), on: 'incident' });
 }
 
-/** A release may take the two errors for one cause. */
-function unreportedHosts({ witness, hasOldNodes, rollbackBuild }: World): readonly string[] {
-  if (hasOldNodes || rollbackBuild !== null) return [];
+function unreportedHosts({ witness }: World): readonly string[] {
   return HOSTS.filter((host) => !witness.notified.get(NAME)?.includes(`no route to \\"${host}\\"`));
 }
 

@@ -48,10 +48,10 @@ export class QueueSchedules {
     await admin.require(`PUT ${QUEUE}/schedules`, { schedules });
     // One schedule opts in, and then follows an edit of its queue.
     const inheriting = { ...documents[1], schedule: '@every 3s from 2020-01-04T09:00:00Z', inherit: true };
-    // The other keeps its times, as two cycles that take turns. The previous release refuses cycles.
+    // The other keeps its times, as two cycles that take turns.
     const alternating = ['01', '02'].map((day) => `*/2 * * * * * every 2 days from 2020-01-${day}`).join('\n');
-    const cycles = this.#world.hasOldNodes ? [] : [{ ...schedules[0], schedule: alternating }];
-    await admin.require(`PUT ${QUEUE}/schedules`, { schedules: [inheriting, ...cycles] });
+    const cycles = { ...schedules[0], schedule: alternating };
+    await admin.require(`PUT ${QUEUE}/schedules`, { schedules: [inheriting, cycles] });
     await admin.require(`PUT ${QUEUE}`, { ...queue, concurrency: 'forbid', jitter: '1s' });
     this.#fromMs = Date.now();
     this.#polling = this.#poll();

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { IS_LIBRARY_BEFORE_17 } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 export const SELECTION_SCENARIOS: Scenarios = {
@@ -25,8 +24,7 @@ export const SELECTION_SCENARIOS: Scenarios = {
     });
 
     assert.deepEqual(((await select('find', flood)) as string[]).sort(), ids.slice(2).sort());
-    if (!IS_LIBRARY_BEFORE_17)
-      assert.deepEqual(await select('payloads', { header: 'tenant=b' }), [[runs[0]?.payload, 'b']]);
+    assert.deepEqual(await select('payloads', { header: 'tenant=b' }), [[runs[0]?.payload, 'b']]);
     assert.deepEqual(await select('count', {}, { by: 'header:tenant' }), [103, 'a&b +é', 101]);
     await assert.rejects(select('cancel', { header: '' }), /empty/);
     await assert.rejects(select('cancel', { heder: 'tenant=b' }), /heder/);

@@ -52,7 +52,7 @@ export async function checkArchive(
   await workload.assertExactlyOnce(target);
 }
 
-export async function succeed(command: Promise<ProcessResult>): Promise<string> {
+async function succeed(command: Promise<ProcessResult>): Promise<string> {
   const { code, out, error } = await command;
   assert.equal(code, 0, out + error);
   return out;

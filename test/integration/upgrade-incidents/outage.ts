@@ -17,7 +17,7 @@ export async function startOutage(cluster: Cluster): Promise<void> {
 }
 
 /** Otherwise the servers check for expiry only once a minute. */
-export async function refreshExpiries(cluster: Cluster): Promise<void> {
+async function refreshExpiries(cluster: Cluster): Promise<void> {
   await cluster.call('GET', '/v1/doctor');
 }
 
