@@ -57,9 +57,6 @@ func (c *checkpoints) set(value any) (savedCheckpoint, error) {
 	if err != nil {
 		return savedCheckpoint{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	if loss := attempt.Loss(value, encoded); loss != "" {
-		c.warn("checkpoint-loss", "the checkpoint "+loss)
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended == nil {

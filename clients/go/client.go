@@ -193,18 +193,6 @@ func (c *Client) warnOnce(ctx context.Context, kind, message string, attributes 
 	}
 }
 
-// encodePayload warns if JSON drops some of the payload.
-func (c *Client) encodePayload(ctx context.Context, queue string, payload any) (json.RawMessage, error) {
-	encoded, err := attempt.Marshal(payload)
-	if err != nil {
-		return nil, err
-	}
-	if loss := attempt.Loss(payload, encoded); loss != "" {
-		c.warnOnce(ctx, "payload "+loss, "a payload "+loss, "queue", queue)
-	}
-	return encoded, nil
-}
-
 func (r *response) decode(result any) error {
 	if err := json.Unmarshal(r.body, result); err != nil {
 		return fmt.Errorf("carillon: decoding the response: %w", err)

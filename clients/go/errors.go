@@ -109,6 +109,18 @@ func (e *RunError) Error() string {
 	return text + ": " + reason
 }
 
+// ResultOmittedError reports that a run has succeeded, but that its result was not stored, because it is too large or
+// has no JSON form.
+type ResultOmittedError struct {
+	Run *Run
+	// Reason says why the result was omitted.
+	Reason string
+}
+
+func (e *ResultOmittedError) Error() string {
+	return fmt.Sprintf("carillon: run %s of %s succeeded, but its result was not stored: %s", e.Run.ID, e.Run.Job, e.Reason)
+}
+
 // EnqueueManyError reports the items for which [Queue.EnqueueMany] has no run ID.
 type EnqueueManyError struct {
 	// Errors has one entry per item, in order. It is nil for an item that was enqueued.

@@ -43,7 +43,7 @@ func Example() {
 		}
 		task.Logf("sending to %s", task.Payload.To)
 		return Receipt{MessageID: task.RunID}, nil
-	}, &carillon.WorkOptions{Slots: 8, RetryUndecodable: true})
+	}, &carillon.WorkOptions{Slots: 8})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -166,7 +166,7 @@ var Thumbnail = carillon.NewType[Image, string]("media", "thumbnail", carillon.R
 
 func ExampleType() {
 	ctx := context.Background()
-	cluster := carillontest.NewCluster().Strict()
+	cluster := carillontest.NewCluster()
 	id, err := Thumbnail.Enqueue(ctx, cluster.Client(), Image{ID: 7})
 	if err != nil {
 		log.Fatal(err)

@@ -102,9 +102,6 @@ func (x *executor) execute(ctx context.Context, task assignment, e *execution) (
 			end = &ending{}
 			end.Result, output = attempt.EncodeResult(result, task.MaxResultBytes)
 			end.ResultOmitted = end.Result == nil
-			if loss := attempt.Loss(result, end.Result); loss != "" {
-				warn("result-loss", "the result "+loss)
-			}
 		}
 		return nil
 	})
@@ -157,15 +154,12 @@ func (x *executor) newTask(task assignment, e *execution, warn func(kind, messag
 	}
 }
 
-// reportUndecodable logs payloads that do not decode. With retry, their failure is no longer permanent.
-func (x *executor) reportUndecodable(handler RawHandler, retry bool) RawHandler {
+// reportUndecodable logs payloads that do not decode.
+func (x *executor) reportUndecodable(handler RawHandler) RawHandler {
 	return func(ctx context.Context, task *Task[json.RawMessage]) (any, error) {
 		result, err := handler(ctx, task)
 		if undecodable := (*DecodeError)(nil); errors.As(err, &undecodable) {
 			x.logger.ErrorContext(ctx, "carillon: the payload does not decode", "run", task.RunID, "error", undecodable.Err)
-			if retry {
-				return nil, undecodable
-			}
 		}
 		return result, err
 	}

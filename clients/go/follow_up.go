@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+
+	"carillon.invalid/carillon/internal/attempt"
 )
 
 // FollowUp is a job that starts once when all runs of a batch have ended. Its handler finds the batch in Task.Batch.
@@ -87,7 +89,7 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 		return nil, err
 	}
 	if then.Payload != nil {
-		if then.Payload, err = q.client.encodePayload(ctx, then.Job, then.Payload); err != nil {
+		if then.Payload, err = attempt.MarshalLossless(then.Payload); err != nil {
 			return nil, fmt.Errorf("carillon: encoding the payload of the follow-up: %w", err)
 		}
 	}

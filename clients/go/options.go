@@ -1,7 +1,6 @@
 package carillon
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -150,8 +149,8 @@ func (r *EnqueueRequest) newerOption() string {
 	return newerRunOption(r.Type, r.Retry, r.StartWithin != nil)
 }
 
-func (c *Client) encodeRun(ctx context.Context, r *EnqueueRequest) ([]byte, error) {
-	payload, err := c.encodePayload(ctx, r.Queue, r.Payload)
+func encodeRun(r *EnqueueRequest) ([]byte, error) {
+	payload, err := attempt.MarshalLossless(r.Payload)
 	if err != nil {
 		return nil, fmt.Errorf("carillon: encoding the payload: %w", err)
 	}

@@ -80,7 +80,7 @@ func (q *Queue[P, R]) newRequest(payload P, options []Option) (request *EnqueueR
 }
 
 func (q *Queue[P, R]) sendOne(ctx context.Context, request *EnqueueRequest) (string, error) {
-	run, err := q.client.encodeRun(ctx, request)
+	run, err := encodeRun(request)
 	if err != nil {
 		return "", err
 	}
@@ -126,7 +126,7 @@ func (q *Queue[P, R]) requestsOf(items []Item[P]) []*EnqueueRequest {
 func encodeMany[Encoded ~[]byte](ctx context.Context, client *Client, requests []*EnqueueRequest) ([]Encoded, error) {
 	runs, newerOption := make([]Encoded, len(requests)), ""
 	for index, request := range requests {
-		run, err := client.encodeRun(ctx, request)
+		run, err := encodeRun(request)
 		if request.RequestID != "" {
 			err = fmt.Errorf("%w: EnqueueMany does not accept RequestID; use Key", ErrInvalid)
 		}
@@ -170,7 +170,8 @@ func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) 
 }
 
 // Wait waits until a run has finished, including its retries, and returns its result. If the run did not succeed, the
-// error is a [*RunError]. A run without a result yields the zero value. If the context ends first, the run continues.
+// error is a [*RunError], and if its result could not be stored, a [*ResultOmittedError]. A run without a result
+// yields the zero value. If the context ends first, the run continues.
 func (q *Queue[P, R]) Wait(ctx context.Context, id string) (R, error) {
 	var result R
 	run, err := q.client.WaitRun(ctx, id)
@@ -181,6 +182,9 @@ func (q *Queue[P, R]) Wait(ctx context.Context, id string) (R, error) {
 		return result, &RunError{run}
 	}
 	for _, attempt := range slices.Backward(run.Attempts) {
+		if attempt.hasOmittedResult() {
+			return result, q.client.omissionOf(ctx, run, attempt)
+		}
 		if attempt.Outcome == "succeeded" && len(attempt.Result) > 0 {
 			if err := json.Unmarshal(attempt.Result, &result); err != nil {
 				return result, fmt.Errorf("carillon: decoding the result of run %s: %w", id, err)

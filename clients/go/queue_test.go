@@ -37,7 +37,7 @@ func TestOptionsAndPayloadsAreEncoded(t *testing.T) {
 	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.FixedZone("", 3600))
 	client := new(Client)
 
-	run, err := client.encodeRun(t.Context(), NewQueue[any, any](client, "q").newRequest([]any{"<", int64(1<<63 - 1), []byte("hi"), at}, []Option{
+	run, err := encodeRun(NewQueue[any, any](client, "q").newRequest([]any{"<", int64(1<<63 - 1), []byte("hi"), at}, []Option{
 		Delay(-time.Second), At(at), Key("k"), KeyFor(time.Second), OnSameKey(Postpone), ConcurrencyKey("c"), Priority(0),
 		Inputs(map[string]string{"city": "Rome"}),
 	}))

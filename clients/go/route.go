@@ -35,7 +35,7 @@ func (q *Queue[P, R]) Route(handler Handler[P, R]) Route {
 	return Route{Queue: q.name, Handler: func(ctx context.Context, raw *Task[json.RawMessage]) (any, error) {
 		task, err := decodeTask[P](raw)
 		if err != nil {
-			return nil, Permanent(&DecodeError{err})
+			return nil, &DecodeError{err}
 		}
 		return handler(ctx, task)
 	}}
@@ -54,7 +54,8 @@ func (r Route) ForTypes(names ...string) Route {
 	return r
 }
 
-// DecodeError reports that a payload does not fit the handler's type. See WorkOptions.RetryUndecodable.
+// DecodeError reports that a payload does not fit the handler's type. The run is retried like any failed run, so
+// that a newer worker can process it during a rolling deployment.
 type DecodeError struct{ Err error }
 
 func (e *DecodeError) Error() string { return "the payload does not decode: " + e.Err.Error() }

@@ -60,10 +60,10 @@ func TestInvalidRoutesAreRejectedWithoutARequest(t *testing.T) {
 	})
 }
 
-func TestRetryUndecodableRetriesOnlyPayloadsThatDoNotDecode(t *testing.T) {
+func TestAPayloadThatDoesNotDecodeIsRetried(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		handler := func(context.Context, *Task[int]) (any, error) { return nil, Permanent(io.EOF) }
-		p := streamingWorker(n, handler, &WorkOptions{RetryUndecodable: true})
+		p := streamingWorker(n, handler, nil)
 
 		p.answer(tasks("text", 7))
 		ends := p.ends(2)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -66,6 +67,10 @@ type Attempt struct {
 	Progress *Progress `json:"progress"`
 }
 
+func (a Attempt) hasOmittedResult() bool {
+	return a.Outcome == "succeeded" && strings.HasPrefix(a.Reason, "result ") && (a.Result == nil || string(a.Result) == "null")
+}
+
 // Progress is a handler's progress report.
 type Progress struct {
 	Percent int    `json:"percent"`
@@ -111,6 +116,17 @@ func (c *Client) Output(ctx context.Context, id string) (string, error) {
 		return "", err
 	}
 	return string(reply.body), nil
+}
+
+// omissionOf explains an omitted result. The details are only in the output; without it, the attempt's reason is used.
+func (c *Client) omissionOf(ctx context.Context, run *Run, attempt Attempt) *ResultOmittedError {
+	output, _ := c.Output(ctx, run.ID)
+	_, note, found := strings.CutLast(output, "carillon: the result is left out: ")
+	if !found {
+		return &ResultOmittedError{run, attempt.Reason}
+	}
+	reason, _, _ := strings.Cut(note, "\n")
+	return &ResultOmittedError{run, reason}
 }
 
 // Cancel cancels a run, and returns without waiting for a running attempt to stop.

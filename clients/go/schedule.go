@@ -98,7 +98,7 @@ func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P])
 			q.client.warnOfDropped(ctx, "a schedule", defaults, runTerms...)
 		}
 		var err error
-		if encoded[index], err = q.encodeSchedule(ctx, schedule); err != nil {
+		if encoded[index], err = encodeSchedule(schedule); err != nil {
 			return nil, fmt.Errorf("carillon: encoding schedule %q: %w", schedule.Key, err)
 		}
 		newerOption = cmp.Or(newerOption, newerRunOption(schedule.Type, schedule.Retry, schedule.StartWithin != 0))
@@ -191,8 +191,8 @@ func (s Schedule[P]) withDefaults(defaults *EnqueueRequest) Schedule[P] {
 	return s
 }
 
-func (q *Queue[P, R]) encodeSchedule(ctx context.Context, s Schedule[P]) ([]byte, error) {
-	payload, err := q.client.encodePayload(ctx, q.name, s.Payload)
+func encodeSchedule[P any](s Schedule[P]) ([]byte, error) {
+	payload, err := attempt.MarshalLossless(s.Payload)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ const schedulesPath = " a/v1/queues/q/schedules"
 func TestAScheduleSendsOnlyTheFieldsThatAreSet(t *testing.T) {
 	schedule := Schedule[int]{Key: "k", Schedule: "@daily", Jitter: time.Second, Retries: new(int), Next: time.Now()}
 
-	encoded, err := NewQueue[int, any](new(Client), "q").encodeSchedule(t.Context(), schedule)
+	encoded, err := encodeSchedule(schedule)
 
 	must(t, err)
 	equal(t, string(encoded), `{"key":"k","schedule":"@daily","retries":0,"payload":0,"jitter":"1000ms"}`)

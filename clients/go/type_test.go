@@ -32,7 +32,7 @@ func returning(result string) Handler[int, string] {
 func TestTheOptionsOfACallOverrideTheDefaultsOfItsType(t *testing.T) {
 	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	encode := func(options ...Option) string {
-		run, err := new(Client).encodeRun(t.Context(), resize.request(7, options))
+		run, err := encodeRun(resize.request(7, options))
 		must(t, err)
 		return string(run)
 	}

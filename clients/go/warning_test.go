@@ -51,20 +51,7 @@ func TestOutputThatIsDroppedInTransitLeavesAMarkIfItIsNotAcknowledged(t *testing
 	}
 }
 
-func TestAPayloadThatJSONDropsIsLoggedOnce(t *testing.T) {
-	scenario(t, "a", func(t *testing.T, n *network) {
-		type order struct{ id int }
-
-		for range 2 {
-			_, err := n.client.encodeRun(t.Context(), &EnqueueRequest{Payload: order{7}})
-			must(t, err)
-		}
-
-		equal(t, strings.Count(n.logged(), "carillon.order, which becomes {} in JSON"), 1)
-	})
-}
-
-func TestOnlyRealLossesAreReported(t *testing.T) {
+func TestOnlyRealLossesAreRefused(t *testing.T) {
 	type hidden struct{ id int }
 	type mixed struct {
 		Empty   struct{}
@@ -72,7 +59,12 @@ func TestOnlyRealLossesAreReported(t *testing.T) {
 		Ignored hidden `json:"-"`
 		private hidden
 	}
-	loss := func(value any) string { return attempt.Loss(value, mustMarshal(value)) }
+	loss := func(value any) string {
+		if _, err := attempt.MarshalLossless(value); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
 
 	contains(t, loss(object{"cause": []error{errors.New("lost")}}), "errors.errorString")
 	contains(t, loss(&struct{ Name string }{"a\xff"}), "not valid UTF-8")

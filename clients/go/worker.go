@@ -33,8 +33,7 @@ type WorkOptions struct {
 	// Abort cuts a shutdown short: once the context has ended and this channel is closed, running attempts are handed
 	// back without waiting for ShutdownTimeout. It is optional.
 	Abort <-chan struct{}
-	// RetryUndecodable retries a run whose payload does not decode, like any failed run, so that a newer worker can
-	// process it during a rolling deployment. By default the run fails without a retry.
+	// Deprecated: It has no effect. A run whose payload does not decode is always retried.
 	RetryUndecodable bool
 	// DisableErrorLog stops the worker from logging the errors that handlers return. By default it logs ten a minute,
 	// except those of [Permanent], [RetryAfter] and [Snooze]. Panics are always logged.
@@ -91,7 +90,7 @@ func (c *Client) NewWorker(routes []Route, options *WorkOptions) (*Worker, error
 	if !options.DisableErrorLog {
 		x.errorLog = &errorLog{logger: x.logger}
 	}
-	x.handler = x.reportUndecodable(pool.handle, options.RetryUndecodable)
+	x.handler = x.reportUndecodable(pool.handle)
 	for _, middleware := range slices.Backward(c.middleware) {
 		x.handler = middleware.Wrap(x.handler)
 	}

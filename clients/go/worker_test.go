@@ -214,8 +214,15 @@ func TestEachWayInWhichAHandlerEndsIsReported(t *testing.T) {
 	}
 }
 
-func TestAPayloadThatDoesNotDecodeFailsOnlyItsRun(t *testing.T) {
+func TestMiddlewareCanMakeADecodeErrorPermanent(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
+		n.client.middleware = []Middleware{{Handle: func(ctx context.Context, task *Task[json.RawMessage], next RawHandler) (any, error) {
+			result, err := next(ctx, task)
+			if errors.As(err, new(*DecodeError)) {
+				return nil, Permanent(err)
+			}
+			return result, err
+		}}}
 		p := streamingWorker(n, func(_ context.Context, task *Task[int]) (any, error) { return task.Payload, nil }, nil)
 
 		p.answer(tasks("text", 7))

@@ -51,7 +51,7 @@ func main() {
 		log.Fatal(err)
 	}
 	images := carillon.NewQueue[image, image](client, "resize-go")
-	if err := images.Work(ctx, resize, &carillon.WorkOptions{Slots: 4, RetryUndecodable: true}); err != nil {
+	if err := images.Work(ctx, resize, &carillon.WorkOptions{Slots: 4}); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -6,7 +6,7 @@ import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
 import { ignoredFollowUp } from '../jobs/runs/ended-batch.ts';
 import { type CallOptions, type RunOptions, serializeRun } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
-import { REQUEST_BYTES_MAX, requestParts } from './request-parts.ts';
+import { checkedParts, REQUEST_BYTES_MAX, requestParts } from './request-parts.ts';
 import type { RUN_TERMS } from './run-terms.ts';
 import type { AnswerOf, BodyOf, OperationCaller } from './typed-call.ts';
 
@@ -79,7 +79,7 @@ export async function startBatches(
   let batch = '';
   const refused = (problem: RunProblem): RefusedRunsError =>
     new RefusedRunsError({ batch, runs: runs.map((_, at) => outcomes[at] ?? { problem }) });
-  for (const part of requestParts(runs, RUNS_MAX)) {
+  for (const part of checkedParts(runs, RUNS_MAX, 'runs')) {
     const answer = await connection
       .call('run-many', { name: job, signal: options.signal, body: { runs: part } })
       .catch((error: unknown) => {

@@ -26,6 +26,7 @@ import { NonRetryableError } from './non-retryable-error.ts';
 import { openTelemetry } from './open-telemetry.ts';
 import { timeoutMsOf } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
+import { ResultOmittedError } from './result-omitted-error.ts';
 import { RunFailedError } from './run-failed-error.ts';
 import { runType } from './typed-queue.ts';
 import { isFinalFailure } from './work/final-failure.ts';
@@ -72,6 +73,7 @@ export {
   NonRetryableError,
   openTelemetry,
   RefusedRunsError,
+  ResultOmittedError,
   RunFailedError,
   runType,
 };

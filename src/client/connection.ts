@@ -34,6 +34,7 @@ import { EnqueueChain } from './enqueue-chain.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
 import { hasLevel, newOptionOfRun, newOptionOfRuns, requireLevel } from './level-check.ts';
+import { losslessJson } from './lossless-json.ts';
 import { type Middleware, wrapHandler } from './middleware.ts';
 import {
   type CallOptions,
@@ -58,7 +59,7 @@ import {
   type ListName,
   serializeCall,
 } from './typed-call.ts';
-import { oncePerKind, type Warn, warnOfLostContent } from './warnings.ts';
+import { oncePerKind, type Warn } from './warnings.ts';
 import { workerPort } from './work/client-port.ts';
 import type { Handler } from './work/handler.ts';
 import { type PoolQueues, poolOf, type QueueHandler, queuesOf } from './work/pool.ts';
@@ -128,7 +129,7 @@ export class Connection {
 
   /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
   async call<Name extends CallName>(operation: Name, call?: FlatCallOf<Name>): Promise<AnswerOf<Name>> {
-    const { text } = await this.#ask(serializeCall(operation, call, this.#warn, this.#warnOnce));
+    const { text } = await this.#ask(serializeCall(operation, call, this.#warn));
     return JSON.parse(text) as AnswerOf<Name>;
   }
 
@@ -204,8 +205,7 @@ export class Connection {
   ): Promise<string> {
     return this.#enqueueChain.one(job, given ?? {}, (body) => {
       if (requestId !== undefined || !isBatchRun(body)) return this.#startAlone(job, body, { requestId, signal });
-      const run = JSON.stringify(body);
-      warnOfLostContent(body, run, '', this.#warnOnce);
+      const run = losslessJson(body);
       const newOption = hasLevel(this.#client) ? undefined : newOptionOfRun(body);
       return this.#deadlines.within({ signal, timeoutMs: this.#timeoutMs }, (own) =>
         this.#gatherer.add(job, run, own, newOption),

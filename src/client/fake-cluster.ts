@@ -57,11 +57,10 @@ export class FakeCluster {
   readonly #batches = new Map<string, FakeBatch>();
   readonly #schedules = new FakeSchedules();
   readonly #requests = new Map<string, StoredRun>();
-  readonly #isStrict: boolean;
 
-  /** An invalid name, option or schedule causes a warning or, with `strict`, an error. */
-  constructor({ strict = false }: { readonly strict?: boolean } = {}) {
-    this.#isStrict = strict;
+  /** The option `strict` is deprecated: a fake always refuses an invalid name, option or schedule. */
+  constructor({ strict = true }: { readonly strict?: boolean } = {}) {
+    if (!strict) throw new TypeError('FakeCluster always refuses what a server refuses: remove the option strict');
   }
 
   /** Its workers process a run only in `drain`, or when a caller waits for that run. */
@@ -203,9 +202,7 @@ export class FakeCluster {
 
   #check(kind: RequestKind, name: string, fields: Fields): void {
     const refusal = refusalOf('job', { name }) ?? refusalOf(kind, fields);
-    if (refusal === undefined) return;
-    if (this.#isStrict) throw new CodedError('invalid', refusal);
-    process.emitWarning(`a server would refuse this, and so does FakeCluster with strict: ${refusal}`);
+    if (refusal !== undefined) throw new CodedError('invalid', refusal);
   }
 
   #addMany(job: string, fields: Fields): Fields {
@@ -249,10 +246,9 @@ export class FakeCluster {
     }
   }
 
-  #add(queue: string, { payload, ...options }: Fields): StoredRun {
-    const oversized = refusalOf('run', { payload });
-    if (oversized !== undefined) throw new CodedError('invalid', oversized);
-    this.#check('run', queue, options);
+  #add(queue: string, fields: Fields): StoredRun {
+    this.#check('run', queue, fields);
+    const { payload, ...options } = fields;
     this.#checkUpdate(queue, payload, options);
     const { type } = options;
     const id = `run-${this.#runs.size + 1}`;
@@ -307,10 +303,10 @@ function receives({ jobs, types = {} }: PoolQueues, { queue, type = '' }: FakeRu
 }
 
 function describe({ id, queue, type, payload, state, outcomes }: StoredRun): Fields {
-  const executions = outcomes.map(({ state: end, result = null, error = '', output }, index) => ({
+  const executions = outcomes.map(({ state: end, result = null, isResultOmitted, error = '', output }, index) => ({
     attempt: index + 1,
     success: end === 'succeeded',
-    reason: error,
+    reason: isResultOmitted ? 'result omitted' : error,
     result,
     output,
   }));
@@ -318,6 +314,6 @@ function describe({ id, queue, type, payload, state, outcomes }: StoredRun): Fie
 }
 
 function describeResult({ id, state, outcomes }: StoredRun): Fields {
-  const { result = null, error } = outcomes.at(-1) ?? {};
-  return { run: id, state, result, error };
+  const { result = null, isResultOmitted, error } = outcomes.at(-1) ?? {};
+  return { run: id, state, result, result_omitted: isResultOmitted, error };
 }

@@ -102,7 +102,8 @@ export class Queue<Payload = unknown, Result = unknown> {
 
   /**
    * Waits until a run has finished, including its retries, and returns its result: null if it has none. Throws a
-   * `RunFailedError` unless it succeeded, and `deadline` after `timeout` (default: no limit), while the run continues.
+   * `RunFailedError` unless it succeeded, a `ResultOmittedError` if its result could not be stored, and `deadline` after
+   * `timeout` (default: no limit), while the run continues.
    */
   async result(run: string, options: CallOptions & { readonly timeout?: Duration | undefined } = {}): Promise<Result> {
     checkOptions('result(run, options)', options, ['timeout', 'signal']);

@@ -1,3 +1,5 @@
+import { losslessJson } from './lossless-json.ts';
+
 /** Fits into a NATS message, with room for the request's envelope. */
 export const REQUEST_BYTES_MAX = 900_000;
 
@@ -19,4 +21,12 @@ export function* requestParts<Item>(
     bytes += size;
   }
   if (part.length > 0) yield part;
+}
+
+/** Like `requestParts`, but throws for an item without a JSON form before the caller has sent any part. */
+export function checkedParts<Item>(items: readonly Item[], countMax: number, name: string): (readonly Item[])[] {
+  const parts = [...requestParts(items, countMax)];
+  // A single part is checked when it is sent.
+  if (parts.length > 1) for (const [index, item] of items.entries()) losslessJson(item, `${name}.${index}`);
+  return parts;
 }

@@ -1,4 +1,5 @@
 import type { Execution, Run } from '../api/runs/schemas.ts';
+import { ResultOmittedError } from './result-omitted-error.ts';
 
 type FinishedRun = Pick<Run, 'id' | 'state' | 'reason'> & { readonly executions: readonly Execution[] };
 
@@ -27,5 +28,7 @@ export class RunFailedError extends Error {
 export function resultOf(run: FinishedRun): unknown {
   if (run.state !== 'succeeded') throw new RunFailedError(run);
   // A lost attempt may succeed after its retry was recorded.
-  return run.executions.findLast(({ success }) => success)?.result ?? null;
+  const attempt = run.executions.findLast(({ success }) => success);
+  if (attempt?.result === null && attempt.reason.startsWith('result ')) throw new ResultOmittedError(run.id, attempt);
+  return attempt?.result ?? null;
 }

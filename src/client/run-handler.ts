@@ -2,6 +2,7 @@ import { SystemClock } from '../base/system-clock.ts';
 import { isAttemptFailure } from '../executors/attempt-failure.ts';
 import { RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
+import { losslessJson } from './lossless-json.ts';
 import { Attempt } from './work/attempt.ts';
 import { CheckpointWriter, type OpenCheckpoints } from './work/checkpoints.ts';
 import type { Handler, WorkContext } from './work/handler.ts';
@@ -24,6 +25,8 @@ export interface HandlerOutcome<Result = unknown> {
   readonly delayMs?: number;
   /** True if the handler passed `exact` to `fail`. */
   readonly exact?: true;
+  /** True if `result` is null because it is too large or has no JSON form. `output` says which. */
+  readonly isResultOmitted?: true;
   /** Unless it succeeded: the checkpoint that the next attempt would get, if there is one. */
   readonly checkpoint?: unknown;
   /** The lines passed to `log`, warnings, and the stack trace of what the handler threw. */
@@ -40,7 +43,7 @@ export async function runHandler<Payload, Result>(
 ): Promise<HandlerOutcome<Result>> {
   const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...others } = options;
   const { retriesUsed, enqueuedAt = new Date(), checkpoint = null, ...facts } = others;
-  let saved: unknown = JSON.parse(JSON.stringify(checkpoint));
+  let saved: unknown = JSON.parse(losslessJson(checkpoint, 'checkpoint'));
   const task: Task = {
     job: 'test',
     run,
@@ -57,7 +60,7 @@ export async function runHandler<Payload, Result>(
     ...(enqueuedAt !== null && { enqueued_ms: enqueuedAt.getTime() }),
     ...facts,
     ...(saved !== null && { checkpoint: JSON.parse(JSON.stringify(saved)) }),
-    input: JSON.parse(JSON.stringify(payload) ?? 'null'),
+    input: JSON.parse(losslessJson(payload, 'payload') ?? 'null'),
   };
   const send = async (body: string): Promise<void> => {
     saved = (JSON.parse(body) as { readonly checkpoint: unknown }).checkpoint;
@@ -82,11 +85,19 @@ export async function runHandler<Payload, Result>(
     result = null,
     error,
     exact,
-  } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string; exact?: true };
+    result_omitted: isResultOmitted,
+  } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string; exact?: true; result_omitted?: true };
   const end =
     error === undefined ? ({ state: 'succeeded', result: result as Result } as const) : failureOf(error, thrown);
   const kept = error !== undefined && saved !== null && { checkpoint: saved };
-  return { ...end, ...(exact && { exact }), ...kept, output: attempt.output, progress };
+  return {
+    ...end,
+    ...(exact && { exact }),
+    ...(isResultOmitted && { isResultOmitted }),
+    ...kept,
+    output: attempt.output,
+    progress,
+  };
 }
 
 function failureOf(error: string, thrown: unknown): Omit<HandlerOutcome<never>, 'output' | 'progress'> {

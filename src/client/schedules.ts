@@ -8,7 +8,7 @@ import {
   type ScheduleDocument,
 } from '../api/queue-schedules/schemas.ts';
 import { type CallOptions, type Duration, type RunOptions, serializeRun, withUnits } from './options.ts';
-import { requestParts } from './request-parts.ts';
+import { checkedParts } from './request-parts.ts';
 import type { OperationCaller } from './typed-call.ts';
 
 export interface ScheduleOptions<Payload = unknown>
@@ -48,7 +48,7 @@ export async function saveSchedules(
   { signal }: CallOptions,
 ): Promise<readonly ScheduleOutcome[]> {
   const outcomes: ScheduleOutcome[] = [];
-  for (const schedules of requestParts(all.map(serializeSchedule), SCHEDULES_MAX)) {
+  for (const schedules of checkedParts(all.map(serializeSchedule), SCHEDULES_MAX, 'schedules')) {
     const saved = await connection.call('queue-schedule', { name, body: { name, schedules }, signal });
     outcomes.push(...saved.schedules.map(({ outcome }) => outcome));
   }

@@ -8,7 +8,7 @@ import type { ValueOf } from '../base/json/shape.ts';
 import { nearestName, withNearestName } from '../base/text/nearest-name.ts';
 import type { ClientCall } from './client.ts';
 import { newOptionOfCall } from './level-check.ts';
-import { type Warn, warnOfLostContent } from './warnings.ts';
+import { losslessJson } from './lossless-json.ts';
 
 type Rows = typeof OPERATIONS;
 
@@ -83,7 +83,6 @@ export function serializeCall<Name extends OperationName>(
   operation: Name,
   call: CallOf<Name> = {},
   warn: (text: string) => void = () => {},
-  warnOnce: Warn = () => {},
 ): ClientCall {
   const { name, id, query, body, ifMatch, requestId, timeoutMs, signal, ...topLevel }: Parts<Members, unknown> = call;
   const row: OperationDefinition | undefined = OPERATIONS[operation];
@@ -119,8 +118,7 @@ export function serializeCall<Name extends OperationName>(
   const fullBody = Object.keys(fields).length === 0 ? body : { ...fields, ...(body as object | undefined) };
   const fullQuery = { ...pick(others, known), ...query };
   if (operation in SELECTORS) rejectEmptySelectors(operation, { ...fullQuery, ...Object(fullBody) });
-  const json = JSON.stringify(fullBody);
-  warnOfLostContent(fullBody, json ?? '', '', warnOnce);
+  const json = losslessJson(fullBody);
   const newOption = newOptionOfCall(operation, fullQuery, fullBody);
   return {
     ...(newOption === undefined ? {} : { newOption }),

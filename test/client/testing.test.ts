@@ -122,7 +122,7 @@ test('`runHandler` reports whether the handler succeeded, failed or snoozed, and
       { state: 'failed', error: 'gone', retry: false },
       { state: 'failed', error: 'busy', retry: true, delayMs: 1_000 },
       { state: 'snoozed', delayMs: 20 },
-      { state: 'succeeded', result: null },
+      { state: 'succeeded', result: null, isResultOmitted: true },
     ],
   );
   assert.match(outcomes[4].output, /the result is left out/);
@@ -191,12 +191,10 @@ test("a handler gets the caller's traceparent unless the server sends one", asyn
   );
 });
 
-test('by default a fake accepts what a server would refuse, with a warning', async (context) => {
-  const { mock } = context.mock.method(process, 'emitWarning', () => {});
-  const cluster = new FakeCluster();
-
-  await cluster.connect().getQueue('emailQueue').enqueue(1);
-
-  assert.match(String(mock.calls[0]?.arguments[0]), /emailQueue/);
-  assert.deepEqual(cluster.payloads('emailQueue'), [1]);
+test('a fake refuses what a server would refuse, and cannot be told otherwise', async () => {
+  for (const cluster of [new FakeCluster(), new FakeCluster({ strict: true })]) {
+    await assert.rejects(cluster.connect().getQueue('emailQueue').enqueue(1), { code: 'invalid' });
+    assert.deepEqual(cluster.enqueued(), []);
+  }
+  assert.throws(() => new FakeCluster({ strict: false }), /remove the option strict/);
 });

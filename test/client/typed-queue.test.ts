@@ -8,7 +8,7 @@ import { runType } from '../../src/client/typed-queue.ts';
 import type { WorkContext } from '../../src/client/work/handler.ts';
 
 function setup(options?: Parameters<FakeCluster['connect']>[0]) {
-  const cluster = new FakeCluster({ strict: true });
+  const cluster = new FakeCluster();
   const carillon = cluster.connect(options);
   const queue = carillon.getQueue('media');
   const media = queue.types({

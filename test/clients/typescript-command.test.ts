@@ -280,7 +280,10 @@ describe('workers in processes', { concurrency: 4 }, () => {
     await writeFile(
       join(cwd, 'typed.mjs'),
       `import { createClient } from '@carillon/client';
-      const handler = (_, { type, retriesUsed, enqueuedAt }) => [type, retriesUsed, enqueuedAt instanceof Date, new Set()];
+      const handler = (_, { type, retriesUsed, enqueuedAt, progress }) => {
+        progress('half');
+        return [type, retriesUsed, enqueuedAt instanceof Date];
+      };
       export default { queues: [createClient().getQueue('typed').types({ a: { handler } }).queueHandler()] };`,
     );
     await queue.enqueue(null, { type: 'b' });
@@ -288,8 +291,8 @@ describe('workers in processes', { concurrency: 4 }, () => {
 
     const result = await queue.run(null, { type: 'a' });
 
-    assert.deepEqual([result, (await queue.counts()).waiting], [['a', 0, true, {}], 1]);
-    await printed('a handler of typed: the Set in result.3');
+    assert.deepEqual([result, (await queue.counts()).waiting], [['a', 0, true], 1]);
+    await printed('a handler of typed: progress(percent, text) takes a number');
   });
 
   test('the worker command exits on invalid arguments, on a broken module, and when the server rejects the worker', async () => {

@@ -87,7 +87,10 @@ func (c *Cluster) batchResults(request *http.Request) any {
 	for _, run := range c.batches[index].runs {
 		item := carillon.BatchResult[json.RawMessage]{RunID: run.ID, State: run.State}
 		if count := len(run.Attempts); count > 0 {
-			item.Result, item.Error = run.Attempts[count-1].Result, run.Attempts[count-1].Reason
+			item.Result = run.Attempts[count-1].Result
+			if run.State != carillon.StateSucceeded {
+				item.Error = run.Attempts[count-1].Reason
+			}
 			item.ResultOmitted = run.State == carillon.StateSucceeded && item.Result == nil
 		}
 		items = append(items, item)

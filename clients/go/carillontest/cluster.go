@@ -34,7 +34,6 @@ type Cluster struct {
 	// The active run with each deduplication key, and the run with each idempotency key.
 	byKey     map[[2]string]*storedRun
 	byRequest map[[2]string]*storedRun
-	strict    bool
 	refusal   *carillon.Error
 	// By queue and key.
 	schedules map[string]map[string]json.RawMessage
@@ -261,14 +260,6 @@ func (c *Cluster) addAll(queue string, runs []runFields) (outcomes []map[string]
 func (c *Cluster) check(queue string, fields runFields) *carillon.Error {
 	if c.refusal != nil {
 		return c.refusal
-	}
-	// These mistakes are refused even without Strict.
-	always := map[string]any{"payload": fields.sent["payload"], "priority": fields.sent["priority"]}
-	if !fields.At.IsZero() {
-		always["at"], always["delay"] = fields.sent["at"], fields.sent["delay"]
-	}
-	if problem := refusalOf("run", always); problem != nil {
-		return problem
 	}
 	return cmp.Or(c.validate("run", queue, fields.sent), c.typeConflict(queue, fields))
 }

@@ -27,7 +27,7 @@ func ExampleRun() {
 
 func ExampleDrain() {
 	ctx := context.Background()
-	cluster := carillontest.NewCluster().Strict()
+	cluster := carillontest.NewCluster()
 	words := carillon.NewQueue[string, string](cluster.Client(), "words")
 	id, err := words.Enqueue(ctx, "hello")
 	if err != nil {

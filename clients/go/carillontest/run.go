@@ -41,7 +41,7 @@ func Run[P, R any](ctx context.Context, handler carillon.Handler[P, R], payload 
 // RunTask is like [Run], for a handler that depends on other fields of its task, such as Attempt or Checkpoint. It sets
 // the fields Output, Progress, Save and SaveAndWait.
 func RunTask[P, R any](ctx context.Context, handler carillon.Handler[P, R], task carillon.Task[P]) Outcome[R] {
-	payload, err := attempt.Marshal(task.Payload)
+	payload, err := attempt.MarshalLossless(task.Payload)
 	if err != nil {
 		return Outcome[R]{Err: fmt.Errorf("carillontest: encoding the payload: %w", err)}
 	}
@@ -115,6 +115,8 @@ func (c *Cluster) record(id string, ended carillon.Attempt, err error, output st
 	state := carillon.StateSucceeded
 	if err != nil {
 		state, ended.Reason = carillon.StateFailed, fmt.Sprint(err)
+	} else if ended.Result == nil {
+		ended.Reason = "result omitted"
 	}
 	var snooze *carillon.SnoozeError
 	if errors.As(err, &snooze) {
@@ -144,7 +146,7 @@ func call[R, P, Returned any](
 	defer cancel()
 	outcome.Err = attempt.Guard(func() error {
 		if err := json.Unmarshal(payload, &task.Payload); err != nil {
-			return carillon.Permanent(&carillon.DecodeError{Err: err})
+			return &carillon.DecodeError{Err: err}
 		}
 		returned, err := handler(ctx, &task)
 		if err != nil {

@@ -19,7 +19,7 @@ var (
 
 func TestDrainRoutesProcessesOnlyTheirTypes(t *testing.T) {
 	cluster, queue := open(t)
-	client := cluster.Strict().Client()
+	client := cluster.Client()
 	measure.Enqueue(t.Context(), client, "typed", carillon.StartWithin(time.Minute))
 	sum.Enqueue(t.Context(), client, struct{}{})
 	queue.Enqueue(t.Context(), "old")
@@ -86,7 +86,6 @@ func TestAFollowUpHasTheOptionsOfItsType(t *testing.T) {
 	cluster, queue := open(t)
 	digest := carillon.NewType[int, int]("q", "digest", carillon.Retries(0), carillon.Priority(3), carillon.ConcurrencyKey("c"),
 		carillon.AttemptTimeout(time.Second), carillon.StartWithin(time.Minute))
-	cluster.Strict()
 
 	_, err := queue.EnqueueManyThen(t.Context(), nil, digest.FollowUp(1))
 	_, refusal := queue.EnqueueManyThen(t.Context(), nil, carillon.NewType[int, int]("q", "bad", carillon.Priority(10)).FollowUp(1))

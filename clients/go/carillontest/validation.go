@@ -1,9 +1,9 @@
 package carillontest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
@@ -50,26 +50,14 @@ func tablesOf[T any](text string) func() map[string]map[string]T {
 	})
 }
 
-// Strict makes the cluster refuse the invalid names, options and schedules that it otherwise logs a warning about.
-// It returns the cluster.
-func (c *Cluster) Strict() *Cluster {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.strict = true
-	return c
-}
+// Strict returns the cluster.
+//
+// Deprecated: It has no effect. A cluster always refuses invalid names, options and schedules.
+func (c *Cluster) Strict() *Cluster { return c }
 
 // validate checks a run, job, queue or schedule, and the name of its job.
 func (c *Cluster) validate(kind, name string, fields map[string]any) *carillon.Error {
-	problem := refusalOf("job", map[string]any{"name": name})
-	if problem == nil {
-		problem = refusalOf(kind, fields)
-	}
-	if problem == nil || c.strict {
-		return problem
-	}
-	slog.Warn("carillontest: a server would refuse this, and so does Cluster.Strict: " + problem.Detail)
-	return nil
+	return cmp.Or(refusalOf("job", map[string]any{"name": name}), refusalOf(kind, fields))
 }
 
 func refusalOf(kind string, fields map[string]any) *carillon.Error {

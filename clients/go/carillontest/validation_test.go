@@ -1,7 +1,9 @@
 package carillontest_test
 
 import (
-	"log"
+	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,14 +11,44 @@ import (
 	"carillon.invalid/carillon/carillontest"
 )
 
-func TestAClusterOnlyWarnsByDefault(t *testing.T) {
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-
+func TestAClusterRefusesWhatAServerWouldRefuse(t *testing.T) {
 	_, err := carillon.OpenQueue[int, int](t.Context(), carillontest.NewCluster().Client(), "emailQueue", nil)
 
-	if err != nil || !strings.Contains(logged.String(), "emailQueue") {
-		t.Fatalf("got %v, and logged %q", err, logged.String())
+	equal(t, errors.Is(err, carillon.ErrInvalid), true)
+}
+
+func TestWaitingForAnOmittedResultFailsWithTheReason(t *testing.T) {
+	cluster := carillontest.NewCluster()
+	queue := carillon.NewQueue[int, any](cluster.Client(), "q")
+	results := []any{nil, strings.Repeat("x", 1_100_000), errors.New("lost")}
+	var ids []string
+	for index := range results {
+		id, _ := queue.Enqueue(t.Context(), index)
+		ids = append(ids, id)
+	}
+	carillontest.Drain(t.Context(), cluster, "q", func(_ context.Context, task *carillon.Task[int]) (any, error) {
+		return results[task.Payload], nil
+	})
+
+	for index, want := range []string{"<nil>", "it has 1100002 bytes", "no exported fields"} {
+		_, err := queue.Wait(t.Context(), ids[index])
+		run, _ := cluster.Client().WaitRun(t.Context(), ids[index])
+
+		equal(t, strings.Contains(fmt.Sprint(err), want), true)
+		equal(t, run.State, carillon.StateSucceeded)
+	}
+}
+
+func TestAValueThatJSONWouldEmptyIsRefused(t *testing.T) {
+	type order struct{ id int }
+	cluster := carillontest.NewCluster()
+
+	_, err := carillon.NewQueue[order, int](cluster.Client(), "q").Enqueue(t.Context(), order{7})
+	saved := carillontest.Run(t.Context(), func(_ context.Context, task *carillon.Task[int]) (int, error) {
+		return 0, task.Save(order{7})
+	}, 1)
+
+	for _, err := range []error{err, saved.Err} {
+		equal(t, strings.Contains(fmt.Sprint(err), "carillontest_test.order, which becomes {} in JSON"), true)
 	}
 }

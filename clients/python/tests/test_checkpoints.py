@@ -174,7 +174,7 @@ def count(_, context):
 
 class FakeTest(unittest.TestCase):
     def test_a_retried_run_gets_its_checkpoint_until_it_succeeds(self):
-        cluster = FakeCluster(strict=True)
+        cluster = FakeCluster()
         imports = cluster.client().queue("imports")
         imports.work(count)
         run = imports.enqueue(None)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 class DeferredAnnotationsTest(unittest.TestCase):
     def setUp(self):
-        self.media = FakeCluster(strict=True).client().get_queue("media")
+        self.media = FakeCluster().client().get_queue("media")
 
     def test_a_payload_class_may_be_defined_after_its_handler(self):
         @self.media.type

@@ -32,7 +32,7 @@ class Decorator:
 
 class GuessTest(unittest.TestCase):
     def test_names_from_other_queues_get_their_equivalent(self):
-        client = FakeCluster(strict=True).client()
+        client = FakeCluster().client()
         mail = client.queue("mail")
 
         self.assertRaisesRegex(TypeError, "'countdown'; use delay$", mail.enqueue, 1, countdown=5)

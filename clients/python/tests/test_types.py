@@ -37,7 +37,7 @@ def charge(order: int, amount: Decimal, *, note: str = "none") -> str:
 
 class FakeTest(unittest.TestCase):
     def setUp(self):
-        self.cluster = FakeCluster(strict=True)
+        self.cluster = FakeCluster()
         self.client = self.cluster.client()
         self.media = self.client.get_queue("media")
 

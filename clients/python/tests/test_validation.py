@@ -1,21 +1,31 @@
 import unittest
 
-from carillon import Item, RefusedRunsError
+from carillon import CarillonError, Item, RefusedRunsError
 from carillon.testing import FakeCluster
 
 
 class ValidationTest(unittest.TestCase):
-    def test_a_fake_only_warns_by_default(self):
+    def test_a_fake_refuses_what_a_server_would_refuse_and_cannot_be_told_otherwise(self):
+        for cluster in (FakeCluster(), FakeCluster(strict=True)):
+            with self.assertRaisesRegex(CarillonError, "priority: 10"):
+                cluster.client().queue("mail").enqueue(1, priority=10)
+
+            self.assertEqual(cluster.enqueued(), [])
+        self.assertRaisesRegex(ValueError, "remove the option strict", FakeCluster, strict=False)
+
+    def test_reading_an_omitted_result_raises_with_the_reason(self):
         cluster = FakeCluster()
+        mail = cluster.client().queue("mail")
+        mail.work(lambda is_set: {1} if is_set else None)
 
-        with self.assertLogs("carillon", "WARNING") as logs:
-            cluster.client().queue("mail").enqueue(1, priority=10)
+        with self.assertLogs("carillon"), self.assertRaisesRegex(CarillonError, "type set has no JSON form") as caught:
+            mail.enqueue(True).result()
 
-        self.assertIn("priority: 10", logs.output[0])
-        self.assertEqual(cluster.payloads("mail"), [1])
+        self.assertEqual((caught.exception.code, cluster.enqueued()[0].state), ("result-omitted", "succeeded"))
+        self.assertIsNone(mail.enqueue(False).result())
 
-    def test_a_strict_fake_accepts_the_valid_runs_of_a_list(self):
-        cluster = FakeCluster(strict=True)
+    def test_a_fake_accepts_the_valid_runs_of_a_list(self):
+        cluster = FakeCluster()
 
         with self.assertRaises(RefusedRunsError) as caught:
             cluster.client().queue("mail").enqueue_many([1, Item(2, priority=10), 3])

@@ -1,4 +1,4 @@
-"""Calls that are accepted although something is shortened or lost."""
+"""Calls that would shorten or lose something."""
 
 import dataclasses
 import unittest
@@ -77,31 +77,30 @@ class WarningTest(ServerTest):
         self.assertEqual([text.count("gets them as strings") for text in (*outputs, *logs.output)], [1, 1, 1, 1])
 
     @unittest.skipUnless(pydantic, "needs Pydantic")
-    def test_a_checkpoint_with_a_masked_secret(self):
+    def test_a_checkpoint_with_a_masked_secret_is_refused(self):
         model = pydantic.create_model("Cursor", token=(pydantic.SecretStr, ...), offsets=(dict[int, int], ...))
 
-        with self.assertLogs("carillon", "WARNING") as logs:
-            run_handler(lambda _, context: context.save(model(token="a", offsets={1: 2})) and None, None)
+        outcome = run_handler(lambda _, context: context.save(model(token="a", offsets={1: 2})) and None, None)
 
-        [warning] = logs.output
-        self.assertIn("checkpoint: Pydantic masks a secret", warning)
+        self.assertIn("checkpoint: Pydantic masks a secret", outcome.error)
+        self.assertIsNone(outcome.checkpoint)
 
-    def test_keys_that_are_equal_in_json(self):
-        with self.assertNoLogs("carillon"):
-            self.fake.enqueue({1: "a", "2": {1: "b"}})
-        with self.assertLogs("carillon", "WARNING") as logs:
-            self.fake.enqueue([{1: "a", "1": "b"}])
+    def test_keys_that_are_equal_in_json_are_refused(self):
+        self.fake.enqueue({1: "a", "2": {1: "b"}})
 
-        self.assertIn("only the last value arrives", logs.output[0])
+        self.assertRaisesRegex(TypeError, "equal in JSON", self.fake.enqueue, [{1: "a", "1": "b"}])
 
     @unittest.skipUnless(pydantic, "needs Pydantic")
-    def test_a_masked_secret_on_a_queue_without_a_payload_type(self):
+    def test_a_masked_secret_is_refused_on_a_queue_without_a_payload_type(self):
         class Login(pydantic.BaseModel):
             password: pydantic.SecretStr
 
-        with self.assertNoLogs("carillon"):
-            self.fake.enqueue({"password": "*" * 10})
-        with self.assertLogs("carillon", "WARNING") as logs:
-            self.fake.enqueue({"logins": [Login(password="hunter2")]})
+        class Revealed(Login):
+            @pydantic.field_serializer("password")
+            def reveal(self, password):
+                return password.get_secret_value()
 
-        self.assertIn("masks a secret", logs.output[0])
+        self.fake.enqueue({"password": "*" * 10})
+        self.fake.enqueue(Revealed(password="hunter2"))
+
+        self.assertRaisesRegex(TypeError, "masks a secret", self.fake.enqueue, {"logins": [Login(password="hunter2")]})

@@ -13,7 +13,8 @@ import {
 import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { oncePerKind, type Warn, type Warning, warnOfLostContent, warnOfProgress } from '../warnings.ts';
+import { losslessJson } from '../lossless-json.ts';
+import { oncePerKind, type Warn, type Warning, warnOfProgress } from '../warnings.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { describeError } from './describe-error.ts';
 import { HANDED_BACK } from './final-failure.ts';
@@ -101,9 +102,8 @@ export class Attempt {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
       const bytesMax = task.max_result_bytes ?? INLINE_RESULT_BYTES_MAX;
       const { result, note } =
-        returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned), bytesMax);
+        returned === undefined ? NO_RESULT : keepResult(() => losslessJson(returned, 'result'), bytesMax);
       this.#print(note);
-      if (result !== null) warnOfLostContent(returned, result, 'result', this.#warn);
       end = result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
     } catch (error) {
       // After a hand-back, the error is no news.
@@ -237,7 +237,7 @@ export class Attempt {
         this.progress = progressOf(percent, text);
         this.#onChange(this);
       },
-      save: (value) => saveCheckpoint(task, value, () => this.checkpoints, this.#warn),
+      save: (value) => saveCheckpoint(task, value, () => this.checkpoints),
       fail: enqueuedMs === undefined ? failOnOlderCluster : failWork,
       snooze: snoozeWork,
     };

@@ -9,8 +9,9 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
+import { losslessJson } from '../lossless-json.ts';
 import { isPermanent, RETRY_MS } from '../retry.ts';
-import { type Warn, warnOfLostContent } from '../warnings.ts';
+import type { Warn } from '../warnings.ts';
 import type { PendingSave } from './handler.ts';
 import type { SendCheckpoint, Task } from './port.ts';
 
@@ -160,11 +161,10 @@ export class CheckpointWriter implements Checkpoints {
 }
 
 /** Implements a context's `save`. `open` is called only for a valid value. */
-export function saveCheckpoint(task: Task, value: unknown, open: () => Checkpoints, warn: Warn): PendingSave {
+export function saveCheckpoint(task: Task, value: unknown, open: () => Checkpoints): PendingSave {
   if (task.enqueued_ms === undefined)
     throw new CodedError('conflict', 'cannot use save(): upgrade the cluster to 0.17', { reason: 'upgrade-pending' });
   const json = checkpointText(value);
-  warnOfLostContent(value, json, 'checkpoint', warn);
   const checkpoints = open();
   checkpoints.stage(json);
   // Create the promise only when the caller awaits it, to avoid an unhandled rejection.
@@ -182,7 +182,7 @@ export function saveCheckpoint(task: Task, value: unknown, open: () => Checkpoin
 }
 
 function checkpointText(value: unknown): string {
-  const json: string | undefined = JSON.stringify(value);
+  const json: string | undefined = losslessJson(value, 'checkpoint');
   if (json === undefined)
     throw new TypeError(`save() needs a JSON value, or null to delete the checkpoint, but got ${typeof value}`);
   const bytes = Buffer.byteLength(json);

@@ -123,7 +123,7 @@ class QueueTest(TransactionTestCase):
         self.assertEqual((run.payload, run.options), (["committed"], {"priority": 3, "headers": {"tenant": "acme"}}))
 
     def test_a_commit_enqueues_a_declared_type_with_its_options(self):
-        cluster = FakeCluster(strict=True)
+        cluster = FakeCluster()
         confirm = cluster.client().get_queue("shop").function("confirm", retries=2)(lambda order: None)
 
         with transaction.atomic():
@@ -149,21 +149,18 @@ class QueueTest(TransactionTestCase):
         self.assertTrue(mail.enqueue(1, key="largest").repeated)
 
     def test_middleware_can_shrink_a_payload_and_a_key_after_the_commit(self):
-        cluster = FakeCluster(strict=True)
+        cluster = FakeCluster()
 
         with transaction.atomic():
             enqueue_on_commit(cluster.client(middleware=[Shorten()]).get_queue("mail"), "x" * 2**21, key="k" * 256)
 
         self.assertEqual([run.payload for run in cluster.enqueued()], ["xxx"])
 
-    def test_only_a_strict_fake_refuses_before_the_commit(self):
-        cluster, strict = FakeCluster(), FakeCluster(strict=True).client().get_queue("mail")
+    def test_a_fake_refuses_before_the_commit(self):
+        mail = FakeCluster().client().get_queue("mail")
 
-        with self.assertLogs("carillon", "WARNING"), transaction.atomic():
-            enqueue_on_commit(cluster.client().get_queue("emailQueue"), 1, priority=10)
-            self.assertRaisesRegex(carillon.CarillonError, "priority", enqueue_on_commit, strict, 1, priority=10)
-
-        self.assertEqual([run.payload for run in cluster.enqueued()], [1])
+        with transaction.atomic():
+            self.assertRaisesRegex(carillon.CarillonError, "priority", enqueue_on_commit, mail, 1, priority=10)
 
     def test_a_failure_after_the_commit_drops_no_other_run(self):
         cluster, called = FakeCluster(), []

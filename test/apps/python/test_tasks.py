@@ -103,7 +103,10 @@ class TaskTest(SimpleTestCase):
 
         finish(*results)
 
-        self.assertEqual([one.return_value for one in results], ["abc", {"parts": ["abc", "2026-01-02"]}, None])
+        *kept, omitted = results
+        self.assertEqual([one.return_value for one in kept], ["abc", {"parts": ["abc", "2026-01-02"]}])
+        self.assertEqual(omitted.status, "SUCCESSFUL")
+        self.assertRaisesRegex(carillon.ResultOmittedError, "no JSON form", getattr, omitted, "return_value")
 
     @with_options(STRICT_RESULTS=True)
     def test_a_strict_backend_fails_an_unusable_return_value_without_retries(self):

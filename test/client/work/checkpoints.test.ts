@@ -224,6 +224,7 @@ test('save throws at once for a value that is too large or no JSON, and with an 
   assert.throws(() => save('é'.repeat(8_192)), { code: 'invalid', message: /16386 bytes .* limit is 16384/ });
   assert.throws(() => save(undefined), /needs a JSON value, or null/);
   assert.throws(() => save(1n), /BigInt/);
+  assert.throws(() => save({ seen: new Set([1]) }), { name: 'TypeError', message: /the Set in checkpoint\.seen/ });
   assert.throws(() => older.save(1), { code: 'conflict', message: /upgrade the cluster to 0\.17/ });
 
   await advance(6_000);
@@ -247,21 +248,21 @@ test('runHandler gives a handler its checkpoint, and returns the one that the ne
   );
 });
 
-test('the fake cluster passes a checkpoint to the next attempt as JSON, through middleware, and warns of lost content', async () => {
+test('the fake cluster passes a checkpoint to the next attempt as JSON, through middleware', async () => {
   const cluster = new FakeCluster();
   const carillon = cluster.connect({ middleware: [{ handle: (run, next) => next({ ...run }) }] });
   const queue = await carillon.queue('imports');
   queue.work(async (_payload, { checkpoint, save, snooze }) => {
     if (checkpoint !== undefined) return checkpoint;
-    await save({ since: new Date(0), seen: new Set([1]) });
+    await save({ since: new Date(0) });
     return snooze('1s');
   });
   await queue.enqueue(1);
 
-  const [[first], [second]] = [await cluster.drain(), await cluster.drain()];
+  await cluster.drain();
+  const [second] = await cluster.drain();
 
-  assert.match(first?.output ?? '', /the Set in checkpoint\.seen is sent as \{\}/);
-  assert.deepEqual(second?.result, { since: '1970-01-01T00:00:00.000Z', seen: {} });
+  assert.deepEqual(second?.result, { since: '1970-01-01T00:00:00.000Z' });
 });
 
 test('a context that a test builds without `save` still fits a handler of the type `Work`', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
+import { IS_RELEASED_LIBRARY } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 export const HANDLER_SCENARIOS: Scenarios = {
@@ -92,7 +93,7 @@ export const HANDLER_SCENARIOS: Scenarios = {
     assert.equal(results.filter((result) => result === 'x'.repeat(50_000)).length, runs.length);
   },
 
-  async 'a result that is too large or not JSON is omitted with a note, and its run succeeds'(context) {
+  async 'a result that is too large or not JSON is omitted: its run succeeds, but reading the result fails'(context) {
     const { queue } = context;
     const driver = await context.worker({ retries: 0 });
     const payloads = [{ do: 'big', bytes: 1_100_000 }, { do: 'big', bytes: 2_000_000 }, { do: 'unserializable' }];
@@ -100,8 +101,12 @@ export const HANDLER_SCENARIOS: Scenarios = {
     const runs = await driver.enqueueEach(queue, payloads);
 
     for (const run of runs) {
-      assert.equal(await driver.result(queue, run), null);
-      assert.match((await context.run(run)).executions[0]?.output ?? '', /carillon: the result/);
+      const { value, error } = await driver.try('result', { queue, run });
+      const { state, executions } = await context.run(run);
+      const [, why] = /carillon: the result is left out: (.+)/.exec(executions[0]?.output ?? '') ?? [];
+      assert.ok(state === 'succeeded' && why !== undefined);
+      if (IS_RELEASED_LIBRARY) assert.deepEqual([value, error], [null, undefined]);
+      else assert.deepEqual([error?.code, error?.message.endsWith(why)], ['result-omitted', true], error?.message);
     }
     for (const bytes of [65_534, 1_048_574])
       assert.ok((await driver.run(queue, { do: 'big', bytes })) === 'x'.repeat(bytes), `${bytes} bytes`);

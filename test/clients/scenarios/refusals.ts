@@ -81,7 +81,7 @@ const REFUSED: readonly Call[] = [
 ];
 
 export const REFUSAL_SCENARIOS: Scenarios = {
-  async 'a strict fake and a server accept and refuse the same calls'(context) {
+  async 'a fake and a server accept and refuse the same calls'(context) {
     const { queue } = context;
     const wrong: string[] = [];
 

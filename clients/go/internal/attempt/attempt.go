@@ -72,7 +72,7 @@ func Marshal(value any) ([]byte, error) {
 
 // EncodeCheckpoint returns a checkpoint as JSON, unless it is too large.
 func EncodeCheckpoint(value any) (json.RawMessage, error) {
-	encoded, err := Marshal(value)
+	encoded, err := MarshalLossless(value)
 	if err != nil {
 		return nil, fmt.Errorf("encoding the checkpoint: %w", err)
 	}
@@ -86,7 +86,7 @@ func EncodeCheckpoint(value any) (json.RawMessage, error) {
 // attempt still succeeds, because a retry would repeat the work.
 func EncodeResult(result any, bytesMax int) (encoded json.RawMessage, note string) {
 	err := Guard(func() (err error) {
-		if encoded, err = Marshal(result); err != nil {
+		if encoded, err = MarshalLossless(result); err != nil {
 			return err
 		}
 		return checkResult(encoded, max(bytesMax, resultBytesMin))

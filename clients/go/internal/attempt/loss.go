@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"unicode/utf8"
 )
 
-// Loss inspects no more values than this.
+// findLoss inspects no more values than this.
 const inspectedMax = 10_000
 
 var (
@@ -17,9 +18,21 @@ var (
 	textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()
 )
 
-// Loss describes content of a value that its JSON lacks, as the predicate of a sentence, or returns "". It accepts a
+// MarshalLossless is like [Marshal], for application data. It fails if JSON would silently drop some of the content.
+func MarshalLossless(value any) (json.RawMessage, error) {
+	encoded, err := Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	if loss := findLoss(value, encoded); loss != "" {
+		return nil, errors.New("it " + loss)
+	}
+	return encoded, nil
+}
+
+// findLoss describes content of a value that its JSON lacks, as the predicate of a sentence, or returns "". It accepts a
 // struct with both exported and unexported fields, because that is usually deliberate.
-func Loss(value any, encoded []byte) string {
+func findLoss(value any, encoded []byte) string {
 	// encoding/json writes U+FFFD for an invalid byte: as it is, or escaped with GOEXPERIMENT=nojsonv2.
 	mayBeReplaced := bytes.Contains(encoded, []byte("\ufffd")) || bytes.Contains(encoded, []byte(`\ufffd`))
 	if !mayBeReplaced && !bytes.Contains(encoded, []byte("{}")) {

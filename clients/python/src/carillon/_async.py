@@ -325,7 +325,10 @@ class AsyncRun[R](BaseRun[R]):
     """An enqueued run."""
 
     async def result(self, timeout: Duration | None = None) -> R:
-        """Waits until the run has finished, including retries. Raises `RunFailedError` or `ResultTimeoutError`."""
+        """Waits until the run has finished, including retries.
+
+        Raises `RunFailedError`, `ResultOmittedError` or `ResultTimeoutError`.
+        """
         return self._convert(await wrap_future(self._backend.result(self.id, optional_seconds(timeout))))
 
     async def cancel(self, *, request_timeout: Duration | None = None) -> None:

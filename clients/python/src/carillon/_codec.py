@@ -125,7 +125,7 @@ def _convert_union(value: Any, members: list[Any], path: str) -> Any:
 
 
 def _convert_member(value: Any, kind: Any, path: str) -> Any:
-    """Go sends a nil slice or map as null. At the top level, null is an omitted result, which must not look empty."""
+    """Go sends a nil slice or map as null. At the top level, null is a missing result, which must not look empty."""
     if value is None:
         origin = origin_of(kind)
         if origin in (list, Sequence, tuple):

@@ -244,7 +244,7 @@ class BaseRun[R]:
             result: R = convert(value, self._result_type, "result")
         except TypeError as error:
             if value is None:
-                raise TypeError(f"run {self.id} succeeded without a result; its output may say why") from error
+                raise TypeError(f"run {self.id} succeeded without a result") from error
             raise
         return result
 

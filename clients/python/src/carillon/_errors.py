@@ -32,6 +32,15 @@ class RunFailedError(CarillonError):
         self.reason = reason
 
 
+class ResultOmittedError(CarillonError):
+    """A run has succeeded, but its result was not stored, because it is too large or has no JSON form."""
+
+    def __init__(self, message: str, run_id: str = "", reason: str = "") -> None:
+        super().__init__(message, "result-omitted")
+        self.run_id = run_id
+        self.reason = reason
+
+
 class ResultTimeoutError(CarillonError, TimeoutError):
     """A run did not finish within the timeout. It has not been cancelled."""
 

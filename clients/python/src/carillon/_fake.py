@@ -1,7 +1,6 @@
 """The in-memory backend of `carillon.testing`, and the context that records what an attempt does."""
 
 import asyncio
-import logging
 import re
 import threading
 import time
@@ -20,7 +19,7 @@ from ._context import Context, EndedBatch, Progress
 from ._errors import CarillonError
 from ._handler import End, await_handler, call_handler
 from ._options import format_fields, to_seconds
-from ._requests import run_failed
+from ._requests import result_omitted, run_failed
 from ._spec import WorkerSpec
 from ._validation import check_fields, check_name
 
@@ -34,7 +33,6 @@ class Outcome[R]:
 
     state: Literal["succeeded", "failed", "snoozed"]
     result: R | None
-    """None if the result could not be stored; `output` then says why."""
     error: str | None
     exception: BaseException | None
     retry: bool
@@ -47,6 +45,8 @@ class Outcome[R]:
     """Whether `delay` replaces the backoff."""
     checkpoint: Any = None
     """What the next attempt would get. After a success, it is the last value that was saved."""
+    result_omitted: bool = False
+    """Whether `result` is None because it could not be stored; `output` then says why."""
 
 
 class _RecordingSaver:
@@ -92,6 +92,7 @@ class Recorder(Context):
             progress=self.reported,
             exact=end.is_exact,
             checkpoint=loads(self.saver.data),
+            result_omitted=end.is_result_omitted,
         )
 
 
@@ -143,8 +144,7 @@ class _FakeWorker:
 
 
 class FakeBackend:
-    def __init__(self, strict: bool) -> None:
-        self.is_strict = strict
+    def __init__(self) -> None:
         self.jobs: dict[str, dict[str, Any]] = {}
         self.runs: dict[str, EnqueuedRun] = {}
         self.requests: dict[str, list[Accepted]] = {}
@@ -155,14 +155,8 @@ class FakeBackend:
         self._count = 0
 
     def _check(self, kind: str, name: str, fields: Mapping[str, Any]) -> None:
-        try:
-            check_name(name)
-            check_fields(kind, fields)
-        except CarillonError as error:
-            if self.is_strict:
-                raise
-            # Unlike `warnings.warn`, this does not fail a test suite that turns warnings into errors.
-            logging.getLogger("carillon").warning("a server would refuse this, as does a strict FakeCluster: %s", error)
+        check_name(name)
+        check_fields(kind, fields)
 
     def put_queue(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         return self._save("queue", name, {**self.jobs.get(name, {}), **fields})
@@ -195,10 +189,8 @@ class FakeBackend:
 
     def _add(self, queue: str, submission: Submission) -> Accepted:
         fields = loads(submission.data)
-        payload, key = fields.pop("payload"), submission.options.get("key")
-        # An oversized payload is refused even without `strict`.
-        check_fields("run", {"payload": payload})
         self._check("run", queue, fields)
+        payload, key = fields.pop("payload"), submission.options.get("key")
         for run in self.runs.values() if key else ():
             if (run.queue, run.options.get("key")) == (queue, key) and run.state in _ACTIVE_STATES:
                 _check_update(run, fields)
@@ -366,7 +358,8 @@ def _start(run: EnqueuedRun) -> Recorder:
 
 def _batch_result(run: EnqueuedRun) -> dict[str, Any]:
     result, error = (None, None) if run.outcome is None else (run.outcome.result, run.outcome.error)
-    return {"run": run.id, "state": run.state, "result": result, "error": error}
+    is_omitted = run.outcome is not None and run.outcome.result_omitted
+    return {"run": run.id, "state": run.state, "result": result, "result_omitted": is_omitted, "error": error}
 
 
 def _result(run: EnqueuedRun) -> Any:
@@ -376,4 +369,6 @@ def _result(run: EnqueuedRun) -> Any:
         raise RuntimeError(f"{run.id} is {run.state} and would never finish: {run.queue} needs a worker that ends it")
     if run.outcome.error is not None:
         raise run_failed(run.id, run.state, run.outcome.error) from run.outcome.exception
+    if run.outcome.result_omitted:
+        raise result_omitted(run.id, "result omitted", run.outcome.output)
     return run.outcome.result

@@ -1,13 +1,15 @@
 """Plain requests and waits for results, with a bounded number of each in flight."""
 
 import math
+import re
 import time
+from collections.abc import Mapping
 from typing import Any
 
 from ._backend import quote_name
 from ._cluster import BaseCluster
 from ._deadline import has_passed, within
-from ._errors import CarillonError, ResultTimeoutError, RunFailedError, UnavailableError
+from ._errors import CarillonError, ResultOmittedError, ResultTimeoutError, RunFailedError, UnavailableError
 from ._level import upgrade_error
 
 _ACTIVE_STATES = ("delayed", "pending", "running")
@@ -59,7 +61,7 @@ class Requests:
         last = run["executions"][-1] if run["executions"] else {}
         if run["state"] != "succeeded":
             raise run_failed(run_id, run["state"], last.get("reason") or run["reason"])
-        return next((attempt["result"] for attempt in reversed(run["executions"]) if attempt["success"]), None)
+        return result_of(run)
 
     async def _finished_run(self, run_id: str, deadline: float) -> Any:
         consistent, poll_deadline = "", deadline + _LAST_POLL_SECONDS
@@ -86,3 +88,17 @@ class Requests:
 
 def run_failed(run_id: str, state: str, reason: str) -> RunFailedError:
     return RunFailedError(f"run {run_id} {state}{': ' if reason else ''}{reason}", run_id, state, reason)
+
+
+def result_of(run: Mapping[str, Any]) -> Any:
+    """Returns the result of a run's successful attempt, if there is one. Raises `ResultOmittedError`."""
+    attempt = next((one for one in reversed(run["executions"]) if one["success"]), {})
+    if attempt.get("result") is None and attempt.get("reason", "").startswith("result "):
+        raise result_omitted(run["id"], attempt["reason"], attempt.get("output", ""))
+    return attempt.get("result")
+
+
+def result_omitted(run_id: str, summary: str, output: str) -> ResultOmittedError:
+    # The details are only in the output, which a job may not keep.
+    reason = [summary, *re.findall(r"carillon: the result is left out: (.+)", output)][-1]
+    return ResultOmittedError(f"run {run_id} succeeded, but its result was not stored: {reason}", run_id, reason)

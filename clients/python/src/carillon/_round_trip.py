@@ -12,7 +12,6 @@ from typing import Any, get_args
 
 from ._codec import convert, dumps, loads
 from ._types import field_types, is_model, is_typed_dict, is_untyped, item_type, members_of, origin_of
-from ._warnings import warn_once
 
 logger = logging.getLogger("carillon")
 
@@ -31,18 +30,15 @@ _MASK = b'"**********"'
 def check_payload(value: object, data: bytes, kind: Any) -> None:
     """`data` is the JSON of `value`. Raises TypeError if data would be lost, and warns if only its class changes."""
     _check(value, data, kind, "payload", _warn_once)
-    if _MASK in data and _has_masked_secret(value):
-        advice = "add a serializer, or enqueue an ID instead"
-        warn_once("secret", f"payload: Pydantic masks a secret, so the handler gets only asterisks; {advice}")
+    _refuse_masked_secret(value, data, "payload")
     if isinstance(value, _SCALARS) or not _CONVERTED_KEY.search(data):
         return
-    json.loads(data, object_pairs_hook=_warn_about_equal_keys, parse_int=str)
+    json.loads(data, object_pairs_hook=_refuse_equal_keys, parse_int=str)
 
 
 def check_checkpoint(value: object, data: bytes, warn: Callable[[str, str], None]) -> None:
     """`data` is the JSON of `value`. A checkpoint has no declared type that could restore its keys."""
-    if _MASK in data and _has_masked_secret(value):
-        warn("checkpoint-secret", "checkpoint: Pydantic masks a secret, so the next attempt gets only asterisks")
+    _refuse_masked_secret(value, data, "checkpoint")
     if _CONVERTED_KEY.search(data) and _has_converted_key(value):
         message = 'some keys are not strings, but the next attempt gets them as strings, such as "1" for 1'
         warn("checkpoint-keys", f"checkpoint: {message}; use string keys")
@@ -56,6 +52,12 @@ def _has_converted_key(value: Any) -> bool:
     return isinstance(parts, list | tuple) and any(map(_has_converted_key, parts))
 
 
+def _refuse_masked_secret(value: object, data: bytes, path: str) -> None:
+    if _MASK in data and _has_masked_secret(value):
+        advice = "add a serializer, or pass an ID instead"
+        raise TypeError(f"{path}: Pydantic masks a secret, so only asterisks would arrive; {advice}")
+
+
 def _has_masked_secret(value: Any) -> bool:
     if hasattr(value, "get_secret_value"):
         return True
@@ -64,9 +66,9 @@ def _has_masked_secret(value: Any) -> bool:
     return any(map(_has_masked_secret, items))
 
 
-def _warn_about_equal_keys(pairs: list[tuple[str, Any]]) -> None:
+def _refuse_equal_keys(pairs: list[tuple[str, Any]]) -> None:
     if len(dict(pairs)) < len(pairs):
-        warn_once("keys", 'payload: two keys such as 1 and "1" are equal in JSON, so only the last value arrives')
+        raise TypeError('payload: two keys such as 1 and "1" are equal in JSON, so only the last value would arrive')
 
 
 def check_result_type(value: object, data: bytes, kind: Any) -> None:

@@ -304,7 +304,10 @@ class Run[R](BaseRun[R]):
     """An enqueued run."""
 
     def result(self, timeout: Duration | None = None) -> R:
-        """Waits until the run has finished, including retries. Raises `RunFailedError` or `ResultTimeoutError`."""
+        """Waits until the run has finished, including retries.
+
+        Raises `RunFailedError`, `ResultOmittedError` or `ResultTimeoutError`.
+        """
         return self._convert(self._backend.result(self.id, optional_seconds(timeout)).result())
 
     def cancel(self, *, request_timeout: Duration | None = None) -> None:

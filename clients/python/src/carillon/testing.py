@@ -129,9 +129,11 @@ class FakeCluster:
     are not simulated, and a duplicate `key` always keeps the existing run. Schedules are stored, but never fire.
     """
 
-    def __init__(self, *, strict: bool = False) -> None:
-        """An invalid name, option or schedule logs a warning or, with `strict`, raises a `CarillonError`."""
-        self._backend = FakeBackend(strict)
+    def __init__(self, *, strict: bool = True) -> None:
+        """`strict` is deprecated: an invalid name, option or schedule always raises a `CarillonError`."""
+        if not strict:
+            raise ValueError("FakeCluster always refuses what a server refuses: remove the option strict")
+        self._backend = FakeBackend()
         self.jobs = self._backend.jobs
         """The fields of the saved queues and jobs, by name."""
 

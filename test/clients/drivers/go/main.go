@@ -177,6 +177,8 @@ func describe(err error) object {
 		return object{"code": "deadline", "message": err.Error()}
 	case errors.As(err, &failed):
 		return object{"code": "run-failed", "state": failed.Run.State, "message": err.Error()}
+	case errors.As(err, new(*carillon.ResultOmittedError)):
+		return object{"code": "result-omitted", "message": err.Error()}
 	case errors.As(err, &problem):
 		return object{"code": problem.Code, "message": err.Error()}
 	}

@@ -60,8 +60,8 @@ def enqueue_on_commit[P](
     if not isinstance(queue, Queue):
         raise TypeError(f"enqueue_on_commit takes a queue or a type of the blocking client, not {queue!r}")
     queue._submission(queue._request(payload, {**options}))
-    # With `robust`, a refused run must not undo the transaction. A fake that is not strict only warns.
-    if not robust and getattr(queue._backend, "is_strict", True):
+    # With `robust`, a refused run must not undo the transaction.
+    if not robust:
         check_name(queue.name)
         # The application's middleware runs after the commit, and may compress a large payload or hash a long key.
         if all(hook.__module__.startswith("carillon.") for hook in queue._hooks):

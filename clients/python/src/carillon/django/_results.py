@@ -10,9 +10,25 @@ from django.conf import settings
 from django.tasks.base import Task, TaskError, TaskResult, TaskResultStatus
 from django.utils import timezone
 
+from .._errors import ResultOmittedError
+from .._requests import result_of
+
+
+class _Result(TaskResult):  # type: ignore[misc]
+    """`_return_value` holds the error of an omitted result, because `refresh` copies only Django's own fields."""
+
+    __slots__ = ()
+
+    @property
+    def return_value(self) -> Any:
+        value = super().return_value
+        if isinstance(value, ResultOmittedError):
+            raise value
+        return value
+
 
 def new_result(task: Task, run_id: str, payload: Mapping[str, Any]) -> TaskResult:
-    return TaskResult(
+    return _Result(
         task=task,
         id=run_id,
         backend=task.backend,
@@ -48,8 +64,15 @@ def read_run(result: TaskResult, run: Mapping[str, Any]) -> TaskResult:
         finished_at=read_time(run["finished_at"]),
         worker_ids=[one["node_name"] for one in attempts],
         errors=[_error(one["reason"], one.get("output", "")) for one in failures],
-        _return_value=next((one["result"] for one in attempts if one["success"]), None),
+        _return_value=_return_value(run),
     )
+
+
+def _return_value(run: Mapping[str, Any]) -> Any:
+    try:
+        return result_of(run)
+    except ResultOmittedError as error:
+        return error
 
 
 def _status(run: Mapping[str, Any]) -> TaskResultStatus:
