@@ -93,11 +93,7 @@ test('each kind of RabbitMQ failure has a readable error message that includes t
       `^${errorPrefix} there is no queue nowhere: make it, or set queue.create`,
     ],
     [{ exchange: 'nowhere' }, 'not sent', `^${errorPrefix} .*no exchange 'nowhere'`],
-    [
-      { exchange: 'amq.topic', 'message.mandatory': 'true' },
-      'no queue',
-      `^${errorPrefix} exchange amq.topic has no queue for test, .*: bind a queue`,
-    ],
+    [{ exchange: 'amq.topic' }, 'no queue', `^${errorPrefix} exchange amq.topic has no queue for test: bind a queue`],
     [{ 'queue.name': 'temporary', 'queue.create': 'true' }, 'not sent', "inequivalent arg 'auto_delete'"],
     [{ 'queue.name': 'full' }, 'not confirmed', `^${errorPrefix} .*nacked`],
     [{ url: `amqp://127.0.0.1:${closedPort}` }, 'no connection', `^${errorPrefix} .*ECONNREFUSED`],
@@ -113,15 +109,11 @@ test('each kind of RabbitMQ failure has a readable error message that includes t
   }
 });
 
-test('publishing to an exchange without a queue succeeds, and the output reports that the message was not routed', async () => {
+test('publishing to an exchange without a queue succeeds if message.mandatory is false', async () => {
   // https://www.rabbitmq.com/docs/publishers#unroutable
-  const result = await run(clients, rabbitTask({ exchange: 'amq.topic' }));
+  const result = await run(clients, rabbitTask({ exchange: 'amq.topic', 'message.mandatory': 'false' }));
 
   assert.equal(result.outcome, 'succeeded', textOf(result));
-  assert.match(
-    textOf(result),
-    /^exchange amq\.topic has no queue for test, so nobody receives the message; with message\.mandatory/m,
-  );
 });
 
 test('the `queue.create` option works on a server that allows only durable queues, and with an existing durable queue', async () => {

@@ -109,11 +109,11 @@ async function publish(channel: ConfirmChannel, options: Options, context: Clien
     const remedy = 'make it, or set queue.create to true';
     throw new AttemptFailure('no queue', `rabbitmq: ${describeServer(options)}: there is no queue ${queue}: ${remedy}`);
   }
-  const unroutable = `exchange ${exchange} has no queue for ${queue}, so nobody receives the message`;
-  if (isReturned && options['message.mandatory'])
-    throw new AttemptFailure('no queue', `rabbitmq: ${describeServer(options)}: ${unroutable}: bind a queue`);
+  if (isReturned && options['message.mandatory']) {
+    const why = `exchange ${exchange} has no queue for ${queue}: bind a queue, or set message.mandatory to false`;
+    throw new AttemptFailure('no queue', `rabbitmq: ${describeServer(options)}: ${why}`);
+  }
   log(`published ${body.length} bytes to ${exchange === '' ? `queue ${queue}` : `exchange ${exchange} by ${queue}`}`);
-  if (isReturned) log(`${unroutable}; with message.mandatory such a run fails`);
 }
 
 function bodyOf(options: Options): Buffer {

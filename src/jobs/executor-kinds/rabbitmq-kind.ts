@@ -1,6 +1,6 @@
 /** Describes the `rabbitmq` executor, and validates its options. */
 import { base64, booleanOption, count, type OptionValues, parsed, requiredOption, text } from '../options/option.ts';
-import type { OptionReader } from '../options/option-reader.ts';
+import { BOOLEAN_SYNTAX, type OptionReader, parseGoBool } from '../options/option-reader.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
 
 const PLACEHOLDER_URL = new URL('amqp://localhost/');
@@ -35,15 +35,20 @@ const options = {
   'message.base64Body': base64({ meaning: 'the message, if it is not text' }),
   'message.base64': base64({ meaning: "alias of `message.base64Body`, as used in Dkron's manual" }),
   'message.content_type': text({ meaning: "the message's content type", standard: '`text/plain`' }),
-  'message.delivery_mode': count({ meaning: '2: a durable queue keeps the message on disk', standard: '`0`' }, 0, 2, 0),
+  'message.delivery_mode': count(
+    { meaning: '2: a durable queue keeps the message on disk; 0 or 1: a broker restart loses it', standard: '`2`' },
+    0,
+    2,
+    2,
+  ),
   'message.messageId': text({
     meaning: 'a message id that consumers can use for deduplication',
     standard: 'the same for all attempts of a run',
   }),
-  'message.mandatory': booleanOption({
-    meaning: 'fail the run if the `exchange` cannot route the message to a queue',
-    standard: '`false`',
-  }),
+  'message.mandatory': parsed(
+    { meaning: 'fail the run if the `exchange` cannot route the message to a queue', standard: '`true`' },
+    { type: 'boolean', parse: parseGoBool, allowed: BOOLEAN_SYNTAX, otherwise: true },
+  ),
   timeout: REQUEST_TIMEOUT,
 };
 

@@ -6,6 +6,8 @@ export interface AmqpMessage {
   readonly queue: string;
   readonly body: string;
   readonly contentType: string;
+  /** 0 if the message has none. */
+  readonly deliveryMode: number;
 }
 
 /** Queue names that trigger a fault. */
@@ -92,7 +94,12 @@ class Connection {
     const { exchange, queue } = this.#next;
     // The content type is the first property, present if the first flag is set.
     const contentType = this.#header.readUInt8(12) >= 0x80 ? textAt(this.#header, 14) : '';
-    if (this.#queues.has(queue)) this.#published.push({ exchange, queue, body: body.toString(), contentType });
+    // The table of headers follows, and then the delivery mode if its flag is set.
+    const tableAt = 15 + contentType.length;
+    const hasMode = (this.#header.readUInt8(12) & 0x10) !== 0;
+    const deliveryMode = hasMode ? this.#header.readUInt8(tableAt + 4 + this.#header.readUInt32BE(tableAt)) : 0;
+    if (this.#queues.has(queue))
+      this.#published.push({ exchange, queue, body: body.toString(), contentType, deliveryMode });
     else {
       this.reply(channel, 60, 50, Buffer.from([1, 56]), shortText('NO_ROUTE'), shortText(exchange), shortText(queue));
       this.#frame(2, channel, this.#header);

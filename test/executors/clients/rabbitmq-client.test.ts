@@ -41,7 +41,37 @@ test('the exchange amq.default routes directly to the queue', async () => {
   await executor.close();
 
   assert.equal(textOf(result), 'published 5 bytes to queue a\n');
-  assert.deepEqual(published.at(-1), { exchange: '', queue: 'a', body: 'hello', contentType: 'text/plain' });
+  assert.deepEqual(published.at(-1), {
+    exchange: '',
+    queue: 'a',
+    body: 'hello',
+    contentType: 'text/plain',
+    deliveryMode: 2,
+  });
+});
+
+test('a message is persistent unless its job specifies another delivery mode', async () => {
+  const executor = newClients();
+
+  for (const mode of ['', '1', '0']) await run(executor, rabbitTask({ 'message.delivery_mode': mode }));
+  await executor.close();
+
+  assert.deepEqual(
+    published.slice(-3).map(({ deliveryMode }) => deliveryMode),
+    [2, 1, 0],
+  );
+});
+
+test('a message that its exchange cannot route fails the attempt, unless message.mandatory is false', async () => {
+  const executor = newClients();
+  const unrouted = { exchange: 'events', 'queue.name': 'nowhere', 'queue.create': 'false' };
+
+  const byDefault = await run(executor, rabbitTask(unrouted));
+  const optional = await run(executor, rabbitTask({ ...unrouted, 'message.mandatory': 'false' }));
+  await executor.close();
+
+  assert.deepEqual([byDefault.outcome, byDefault.reason, optional.outcome], ['failed', 'no queue', 'succeeded']);
+  assert.match(textOf(byDefault), /no queue for nowhere: bind a queue, or set message\.mandatory to false/);
 });
 
 test('a message has the content type that its job specifies', async () => {
