@@ -87,6 +87,17 @@ test('the `files` output processor writes the full output to one file per execut
   assert.equal(await readFile(join(directory, 'logs/0-1-s5-0-1.log'), 'utf8'), FULL_OUTPUT);
 });
 
+test('other users cannot read what the `files` output processor writes', async (context) => {
+  const logs = join(await temporaryFolder(), 'logs');
+  const umask = process.umask(0o022);
+  context.after(() => process.umask(umask));
+
+  await processingWith({}).process(execution({ files: { log_dir: logs } }), null);
+
+  const modeOf = async (path: string): Promise<string> => ((await stat(path)).mode & 0o777).toString(8);
+  assert.deepEqual([await modeOf(logs), await modeOf(join(logs, '0-1-s5-0-1.log'))], ['750', '640']);
+});
+
 test('a hanging log directory does not block other file I/O', { timeout: 60_000 }, async (context) => {
   const directory = await temporaryFolder();
   const ids = ['one', 'two', 'three', 'four', 'five'];

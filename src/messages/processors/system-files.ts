@@ -7,7 +7,7 @@ import { runForJob } from './system-command.ts';
 
 const DKRON_FOLDER = '/var/log/dkron';
 /** With `job-user`, a job's output goes only where that user can write. */
-const WRITE_SCRIPT = 'mkdir -p "$1" && cat >"$2.part" && exec mv -f "$2.part" "$2"';
+const WRITE_SCRIPT = 'umask g-w,o-rwx && mkdir -p "$1" && cat >"$2.part" && exec mv -f "$2.part" "$2"';
 
 /**
  * The write in progress. Writes are serialised because a hung network share blocks a thread, and the process has only
@@ -30,7 +30,7 @@ export async function writeFiles(
   await currentWrite;
 }
 
-/** Writes and renames, so that readers never see a partial file. */
+/** Writes and renames, so that readers never see a partial file. Only the owner and the group can read it. */
 async function writeAtomically(directory: string, { execution, output }: Result, signal: AbortSignal): Promise<void> {
   const path = join(directory, `${execution.id}.log`);
   if (jobUsers() !== null) {
@@ -42,7 +42,7 @@ async function writeAtomically(directory: string, { execution, output }: Result,
     if (failure !== '') throw new Error(failure);
     return;
   }
-  await mkdir(directory, { recursive: true });
-  await writeFile(`${path}.part`, output);
+  await mkdir(directory, { recursive: true, mode: 0o750 });
+  await writeFile(`${path}.part`, output, { mode: 0o640 });
   await rename(`${path}.part`, path);
 }
