@@ -8,7 +8,6 @@
  * A Job outlives its node, so these checks keep attempts of a run from overlapping or repeating finished work. A
  * separate call (`REMOVAL`) deletes the Job once the node has stored its outcome.
  */
-import { loadYaml } from '@kubernetes/client-node';
 import { withKubectlValues } from '../../base/text/kubernetes-yaml.ts';
 import { taskEnvironment } from '../hosts/system-environment.ts';
 import type { ClientContext } from './common/client-context.ts';
@@ -28,8 +27,9 @@ export async function run(options: KubernetesOptions, given: ClientContext): Pro
   const { signal, task, execution } = context;
   const api = new KubernetesApi(options);
   const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
+  // The library's own loader would drop unknown fields, and split a string where it expects a list.
   const manifest = jobManifest(options, context, variables, (text) =>
-    loadYaml(yamlAsJson(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#')))),
+    JSON.parse(yamlAsJson(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#')))),
   );
   const namespace = options.namespace || manifest.metadata.namespace || api.namespace;
   const jobs = new AttemptJobs(api, namespace, context);

@@ -21,7 +21,7 @@ const options = {
   service_account: text({ meaning: 'the service account of the pod', standard: '`default`' }),
   manifest: text({
     meaning:
-      'a complete Job manifest in YAML or JSON, instead of `image` and its related options. For a CronJob, its `jobTemplate` is used. `backoffLimit` applies; `ttlSecondsAfterFinished` is ignored',
+      'a complete Job manifest in YAML or JSON, instead of `image` and its related options. For a CronJob, its `jobTemplate` is used. `backoffLimit` applies; `ttlSecondsAfterFinished` is ignored. An unknown field fails the attempt',
   }),
   kubeconfig: text({
     meaning: 'the kubeconfig file on the node',

@@ -156,6 +156,45 @@ spec:
   assert.equal(textOf(attemptResult), '2026-01-31 yes\n');
 });
 
+test('a manifest is sent as it was written, and the API server is asked to refuse unknown fields', async () => {
+  const container = {
+    name: 'a',
+    image: 'busybox',
+    command: ['true'],
+    workingDir: ['/a'],
+    securityContext: { readOnlyRootFileSystem: true, capabilities: { drop: 'ALL' } },
+  };
+  const jobTemplate = { backofLimit: 1, spec: { template: { spec: { containers: [container] } } } };
+  const manifest = JSON.stringify({ apiVersion: 'batch/v1', kind: 'CronJob', spec: { jobTemplate } });
+  const task = taskOf({ kubeconfig, manifest }, { executor: 'kubernetes' });
+
+  await run(world.node, task);
+
+  const sent = JSON.stringify(world.find('jobs', task));
+  for (const part of [JSON.stringify(container).slice(0, -1), '"backofLimit":1']) assert.ok(sent.includes(part), sent);
+  assert.equal(
+    cluster.requests.findLast((request) => request.startsWith('POST')),
+    'POST /apis/batch/v1/namespaces/work/jobs?fieldValidation=Strict',
+  );
+});
+
+test('a manifest is refused if a field that Carillon extends has the wrong type', async () => {
+  const container = { name: 'a', image: 'busybox', command: ['true'] };
+  const specOf = (first: unknown) => ({ template: { spec: { containers: [first] } } });
+
+  for (const [fields, message] of [
+    [{ metadata: { labels: 'team=shop' }, spec: specOf(container) }, 'labels must be a map'],
+    [{ metadata: { labels: ['shop'] }, spec: specOf(container) }, 'labels must be a map'],
+    [{ spec: specOf({ ...container, env: { DRY_RUN: '1' } }) }, 'env must be a list'],
+    [{ spec: specOf('prune') }, 'a container must be a map'],
+  ] as const) {
+    const manifest = JSON.stringify({ apiVersion: 'batch/v1', kind: 'Job', ...fields });
+    const ending = await run(world.node, taskOf({ kubeconfig, manifest }, { executor: 'kubernetes' }));
+
+    assert.deepEqual([ending.reason, textOf(ending).trim()], ['bad configuration', `kubernetes: manifest: ${message}`]);
+  }
+});
+
 test('a Job is deleted only after the node has stored its result', async () => {
   const node = world.node;
   const task = world.inShell('echo done');

@@ -104,9 +104,7 @@ export function jobManifest(
           restartPolicy: 'Never',
           terminationGracePeriodSeconds: Math.ceil(context.task.graceMs / 1_000),
           ...pod,
-          ...(Array.isArray(pod['containers'])
-            ? { containers: withReport(pod['containers'] as readonly Fields[]) }
-            : {}),
+          ...(Array.isArray(pod['containers']) ? { containers: withReport(pod['containers']) } : {}),
         },
       },
     },
@@ -114,12 +112,14 @@ export function jobManifest(
 }
 
 /** The first container does the work. Points `CARILLON_REPORT` at its termination message path. */
-function withReport([work, ...others]: readonly Fields[]): readonly Fields[] {
-  if (work === undefined) return others;
+function withReport([first, ...others]: readonly unknown[]): readonly unknown[] {
+  if (first === undefined) return others;
+  const work = asFields(first, 'a container');
   const { env, terminationMessagePath: path } = work;
-  const given = Array.isArray(env) ? (env as readonly { readonly name?: unknown }[]) : [];
+  const given = env ?? [];
+  if (!Array.isArray(given)) throw invalidManifest('env must be a list');
   const report = { name: REPORT, value: typeof path === 'string' && path !== '' ? path : REPORT_PATH };
-  const isNamed = given.some(({ name }) => name === REPORT);
+  const isNamed = given.some((variable) => asFields(variable, 'an item of env')['name'] === REPORT);
   return [{ ...work, env: isNamed ? given : [...given, report] }, ...others];
 }
 
@@ -165,16 +165,13 @@ function readManifest(text: string, readYaml: (text: string) => unknown): Fields
   try {
     found = readYaml(text);
   } catch (error) {
-    throw new AttemptFailure('bad configuration', `kubernetes: manifest: ${(error as Error).message}`);
+    throw invalidManifest((error as Error).message);
   }
   const fields = (found ?? {}) as Fields;
   const { kind } = fields;
   if (kind === 'Job') return fields;
   if (kind === 'CronJob') return jobOfCronJob(fields);
-  throw new AttemptFailure(
-    'bad configuration',
-    `kubernetes: manifest: kind must be Job or CronJob, not ${String(kind)}`,
-  );
+  throw invalidManifest(`kind must be Job or CronJob, not ${String(kind)}`);
 }
 
 /** Extracts the Job template. The CronJob's schedule is ignored in favour of Carillon's. */
@@ -182,12 +179,22 @@ function jobOfCronJob(fields: Fields): Fields {
   const template = fieldsIn(fieldsIn(fields, 'spec'), 'jobTemplate');
   const { namespace } = fieldsIn(fields, 'metadata');
   const metadata = { ...(namespace === undefined ? {} : { namespace }), ...fieldsIn(template, 'metadata') };
-  return { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: template['spec'] };
+  return { ...template, apiVersion: 'batch/v1', kind: 'Job', metadata };
 }
 
 function fieldsIn(fields: Fields, name: string): Fields {
-  const found = fields[name];
-  return found !== null && typeof found === 'object' ? (found as Fields) : {};
+  return asFields(fields[name], name);
+}
+
+/** Refuses any other value, because adding fields to it would change it before the API server has seen it. */
+function asFields(value: unknown, name: string): Fields {
+  const found = value ?? {};
+  if (typeof found !== 'object' || Array.isArray(found)) throw invalidManifest(`${name} must be a map`);
+  return found as Fields;
+}
+
+function invalidManifest(message: string): AttemptFailure {
+  return new AttemptFailure('bad configuration', `kubernetes: manifest: ${message}`);
 }
 
 /** Kubernetes names allow fewer characters than job names. */

@@ -71,7 +71,9 @@ export class AttemptJobs {
   async create(manifest: JobManifest): Promise<string> {
     const { signal } = this.#context;
     if (signal.aborted) throw new AttemptFailure('stopped');
-    await retryWhileUnavailable(signal, () => this.#api.ask('POST', this.#jobs, manifest)).catch((error: unknown) => {
+    // By default, the API server drops an unknown field with only a warning.
+    const path = `${this.#jobs}?fieldValidation=Strict`;
+    await retryWhileUnavailable(signal, () => this.#api.ask('POST', path, manifest)).catch((error: unknown) => {
       // 409: an earlier request created the Job, but its response was lost.
       if (!(error instanceof ApiRejection) || error.status !== 409) throw error;
     });
