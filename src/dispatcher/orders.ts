@@ -11,7 +11,7 @@ import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import type { Job } from '../jobs/job.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
-import { expandStatusClasses } from '../jobs/options/status-codes.ts';
+import { DEFAULT_STATUS_CLASS, expandStatusClasses } from '../jobs/options/status-codes.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
 import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isLastAttempt, isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
@@ -114,11 +114,13 @@ function payloadAsText({ run: { change = {} }, job: { job } }: ExecutionRows): s
   return Buffer.byteLength(payload) <= RUN_OVERRIDES_BYTES_MAX ? payload : undefined;
 }
 
-/** An older node would reject a status class. It ignores `redirectToGet`, like every unknown option. */
+/** An older node would accept any status and let a redirect drop the body. A still older one rejects a status class. */
 function httpConfigFor(knownLevel: number, config: ExecutorConfig): ExecutorConfig {
-  const { expectCode } = config;
-  if (knownLevel >= levelOf('status-classes') || typeof expectCode !== 'string') return config;
-  return { ...config, expectCode: expandStatusClasses(expectCode) };
+  if (knownLevel >= levelOf('corrected-defaults')) return config;
+  const given = (option: string): string => String(config[option] ?? '').trim();
+  const codes = given('expectCode') || DEFAULT_STATUS_CLASS;
+  const expectCode = knownLevel >= levelOf('status-classes') ? codes : expandStatusClasses(codes);
+  return { ...config, expectCode, redirectToGet: given('redirectToGet') || 'false' };
 }
 
 export function startByMsOf({ startByMs, assignedMs }: ExecutionRow, expiryMs = startByMs): number {

@@ -17,7 +17,7 @@ import { fieldWarnings } from './field-warnings.ts';
 import { START_WITHIN_MS_MIN } from './fields/run-fields.ts';
 import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
-import { contentTypeWarnings, urlVariableWarnings } from './options/http-options.ts';
+import { urlVariableWarnings } from './options/http-options.ts';
 import { type ExecutorConfig, type IgnoredOptions, parseGoBool } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
 import { shellWarnings } from './options/shell-syntax.ts';
@@ -91,7 +91,6 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...fieldWarnings(job),
     ...catchUpWarnings(job),
     ...smallerLimitWarnings(job),
-    ...(job.executor === 'http' ? contentTypeWarnings(job.executorConfig ?? {}) : []),
     ...(job.executor === 'http' ? urlVariableWarnings(job.executorConfig ?? {}) : []),
     ...recipientWarnings(job),
     ...processorWarnings(job),

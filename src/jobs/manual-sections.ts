@@ -25,7 +25,7 @@ export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/pipefail|\b(a|its|the) pipe| hides |fails the run|run fails if|was not checked/, 'defaults#pipelines'],
   [/\bsecrets?[ :]/, 'secrets#refer-to-a-secret'],
   [/executor_config\.mem/, 'reference/job-fields#memory'],
-  [/expectCode|redirect|content.type/i, 'jobs#http-jobs'],
+  [/expectCode|redirect/i, 'jobs#http-jobs'],
   [/\b(command|shell|script)\b|exit.codes/, 'jobs#shell-jobs'],
   [/no worker/, 'executors#workers'],
   [/no live node|\b(tags|targets)\b/, 'jobs#tags-and-targets'],

@@ -126,10 +126,7 @@ test('unknown executor options cause a warning that lists at most ten', () => {
 
   assert.deepEqual(checkOptions('http', { ...VALID_CONFIGS['http'], expectcode: '200', cwd: '/' }), {
     faults: [],
-    warnings: [
-      'expectCode is missing: the run succeeds whatever the status, 503 too; set it to the codes of a success, such as 200',
-      'the http executor ignores in executor_config: expectcode (did you mean expectCode?), cwd',
-    ],
+    warnings: ['the http executor ignores in executor_config: expectcode (did you mean expectCode?), cwd'],
   });
   assert.match(checkOptions('shell', { command: 'x', ...unknownOptions }).warnings.join(), /option9 and 2 more$/);
 });

@@ -41,19 +41,6 @@ test('the advised form of a secret also works as standard input', async () => {
   assert.match((await node.call('GET', '/v1/jobs/job')).text, /"payload": ?"secret:api"/, 'as older agents read it');
 });
 
-test('only a JSON body without a content type gets a warning', async () => {
-  for (const body of ['{"a":1}', ' [1]', '{}', `{"a":${REFERENCE}}`])
-    assert.match(await warningsOf(request({ body })), /Content-Type: application\/json/, body);
-  assert.match(await warningsOf(request({ url: REFERENCE, body: '{}' })), /Content-Type/);
-  for (const options of [
-    { body: '{}', headers: REFERENCE },
-    { body: 'a=1' },
-    { body: '[2027-01-02] up' },
-    { body: '{}', headers: 'content-TYPE: text/plain' },
-  ])
-    assert.equal(await warningsOf(request(options)), '');
-});
-
 test('job update reports smaller limits that still apply, and its advice removes them', async () => {
   await warningsOf({ command: 'true', executor_config: { timeout: '1s', memory_limit: '64MB' } });
 

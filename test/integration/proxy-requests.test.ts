@@ -131,7 +131,7 @@ test('each redirect is checked against the bypass list, and a direct request car
   const job = jobsThrough(undefined, `<-loopback>,127.0.0.0/8:${tlsPort}`);
 
   const proxied = await proxiedDuring(async () =>
-    assert.equal(await job(`${web.url}/to?${secureUrl}`), 'succeeded: hello'),
+    assert.equal(await job(`${web.url}/to?${secureUrl}`, { redirectToGet: 'true' }), 'succeeded: hello'),
   );
 
   assert.deepEqual(proxied, [`GET ${web.url}/to?${secureUrl}`]);
@@ -146,7 +146,7 @@ test('requests to loopback addresses bypass the proxy by default', async () => {
   assert.deepEqual(await proxiedDuring(async () => assert.equal(await job(web.url), 'succeeded: hello')), []);
 });
 
-test('a failure of the proxy fails even a job that accepts any status, and the error names the proxy', async () => {
+test('a failure of the proxy fails even a job that accepts its status, and the error names the proxy', async () => {
   const closedAddress = `127.0.0.1:${await freePort()}`;
   const before = web.requests.length;
 
@@ -160,7 +160,7 @@ test('a failure of the proxy fails even a job that accepts any status, and the e
     [`ann:hunter2@${closedAddress}`, web.url, /is unreachable: connect ECONNREFUSED/],
     [`ann:hunter2@${closedAddress}`, secureUrl, /is unreachable: connect ECONNREFUSED/],
   ] as const) {
-    const text = await jobsThrough(proxy)(url);
+    const text = await jobsThrough(proxy)(url, { expectCode: '4xx,5xx' });
     const post = askPost({ method: 'POST', url: new URL(url), headers: [], body: 'x' }, new AbortController().signal);
 
     assert.ok(text.startsWith(`failed: http: GET ${url}: the proxy http://${proxy.replace(/.*@/, '')} `), text);

@@ -394,16 +394,6 @@ test('a shell script with Windows line endings is accepted with a warning', () =
   assert.equal(warningsOf('echo hi\r\n', 'false'), '');
 });
 
-test('an HTTP job gets a warning if its JSON body has no content type', () => {
-  const warningsWith = (headers: string): string => {
-    const executorConfig = { method: 'POST', url: 'https://example.org/', body: '{"a":1}', headers };
-    return checkJob(job({ executor: 'http', executorConfig }), context).warnings.join();
-  };
-
-  assert.match(warningsWith(''), /content-type/i);
-  assert.doesNotMatch(warningsWith('["Content-Type: application/json"]'), /content-type/i);
-});
-
 test("a timezone that the schedule's own time zone overrides causes a warning", () => {
   const warningsIn = (timezone: string): readonly string[] =>
     checkJob(job({ schedule: 'TZ=Asia/Tokyo 0 9 * * *', timezone }), context).warnings;

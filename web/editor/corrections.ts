@@ -1,9 +1,8 @@
 /** Finds the corrections to a draft that the user can accept with a click. */
 import type { Check } from '../../src/api/job-schemas.ts';
 import { RECORD_NAME_PATTERN } from '../../src/jobs/names.ts';
-import { JSON_TEXT, LINE } from '../format/field-formats.ts';
 import { type Document, valueAt } from '../format/job-document.ts';
-import { HEADER_PAIRS, type Pair } from './controls/pair-formats.ts';
+import { HEADER_PAIRS } from './controls/pair-formats.ts';
 import { executorOf, optionPath } from './definition.ts';
 
 export interface Correction {
@@ -27,18 +26,11 @@ export function correctionsOf(document: Document, { command_advice: advice }: Ch
 function headerCorrections(document: Document): readonly Correction[] {
   const headers = HEADER_PAIRS.read(valueAt(document, HEADERS));
   if (headers === undefined) return [];
-  const correction = (action: string, at: number, header: Pair): Correction => ({
-    action,
-    preview: header.join(': '),
-    path: HEADERS,
-    value: HEADER_PAIRS.write(headers.toSpliced(at, 1, header)),
+  return headers.flatMap(([name, written], at) => {
+    const [, scheme, reference] = BARE_REFERENCE.exec(written) ?? [];
+    if (!reference) return [];
+    const corrected = `${scheme}\${${reference}}`;
+    const value = HEADER_PAIRS.write(headers.toSpliced(at, 1, [name, corrected]));
+    return [{ action: 'Use this header', preview: `${name}: ${corrected}`, path: HEADERS, value }];
   });
-  const references = headers.flatMap(([name, value], at) => {
-    const [, scheme, reference] = BARE_REFERENCE.exec(value) ?? [];
-    return reference ? [correction('Use this header', at, [name, `${scheme}\${${reference}}`])] : [];
-  });
-  const body = LINE.write(valueAt(document, 'executor_config.body'));
-  const lacksType = JSON_TEXT.read(body) instanceof Object && !headers.some(([name]) => /^content-type$/i.test(name));
-  if (!lacksType) return references;
-  return [...references, correction('Add this header', headers.length, ['Content-Type', 'application/json'])];
 }

@@ -1,6 +1,7 @@
 /** Says what the draft would do, when, on which nodes, and who would hear of a problem. */
-import { type ReactNode, useContext } from 'react';
+import type { ReactNode } from 'react';
 import type { Check, Effects } from '../../src/api/job-schemas.ts';
+import { DEFAULT_STATUS_CLASS } from '../../src/jobs/options/status-codes.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { LINE } from '../format/field-formats.ts';
 import { type Document, valueAt } from '../format/job-document.ts';
@@ -8,7 +9,6 @@ import { skippedTimes, triggersText, withLocalTimes } from '../format/text.ts';
 import { formatTime, fromNow, precisionOf, useNow } from '../format/time.ts';
 import { ReceiversLink } from './controls/picker-link.tsx';
 import { executorOf } from './definition.ts';
-import { FormContext } from './fields.tsx';
 import type { JobCheck } from './job-check.ts';
 import { describeAttempts, describeEvents, describeNodes, describeTask } from './summary-text.ts';
 
@@ -19,10 +19,9 @@ const SHIFTING_FIELDS = ['starts_at', 'expires_at', 'calendars', 'blackout', 'ji
 
 export function Summary({ check }: { readonly check: JobCheck }): ReactNode {
   const { document, answer, timing, recipients } = check;
-  const { implied } = useContext(FormContext);
   const executor = executorOf(document);
   const [verb, subject] = describeTask(document);
-  const status = LINE.write(valueAt(document, EXPECTED_STATUS) || implied?.(EXPECTED_STATUS));
+  const status = LINE.write(valueAt(document, EXPECTED_STATUS));
   const effects = answer?.effects;
   const unknown = <p className="soft">Shown when the form is complete.</p>;
   return (
@@ -31,7 +30,7 @@ export function Summary({ check }: { readonly check: JobCheck }): ReactNode {
         {verb} <code>{subject}</code>
       </p>
       <p className="soft">
-        {executor === 'http' && (status ? `Expects status ${status}. ` : 'Accepts any status, even 500. ')}
+        {executor === 'http' && `Expects status ${status || DEFAULT_STATUS_CLASS}. `}
         {effects && describeAttempts(document, effects)}
       </p>
       <h3>When</h3>

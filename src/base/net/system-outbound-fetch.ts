@@ -8,11 +8,13 @@ import { openRequest } from './system-outbound-request.ts';
 const REDIRECTS_MAX = 20;
 const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308];
 const WITHOUT_BODY: readonly number[] = [204, 205, 304];
+/** Any other header may hold a credential, and does not follow a redirect to another origin. */
+const PUBLIC_HEADERS: ReadonlySet<string> = new Set(['accept', 'accept-encoding', 'user-agent']);
 
 /** Follows redirects only for GET, and buffers the request body. */
 export async function outboundFetch(address: string | URL, init: RequestInit = {}): Promise<Response> {
   const { method = 'GET', signal } = init;
-  const headers = new Headers(init.headers);
+  let headers = new Headers(init.headers);
   if (!headers.has('accept')) headers.set('accept', '*/*');
   if (!headers.has('user-agent')) headers.set('user-agent', 'carillon');
   headers.set('accept-encoding', 'gzip');
@@ -29,7 +31,7 @@ export async function outboundFetch(address: string | URL, init: RequestInit = {
     response.destroy();
     const next = new URL(Buffer.from(location, 'latin1').toString(), url);
     if (!/^https?:$/.test(next.protocol)) throw new Error('redirected to a URL that is not HTTP');
-    if (next.origin !== url.origin) headers.delete('authorization');
+    if (next.origin !== url.origin) headers = new Headers([...headers].filter(([name]) => PUBLIC_HEADERS.has(name)));
     url = next;
   }
   throw new Error(`more than ${REDIRECTS_MAX} redirects`);

@@ -7,14 +7,14 @@ import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
-import { includesStatus, uncheckedStatusNote } from '../../jobs/options/status-codes.ts';
+import { includesStatus } from '../../jobs/options/status-codes.ts';
 import { outgoingTrace, withOutgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { endingOf, failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
 import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
-import { type Hop, isSafeMethod, nextHop, redirectNote, refusedRedirectReason } from './http-redirect.ts';
+import { type Hop, isSafeMethod, nextHop, type RedirectRules, redirectNote } from './http-redirect.ts';
 import { HttpAgents, type HttpAgentsOptions, type TlsFiles } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
 import { retryOfResponse } from './system-retry-headers.ts';
@@ -49,10 +49,11 @@ export class HttpExecutor implements Executor {
         ended(failedEnding('bad configuration', formatOptionErrors('http', read.faults, task.masked))),
       );
     }
+    const secrets = task.masked ?? [];
     const exchange = new Exchange(
-      { ...read.options, headers: withOutgoingTrace(read.options.headers, outgoingTrace(task)) },
+      { ...read.options, headers: withOutgoingTrace(read.options.headers, outgoingTrace(task)), secrets },
       this.#agents,
-      { outputBytesMax: task.outputBytesMax, mask: new Mask(task.masked ?? []), clock: this.#clock },
+      { outputBytesMax: task.outputBytesMax, mask: new Mask(secrets), clock: this.#clock },
       (ending) => {
         this.#running.delete(task.execution);
         ended(ending);
@@ -77,7 +78,7 @@ export class HttpExecutor implements Executor {
 
 /** One request with its redirects and final response. Calls `ended` exactly once, never from the constructor. */
 class Exchange {
-  readonly #options: HttpOptions;
+  readonly #options: HttpOptions & RedirectRules;
   readonly #agents: HttpAgents;
   readonly tail: Tail;
   readonly #mask: Mask;
@@ -100,7 +101,7 @@ class Exchange {
   #isOver = false;
 
   constructor(
-    options: HttpOptions,
+    options: HttpOptions & RedirectRules,
     agents: HttpAgents,
     { outputBytesMax, mask, clock }: { readonly outputBytesMax: number; readonly mask: Mask; readonly clock: Clock },
     ended: (ending: Ending) => void,
@@ -188,16 +189,11 @@ class Exchange {
       response.destroy();
       return this.#resend();
     }
-    const next = nextHop(this.#hop, this.#options.url, this.#hops, status, headers.location);
+    const next = nextHop(this.#hop, this.#options, this.#hops, status, headers.location);
     if (next.type === 'answer') return this.#read(response, status);
-    if (next.type === 'fault') {
-      this.#failRequest(next.text, next.cause);
-      response.destroy();
-      return;
-    }
-    // A 303 confirms that the request was processed, and points to its result.
-    if (!this.#options.redirectsToGet && status !== 303 && next.ask.method !== this.#hop.method) {
-      this.#end('failed', refusedRedirectReason(this.#hop, status, next.ask.url, this.#options.url));
+    if (next.type !== 'ask') {
+      if (next.type === 'fault') this.#failRequest(next.text, next.cause);
+      else this.#end('failed', next.reason);
       response.destroy();
       return;
     }
@@ -228,7 +224,7 @@ class Exchange {
 
   #evaluate(status: number): void {
     const { codesExpected, bodyPattern } = this.#options;
-    if (codesExpected.length > 0 && !includesStatus(codesExpected, status))
+    if (!includesStatus(codesExpected, status))
       return this.#failResponse(status, `status ${status}, expected ${codesExpected.join(' or ')}`);
     if (bodyPattern !== null) {
       const match = matchesBody(bodyPattern, this.#bodyStart.text());
@@ -239,9 +235,8 @@ class Exchange {
     }
     const { note, reason, result } = this.#result();
     if (note !== '') this.#write(`\n${note}`);
-    const unchecked = codesExpected.length === 0 && status >= 400 ? uncheckedStatusNote(status) : '';
     // The result's reason comes first, where `isResultOmitted` looks for it.
-    this.#end('succeeded', this.#reason(reason, unchecked), { result });
+    this.#end('succeeded', this.#reason(reason), { result });
   }
 
   #failResponse(status: number, reason: string): void {
@@ -250,10 +245,10 @@ class Exchange {
     this.#end('failed', this.#reason(reason), retryInMs === undefined ? {} : { retryInMs });
   }
 
-  /** Joins the notes on the final response, and adds the redirects that led to it. */
-  #reason(...notes: readonly string[]): string {
+  /** Adds the redirects that led to the final response. */
+  #reason(note: string): string {
     const redirects = this.#hops > 1 ? redirectNote(this.#options, this.#hop, this.#hops - 1) : '';
-    return [...notes, redirects].filter((note) => note !== '').join('; ');
+    return [note, redirects].filter((part) => part !== '').join('; ');
   }
 
   #result(): KeptResult {

@@ -10,6 +10,7 @@ import { lruSet } from '../../base/lru-map.ts';
 import { createPool, openRequest } from '../../base/net/system-outbound-request.ts';
 import { fileStamp, trustedCas } from '../../base/net/system-outgoing.ts';
 import { commandAs, type JobUsers, jobUsers } from '../../base/process/system-job-users.ts';
+import { isJson } from '../../base/text/decode.ts';
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 
@@ -143,7 +144,7 @@ async function readAsJobUser(users: JobUsers, path: string): Promise<readonly [s
   }
 }
 
-/** Returns the job's headers plus the defaults that Go's client and curl add. */
+/** Returns the job's headers plus the defaults that Go's client and curl add, and the content type of a JSON body. */
 function sentHeaders({ method, headers, body }: Hop, userAgent: string): Record<string, string | string[]> {
   const sent = new Map<string, { readonly name: string; readonly values: string[] }>();
   for (const [name, value] of headers) {
@@ -161,6 +162,7 @@ function sentHeaders({ method, headers, body }: Hop, userAgent: string): Record<
   // A partial compressed body cannot be decompressed.
   if (method !== 'HEAD' && !sent.has('range')) add('Accept-Encoding', 'gzip');
   if (body !== '') add('Content-Length', String(Buffer.byteLength(body)));
+  if (!sent.has('content-type') && /^\s*[[{]/.test(body) && isJson(body)) add('Content-Type', 'application/json');
   return Object.fromEntries(
     [...sent.values()].map(({ name, values }) => [name, values.length === 1 ? (values[0] ?? '') : values]),
   );

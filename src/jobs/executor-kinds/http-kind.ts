@@ -1,12 +1,11 @@
 /** Describes the `http` executor and its options, for the reference and the web UI. */
-import { booleanOption, parsed, requiredOption, text } from '../options/option.ts';
-import { BOOLEAN_SYNTAX, parseGoBool } from '../options/option-reader.ts';
+import { booleanOption, requiredOption, text } from '../options/option.ts';
 import { executorKind } from './executor-kind.ts';
 
 export const HTTP = executorKind({
   label: 'HTTP request',
   meaning:
-    'sends an HTTP request and checks the response, following up to ten redirects; `HTTP_PROXY` has no effect unless the node sets `--proxy env`',
+    'sends an HTTP request and checks the response; `HTTP_PROXY` has no effect unless the node sets `--proxy env`',
   task: 'url',
   payload: { option: 'body' },
   hasMemoryLimit: false,
@@ -22,25 +21,26 @@ export const HTTP = executorKind({
       meaning: 'lines of `Name: value`, or a list or an object of them',
       form: { label: 'Headers', lines: 2, placeholder: 'Accept: text/plain' },
     }),
-    body: text({ meaning: 'the request body', form: { label: 'Body', lines: 2 } }),
+    body: text({
+      meaning:
+        'the request body. A JSON object or array is sent as `application/json`, unless `headers` has a content type',
+      form: { label: 'Body', lines: 2 },
+    }),
     expectCode: text({
       meaning: 'status codes or classes that count as success, such as `200,206` or `2xx,404`',
-      standard: 'any; `2xx` with the 2027 `defaults`',
-      form: { label: 'Statuses that are a success', placeholder: 'any' },
+      standard: '`2xx`',
+      form: { label: 'Statuses that are a success', placeholder: '2xx' },
     }),
     expectBody: text({
       meaning:
         'a JavaScript regular expression that the first 64 KiB of the response must match; it may start with `(?i)`, `(?m)` or `(?s)`',
     }),
-    redirectToGet: parsed(
-      {
-        meaning:
-          'follow a 301 or 302 that turns another method into `GET` and drops the body; if `false`, the attempt fails instead. A 303 is always followed',
-        standard: '`true`; `false` with the 2027 `defaults`',
-        form: { label: 'A redirect may change the method to GET' },
-      },
-      { type: 'boolean', parse: parseGoBool, allowed: BOOLEAN_SYNTAX, otherwise: true },
-    ),
+    redirectToGet: booleanOption({
+      meaning:
+        'follow redirects to any URL, even if they turn the request into a `GET` without its body. Otherwise a redirect to another page fails the attempt',
+      standard: '`false`',
+      form: { label: 'Follow all redirects' },
+    }),
     timeout: {
       ...text({
         meaning: 'time limit for the whole request; a number without a unit means seconds, and 0 means no limit',

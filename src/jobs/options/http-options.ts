@@ -9,7 +9,7 @@ import {
   parseGoBool,
   secondsOrDuration,
 } from './option-reader.ts';
-import { parseStatusCodes } from './status-codes.ts';
+import { DEFAULT_STATUS_CLASS, parseStatusCodes } from './status-codes.ts';
 
 export interface TlsOptions {
   readonly verifyPeer: boolean;
@@ -27,10 +27,10 @@ export interface HttpOptions {
   readonly body: string;
   /** At most `TIMEOUT_MS_MAX`. */
   readonly timeoutMs: number;
-  /** Codes and classes. If empty, every status counts as success, as in Dkron. */
+  /** The status codes and classes that count as success. */
   readonly codesExpected: readonly string[];
-  /** Whether a 301 or 302 may turn another method into GET. */
-  readonly redirectsToGet: boolean;
+  /** Even redirects to another resource, or those that turn the request into a GET. */
+  readonly followsAllRedirects: boolean;
   /** Only the syntax is checked here. Matching can take arbitrarily long, so it happens elsewhere. */
   readonly bodyPattern: Pattern | null;
   readonly isDebug: boolean;
@@ -52,10 +52,9 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   const headers = reader.parsed('headers', parseHeaders, HEADERS_SYNTAX) ?? [];
   const body = reader.text('body');
   const timeoutMs = reader.parsed('timeout', parseTimeout, TIMEOUT) ?? TIMEOUT_MS;
-  const codesExpected = reader.parsed('expectCode', parseStatusCodes, CODES) ?? [];
-  const redirectsToGet = reader.parsed('redirectToGet', parseGoBool, BOOLEAN_SYNTAX) ?? true;
+  const codesExpected = reader.parsed('expectCode', parseStatusCodes, CODES) ?? [DEFAULT_STATUS_CLASS];
+  const followsAllRedirects = reader.parsed('redirectToGet', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   const bodyPattern = readPattern(reader);
-  if (codesExpected.length === 0 && bodyPattern === null) reader.warn(ANY_STATUS);
   // As in Dkron, any non-empty value enables it, even `false`.
   const isDebug = reader.text('debug') !== '';
   const isResult = reader.parsed('result', parseGoBool, BOOLEAN_SYNTAX) ?? false;
@@ -65,15 +64,8 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
     certificateFile: reader.text('tlsCertificateFile'),
     keyFile: reader.text('tlsCertificateKeyFile'),
   };
-  const checks = { codesExpected, redirectsToGet, bodyPattern };
+  const checks = { codesExpected, followsAllRedirects, bodyPattern };
   return reader.result({ method, url, headers, body, timeoutMs, ...checks, isDebug, isResult, tls });
-}
-
-/** Does not need the other options, which cannot be read while they refer to secrets. */
-export function contentTypeWarnings({ body, headers = '' }: ExecutorConfig): readonly string[] {
-  if (typeof body !== 'string' || !JSON_START.test(body)) return [];
-  const isUntyped = parseHeaders(String(headers).trim())?.every(([name]) => !/^content-type$/i.test(name));
-  return isUntyped ? [UNTYPED_JSON] : [];
 }
 
 /** No shell expands a URL. The credentials are skipped, because a password may contain `$` and must not be shown. */
@@ -149,12 +141,6 @@ const HEADER_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 const INVALID_HEADER = ':';
 export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
-/** A body may become valid JSON only once its secrets are filled in. */
-const JSON_START = /^\s*(?:\{\s*["}]|\[\s*(?:[[\]{"]|(?:-?[\d.]+|true|false|null)\s*[,\]]))/;
 /** Without braces, only a whole upper-case name at the start of the host or a path segment: OData has `?$filter`. */
 const URL_VARIABLE = /\$\{(?!secret:)[A-Za-z_][^{}\s]{0,100}\}|(?<=\/)\$[A-Z][A-Z0-9_]{0,100}\b/;
-const UNTYPED_JSON =
-  'body is JSON but has no content type, so many servers ignore or reject it: add the header "Content-Type: application/json"';
-const ANY_STATUS =
-  'expectCode is missing: the run succeeds whatever the status, 503 too; set it to the codes of a success, such as 200';
 const CODES = 'comma-separated status codes or classes, such as 200,206 or 2xx';

@@ -1,5 +1,7 @@
 /** The `expectCode` option of HTTP jobs: status codes such as `204`, and classes such as `2xx`. */
 
+export const DEFAULT_STATUS_CLASS = '2xx';
+
 const UNCHECKED = 'counted as success because expectCode is not set';
 const CLASSES = /(?<![^\s,;])([1-5])xx(?![^\s,;])/gi;
 

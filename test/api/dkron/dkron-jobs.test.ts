@@ -135,16 +135,6 @@ test("expectCode may have Dkron's trailing comma, and other separators", () => {
   }
 });
 
-test('saving an HTTP job warns if any status would count as success', () => {
-  const warnings = (config: Record<string, string>) => {
-    const parsed = readHttpOptions({ method: 'GET', url: 'http://localhost/', ...config });
-    return parsed.type === 'options' ? parsed.warnings : [];
-  };
-
-  assert.match(warnings({}).join(), /expectCode is missing: the run succeeds whatever the status, 503 too/);
-  assert.deepEqual([...warnings({ expectCode: '200' }), ...warnings({ expectBody: 'ok' })], []);
-});
-
 test('invalid HTTP options are rejected with the allowed values', () => {
   for (const [option, value, allowed] of [
     ['headers', 'Accept', /lines of "Name: value"/],

@@ -187,6 +187,9 @@ function shell(command: string, options: object = {}): object {
   return { executor: 'shell', executor_config: { command, shell: 'true', ...options } };
 }
 
+/** The site redirects the request, and then responds with status 500. */
+const AS_IN_DKRON = { expectCode: '500', redirectToGet: 'true' };
+
 function http(options: object): object {
   return { executor: 'http', executor_config: { method: 'POST', url: `${SITE}/moved`, ...options } };
 }
@@ -213,11 +216,10 @@ const DKRON: readonly Example[] = [
     output: /^a\\\.b\n$/,
   }),
   dkron('a successful retry', PARENT, { warnings: [/successful retry/] }),
-  dkron('HTTP status', http({ headers: '["User-Agent: mine"]' }), {
-    warnings: [/expectCode/],
+  dkron('HTTP status', http({ ...AS_IN_DKRON, headers: '["User-Agent: mine"]' }), {
     output: /GET by mine failed/,
   }),
-  dkron('`User-Agent`', http({}), { warnings: [/User-Agent/, /expectCode/], output: /by carillon\// }),
+  dkron('`User-Agent`', http(AS_IN_DKRON), { warnings: [/User-Agent/], output: /by carillon\// }),
   dkron('notifications', { owner_email: 'ann@example.org' }, { warnings: [/one per node/] }),
   dkron('notifications', { owner_email: 'ann@example.org', tags: { role: 'web:1' } }),
 ];

@@ -8,6 +8,7 @@ import type { Ending } from '../../../src/executors/executor.ts';
 import { HttpExecutor } from '../../../src/executors/http/http-executor.ts';
 import type { Json } from '../../../src/jobs/job.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { freePort } from '../../helpers/free-port.ts';
 import { run, taskOf, textOf } from '../running.ts';
 
 const http = new HttpExecutor();
@@ -73,7 +74,7 @@ test('method, headers (even with colons in values) and body are sent, and the re
   assert.equal(textOf(result), 'POST 12:30:00 hello');
 });
 
-const UNCHECKED = 'counted as success because expectCode is not set';
+const FOLLOW = { redirectToGet: 'true' };
 const REDIRECTED = 'followed a redirect to ORIGIN';
 
 const cases: readonly {
@@ -83,8 +84,6 @@ const cases: readonly {
   readonly reason: string;
 }[] = [
   { path: '/status/200', config: {}, outcome: 'succeeded', reason: '' },
-  { path: '/status/500', config: {}, outcome: 'succeeded', reason: `status 500 ${UNCHECKED}` },
-  { path: '/status/400', config: {}, outcome: 'succeeded', reason: `status 400 ${UNCHECKED}` },
   { path: '/status/299', config: { expectCode: '2xx' }, outcome: 'succeeded', reason: '' },
   { path: '/status/404', config: { expectCode: '2xx,404' }, outcome: 'succeeded', reason: '' },
   {
@@ -100,7 +99,12 @@ const cases: readonly {
     outcome: 'failed',
     reason: 'body does not match expectBody, which checks only the first 64 KiB',
   },
-  { path: '/to/301/', config: { result: 'true' }, outcome: 'succeeded', reason: `result not JSON; ${REDIRECTED}` },
+  {
+    path: '/to/301/',
+    config: { ...FOLLOW, result: 'true' },
+    outcome: 'succeeded',
+    reason: `result not JSON; ${REDIRECTED}`,
+  },
   { path: '/status/206', config: { expectCode: '200,206' }, outcome: 'succeeded', reason: '' },
   {
     path: '/status/500',
@@ -113,25 +117,25 @@ const cases: readonly {
   { path: '/', config: { expectBody: '(?i)^get' }, outcome: 'succeeded', reason: '' },
   {
     path: '/to/301/status/500',
-    config: { expectCode: '200' },
+    config: { ...FOLLOW, expectCode: '200' },
     outcome: 'failed',
     reason: `status 500, expected 200; ${REDIRECTED}`,
   },
   {
     path: '/to/302/to/307/status/200',
-    config: { expectCode: '200' },
+    config: FOLLOW,
     outcome: 'succeeded',
     reason: 'followed 2 redirects to ORIGIN',
   },
-  { path: '/to/302/cut', config: {}, outcome: 'failed', reason: 'request failed: socket hang up' },
+  { path: '/to/302/cut', config: FOLLOW, outcome: 'failed', reason: 'request failed: socket hang up' },
   {
     path: '/loop',
-    config: {},
+    config: FOLLOW,
     outcome: 'failed',
     reason: 'request failed: stopped after 10 requests: too many redirects',
   },
-  { path: '/to/302/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
-  { path: '/long/302', config: {}, outcome: 'succeeded', reason: REDIRECTED },
+  { path: '/to/302/hang', config: { ...FOLLOW, timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
+  { path: '/long/302', config: FOLLOW, outcome: 'succeeded', reason: REDIRECTED },
   { path: '/cut', config: {}, outcome: 'failed', reason: 'request failed: socket hang up' },
   { path: '/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
   { path: '/big/40', config: { expectBody: '(x+x+)+y' }, outcome: 'failed', reason: 'expectBody takes too long' },
@@ -145,14 +149,14 @@ for (const { path, config, ...expected } of cases) {
 }
 
 test('an unreadable TLS file fails the attempt with an explanation', async () => {
-  const result = await call('/', { url: 'https://127.0.0.1:1/', tlsRootCAsFile: '/no/such/file' });
+  const result = await call('/', { url: base.replace('http:', 'https:'), tlsRootCAsFile: '/no/such/file' });
 
   assert.deepEqual([result.outcome, result.reason], ['failed', 'bad configuration']);
   assert.match(textOf(result), /no such file/);
 });
 
 test('a redirect is followed, and the final response becomes the output', async () => {
-  const config = { method: 'POST', body: 'hello', headers: '["X-When: now"]' };
+  const config = { ...FOLLOW, method: 'POST', body: 'hello', headers: '["X-When: now"]' };
 
   const seeOther = await call('/to/303/', config);
   const permanentRedirect = await call('/to/308/', config);
@@ -162,13 +166,10 @@ test('a redirect is followed, and the final response becomes the output', async 
 });
 
 for (const [method, status, redirectToGet, outcome, reason] of [
-  ['POST', 301, '', 'succeeded', /^followed a redirect to [^ ]+, which turned POST into GET$/],
-  ['POST', 302, 'true', 'succeeded', /turned POST into GET$/],
-  ['POST', 301, 'false', 'failed', /^a 301 redirect to http:.*\/new would turn POST into GET; set url .*redirectToGet/],
-  ['DELETE', 302, 'false', 'failed', /would turn DELETE into GET/],
-  ['POST', 303, 'false', 'succeeded', /turned POST into GET$/],
-  ['POST', 308, 'false', 'succeeded', /^followed a redirect to [^ ]+$/],
-  ['HEAD', 301, 'false', 'succeeded', /^followed a redirect to [^ ]+$/],
+  ['POST', 301, 'true', 'succeeded', /^followed a redirect to [^ ]+, which turned POST into GET$/],
+  ['DELETE', 302, 'false', 'failed', /^a 302 redirect to http:.*\/new would turn DELETE into GET; /],
+  ['POST', 308, 'true', 'succeeded', /^followed a redirect to [^ ]+$/],
+  ['HEAD', 301, 'true', 'succeeded', /^followed a redirect to [^ ]+$/],
 ] as const) {
   test(`a ${method} that gets a ${status} with redirectToGet "${redirectToGet}" has ${outcome}`, async () => {
     const result = await call(`/to/${status}/new`, { method, redirectToGet });
@@ -181,15 +182,15 @@ for (const [method, status, redirectToGet, outcome, reason] of [
 test('the reason of a redirected attempt reveals no credentials from the URL', async () => {
   const url = `${base.replace('//', '//ada:hunter22@')}/to/301/hooks/T0ps3cret/?key=swordfish`;
 
-  const refused = await call('', { url, method: 'POST', redirectToGet: 'false' });
-  const followed = await call('', { url, method: 'POST' });
+  const refused = await call('', { url, method: 'POST' });
+  const followed = await call('', { ...FOLLOW, url, method: 'POST' });
 
-  assert.ok(refused.reason.includes(` ${base}/hooks/***/ `), refused.reason);
+  assert.ok(refused.reason.includes(` ${base}/hooks/***/?… `), refused.reason);
   assert.doesNotMatch(refused.reason + followed.reason, /hunter22|T0ps3cret|swordfish/);
 });
 
 test('a redirect loop fails after ten requests, with an explanation', async () => {
-  const result = await call('/loop/0', { debug: 'x' });
+  const result = await call('/loop/0', { ...FOLLOW, debug: 'x' });
 
   assert.equal(result.reason, 'request failed: stopped after 10 requests: too many redirects');
   assert.match(textOf(result), /stopped after 10 requests/);
@@ -197,7 +198,7 @@ test('a redirect loop fails after ten requests, with an explanation', async () =
 });
 
 test('cancellation aborts a redirected request', async () => {
-  const task = taskOf({ method: 'GET', url: `${base}/to/302/hang` }, { executor: 'http' });
+  const task = taskOf({ ...FOLLOW, method: 'GET', url: `${base}/to/302/hang` }, { executor: 'http' });
   const hanging = new Promise<void>((resolve) => {
     onHanging = resolve;
   });
@@ -210,10 +211,12 @@ test('cancellation aborts a redirected request', async () => {
 });
 
 test('an unreachable server fails the attempt with its address', async () => {
-  const result = await call('', { url: 'http://127.0.0.1:1/path?secret=1' });
+  const address = `127.0.0.1:${await freePort()}`;
 
-  assert.equal(result.reason, 'request failed: connect ECONNREFUSED 127.0.0.1:1');
-  assert.match(textOf(result), /^http: GET http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/);
+  const result = await call('', { url: `http://${address}/path?secret=1` });
+
+  assert.equal(result.reason, `request failed: connect ECONNREFUSED ${address}`);
+  assert.equal(textOf(result), `http: GET http://${address}: connect ECONNREFUSED ${address}\n`);
 });
 
 test('connections are reused', async () => {
@@ -369,7 +372,7 @@ test('the time limit closes a redirect whose body stalls, also after the attempt
   context.after(() => http.close());
   const url = `http://127.0.0.1:${(stalling.address() as AddressInfo).port}`;
 
-  const { outcome } = await run(http, taskOf({ method: 'GET', url, timeout: '60' }, { executor: 'http' }));
+  const { outcome } = await run(http, taskOf({ ...FOLLOW, method: 'GET', url, timeout: '60' }, { executor: 'http' }));
   clock.advance(60_000);
 
   assert.equal(outcome, 'succeeded');

@@ -1,9 +1,10 @@
-/** `nextHop` decides what follows a response: another request (`ask`), nothing (`answer`) or an error (`fault`). */
+/** `nextHop` decides what follows a response: another request (`ask`), nothing (`answer`) or a failure. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HOPS_MAX, type Hop, nextHop } from '../../../src/executors/http/http-redirect.ts';
 
 const ORIGINAL_URL = 'http://one.test/a/b?c=d';
+const RULES = { codesExpected: ['2xx'], followsAllRedirects: true, bodyPattern: null, secrets: [] };
 
 function requestOf(overrides: Partial<Hop> = {}): Hop {
   const headers = [
@@ -16,7 +17,7 @@ function requestOf(overrides: Partial<Hop> = {}): Hop {
 }
 
 function next(request: Hop, status: number, location?: string, requestCount = 1) {
-  return nextHop(request, new URL(ORIGINAL_URL), requestCount, status, location);
+  return nextHop(request, { ...RULES, url: new URL(ORIGINAL_URL) }, requestCount, status, location);
 }
 
 function followRedirect(request: Hop, status: number, location: string): Hop {
@@ -63,12 +64,13 @@ test('a Location may be relative or on another host, but must be HTTP or HTTPS',
   }
 });
 
-test('credential headers follow a redirect only to the same host or its subdomains', () => {
+test('credential headers follow a redirect only within the origin, or to its HTTPS port', () => {
   const table: readonly (readonly [location: string, isKept: boolean])[] = [
     ['/else', true],
     ['https://one.test/', true],
-    ['http://one.test:8080/', true],
-    ['http://below.one.test/', true],
+    ['http://one.test:8080/', false],
+    ['https://one.test:8443/', false],
+    ['http://below.one.test/', false],
     ['http://two.test/', false],
     ['http://one.test.evil/', false],
     ['http://evilone.test/', false],
@@ -78,6 +80,36 @@ test('credential headers follow a redirect only to the same host or its subdomai
 
     assert.deepEqual([names.includes('authorization'), names.includes('cookie')], [isKept, isKept], location);
     assert.ok(names.includes('x-mine'));
+  }
+});
+
+test('credential headers do not follow a redirect from HTTPS to HTTP', () => {
+  const request = requestOf({ url: new URL('https://one.test/') });
+
+  const decision = nextHop(request, { ...RULES, url: request.url }, 1, 307, 'http://one.test/');
+
+  assert.deepEqual(decision.type === 'ask' && decision.ask.headers.map(([name]) => name), ['X-Mine', 'Content-Type']);
+});
+
+test('by default, a redirect may only add or remove a trailing slash, or upgrade to HTTPS', () => {
+  const table: readonly (readonly [from: string, location: string, hasCredentials: boolean, isFollowed: boolean])[] = [
+    ['http://one.test/a/', '/a', true, true],
+    ['http://one.test/a?b=c+d', 'https://one.test/a/?b=c%20d', true, true],
+    ['http://ann:pw@one.test/a', 'https://one.test/a', true, true],
+    ['http://one.test:8080/a', 'https://one.test:8443/a', false, true],
+    ['http://one.test:8080/a', 'https://one.test:8443/a', true, false],
+    ['http://ann:pw@one.test:8080/a', 'https://one.test:8443/a', false, false],
+    ['http://one.test/a?b=c', '/a/', false, false],
+    ['http://one.test/a', 'http://one.test:8080/a', false, false],
+    ['http://one.test/a', 'https://www.one.test/a', false, false],
+    ['https://one.test/a', 'http://one.test/a', false, false],
+  ];
+  for (const [from, location, hasCredentials, isFollowed] of table) {
+    const request = requestOf({ url: new URL(from), ...(!hasCredentials && { headers: [] }) });
+
+    const decision = nextHop(request, { ...RULES, url: request.url, followsAllRedirects: false }, 1, 308, location);
+
+    assert.equal(decision.type, isFollowed ? 'ask' : 'refusal', `${from} to ${location}`);
   }
 });
 

@@ -33,7 +33,7 @@ test('each executor has a label and labelled main options for the web UI form', 
 
   assert.deepEqual(Object.fromEntries(forms), {
     shell: 'Command: command=Command',
-    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, redirectToGet=A redirect may change the method to GET, timeout=Request timeout',
+    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, redirectToGet=Follow all redirects, timeout=Request timeout',
     function: 'Function: module=Module, input=Input',
     worker: 'Worker: input=Input',
     container: 'Container: image=Image, command=Command, env=Variables, volumes=Volumes',

@@ -234,14 +234,13 @@ test('a suggested command is accepted with a click', async () => {
   assert.doesNotMatch(await summaryOf(tab), /Use this command|Learn more/);
 });
 
-test('a bearer secret and a missing content type are corrected with a click', async () => {
+test('a bearer secret is corrected with a click', async () => {
   const config = { method: 'POST', url: node.url, headers: 'Authorization: Bearer secret:TOKEN', body: '{"a":1}' };
-  const tab = await openDraft({ executor: 'http', executor_config: config, defaults: 2026 });
+  const tab = await openDraft({ executor: 'http', executor_config: config });
 
   await click(tab, 'Use this header');
-  await click(tab, 'Add this header');
 
-  const headers = `Authorization: Bearer \${secret:TOKEN}\nContent-Type: application/json`;
+  const headers = `Authorization: Bearer \${secret:TOKEN}`;
   assert.deepEqual((await documentOf(tab))['executor_config'], { ...config, headers });
 });
 
