@@ -12,8 +12,7 @@
 import type { FireReason } from '../fire.ts';
 import { forbidsOverlap, type Job, queuesAllRuns } from '../job.ts';
 import { hasScheduledTimes } from '../triggers.ts';
-import { countInstants, nextInstant, previousInstant, type ScheduleContext } from './next.ts';
-import type { Schedule } from './schedule.ts';
+import { countInstants, type EffectiveSchedule, nextInstant, previousInstant, type ScheduleContext } from './next.ts';
 import { type Timeline, type TimelinePeriod, timelinePeriods, verdictAt } from './timeline.ts';
 
 /** Every overdue time within this window gets its own run. By default, at most one older time does. */
@@ -38,7 +37,7 @@ export function catchUpWarnings(job: Job): readonly string[] {
 export type CatchUp = Pick<Job, 'catchUp' | 'catchUpWithinMs'>;
 
 export interface ScheduleInContext {
-  readonly schedule: Schedule;
+  readonly schedule: EffectiveSchedule;
   readonly context: ScheduleContext;
 }
 

@@ -14,6 +14,11 @@ import type { Schedule } from './schedule.ts';
 import { parseSchedule } from './schedule.ts';
 import { offsetPeriodAt, periodEndMs, periodOffsetMs, periodStartMs, type ZoneTable } from './time/zone.ts';
 
+export type EffectiveSchedule = Schedule & {
+  /** Instants that fire in addition to the schedule's own, in ascending order (`postponed-runs.ts`). */
+  readonly postponedMs?: readonly number[];
+};
+
 export interface ScheduleContext {
   /** From the schedule's `TZ=` prefix, else from the job, else the cluster default. */
   readonly zone: ZoneTable;
@@ -42,7 +47,13 @@ export interface InstantCount {
  * Returns the first scheduled time strictly after `afterMs`, or null if there is none within 100 years. Without a year
  * field, an expression that matches any date does so at least every 40 years (such as 29 February on a Monday).
  */
-export function nextInstant(schedule: Schedule, context: ScheduleContext, afterMs: number): number | null {
+export function nextInstant(schedule: EffectiveSchedule, context: ScheduleContext, afterMs: number): number | null {
+  const ownMs = nextOwnInstant(schedule, context, afterMs);
+  const postponedMs = schedule.postponedMs?.find((atMs) => atMs > afterMs);
+  return postponedMs === undefined ? ownMs : Math.min(postponedMs, ownMs ?? postponedMs);
+}
+
+function nextOwnInstant(schedule: Schedule, context: ScheduleContext, afterMs: number): number | null {
   switch (schedule.type) {
     case 'manual':
       return null;
@@ -60,7 +71,13 @@ export function nextInstant(schedule: Schedule, context: ScheduleContext, afterM
 }
 
 /** Returns the last scheduled time at or before `untilMs`, or null if there is none in the preceding 100 years. */
-export function previousInstant(schedule: Schedule, context: ScheduleContext, untilMs: number): number | null {
+export function previousInstant(schedule: EffectiveSchedule, context: ScheduleContext, untilMs: number): number | null {
+  const ownMs = previousOwnInstant(schedule, context, untilMs);
+  const postponedMs = schedule.postponedMs?.findLast((atMs) => atMs <= untilMs);
+  return postponedMs === undefined ? ownMs : Math.max(postponedMs, ownMs ?? postponedMs);
+}
+
+function previousOwnInstant(schedule: Schedule, context: ScheduleContext, untilMs: number): number | null {
   switch (schedule.type) {
     case 'manual':
       return null;
@@ -79,14 +96,24 @@ export function previousInstant(schedule: Schedule, context: ScheduleContext, un
 
 /** Counts the scheduled times in (from, to]. The cost is one step per month and per change of the UTC offset. */
 export function countInstants(
-  schedule: Schedule,
+  schedule: EffectiveSchedule,
   context: ScheduleContext,
   fromMs: number,
   toMs: number,
 ): InstantCount {
-  const firstMs = toMs > fromMs ? nextInstant(schedule, context, fromMs) : null;
+  const own = countOwnInstants(schedule, context, fromMs, toMs);
+  const others = schedule.postponedMs?.filter(
+    (atMs) => atMs > fromMs && atMs <= toMs && previousOwnInstant(schedule, context, atMs) !== atMs,
+  );
+  if (others === undefined || others.length === 0) return own;
+  const ends = [...others, own.firstMs, own.lastMs].filter((atMs) => atMs !== null);
+  return { count: own.count + others.length, firstMs: Math.min(...ends), lastMs: Math.max(...ends) };
+}
+
+function countOwnInstants(schedule: Schedule, context: ScheduleContext, fromMs: number, toMs: number): InstantCount {
+  const firstMs = toMs > fromMs ? nextOwnInstant(schedule, context, fromMs) : null;
   if (firstMs === null || firstMs > toMs) return { count: 0, firstMs: null, lastMs: null };
-  const lastMs = previousInstant(schedule, context, toMs);
+  const lastMs = previousOwnInstant(schedule, context, toMs);
   switch (schedule.type) {
     case 'every':
       return { count: ((lastMs ?? firstMs) - firstMs) / schedule.intervalMs + 1, firstMs, lastMs };

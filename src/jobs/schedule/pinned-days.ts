@@ -25,18 +25,21 @@ export interface DayMoves {
 /** Returns the pins for a change from `before` to `after` at the wall-clock second `now`. */
 export function pinsAfterChange(lines: CronList, before: DayMoves, after: DayMoves, now: number): readonly Pin[] {
   const today = Math.floor(now / DAY_SECONDS);
-  const pinned = new Map(before.pins);
   const nearby = Array.from({ length: 2 * MOVED_DAYS_MAX + 1 }, (_, index) => today - MOVED_DAYS_MAX + index);
-  return [...new Set([...pinned.keys(), ...nearby])].flatMap((day): readonly Pin[] => {
+  return [...new Set([...before.pins.map(([day]) => day), ...nearby])].flatMap((day): readonly Pin[] => {
     const firstTime = nextWallSecond(lines, day * DAY_SECONDS, (day + 1) * DAY_SECONDS);
     if (firstTime === null) return [];
     const isAhead = (runDay: number): boolean => firstTime + (runDay - day) * DAY_SECONDS > now;
-    const [oldDay, newDay] = [pinned.get(day) ?? runDayOf(day, before), runDayOf(day, after)];
+    const [oldDay, newDay] = [pinnedRunDay(day, before), runDayOf(day, after)];
     if (oldDay === newDay || Math.max(oldDay, newDay) < today || (isAhead(oldDay) && isAhead(newDay))) return [];
     // The change may also have closed the old day.
     const openDay = runDayOf(oldDay, after);
     return [[day, isAhead(oldDay) && isAhead(openDay) ? openDay : oldDay]];
   });
+}
+
+export function pinnedRunDay(day: number, moves: DayMoves): number {
+  return moves.pins.find(([pinned]) => pinned === day)?.[1] ?? runDayOf(day, moves);
 }
 
 function runDayOf(day: number, { calendars, direction }: DayMoves): number {

@@ -2,6 +2,7 @@ import type { Job } from '../job.ts';
 import type { TriggerFields } from '../triggers.ts';
 import type { DstRule } from './next.ts';
 import type { Pin } from './pinned-days.ts';
+import type { PostponedRun } from './postponed-runs.ts';
 
 /**
  * The settings that determine how a job's schedule is interpreted. They are stored with each version of the schedule (a
@@ -26,6 +27,8 @@ export interface ScheduleExceptions {
   readonly clockChange?: DstRule;
   /** Days that keep running when they did before a calendar change (`pinned-days.ts`). */
   readonly pins?: readonly Pin[];
+  /** Runs of an earlier schedule that were still postponed when it was edited. From feature level 18. */
+  readonly postponed?: readonly PostponedRun[];
 }
 
 /** Extracts the settings from a larger object such as a row. The property order is part of the row format. */

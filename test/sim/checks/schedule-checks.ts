@@ -47,8 +47,8 @@ export class ScheduleChecks {
 
   /** Undefined if a calendar or a DST rule can move or remove times. */
   #nextMs(key: string, row: ScheduleRow): number | undefined {
-    const { movesTo, clockChange, pins } = row.exceptions ?? {};
-    if ((movesTo ?? clockChange ?? pins) !== undefined) return undefined;
+    const { movesTo, clockChange, pins, postponed } = row.exceptions ?? {};
+    if ((movesTo ?? clockChange ?? pins ?? postponed) !== undefined) return undefined;
     const fromMs = Math.max(row.openedMs, this.#decidedMs.get(key) ?? row.cursorMs);
     return (Math.floor(fromMs / intervalOf(row)) + 1) * intervalOf(row);
   }

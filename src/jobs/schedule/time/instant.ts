@@ -55,14 +55,25 @@ export function isNow(text: string): boolean {
 /** Parses `now`, or `yesterday`, `today` or `tomorrow` with an optional time (default: midnight): `tomorrow 12:00`. */
 export function readRelativeDate(text: string): ((clock: WallClock) => number) | undefined {
   if (isNow(text)) return ({ nowMs }) => nowMs;
-  const [, word = '', time = '00:00'] = /^(yesterday|today|tomorrow)(?:\s+(\d{1,2}:\d\d))?$/i.exec(text.trim()) ?? [];
-  const timeMs = word === '' ? undefined : readInstant(`1970-01-01 ${time.padStart(5, '0')}`);
+  const [, word = '', time = '00:00'] =
+    /^(yesterday|today|tomorrow)(?:\s+(\d{1,2}:\d\d(?::\d\d)?))?$/i.exec(text.trim()) ?? [];
+  const timeMs = word === '' ? undefined : readInstant(`1970-01-01 ${time.replace(/^\d:/, '0$&')}`);
   if (typeof timeMs !== 'number') return undefined;
   const ahead = ['yesterday', 'today', 'tomorrow'].indexOf(word.toLowerCase()) - 1;
   return ({ nowMs, zone }) => {
     const today = Math.floor((nowMs + offsetAt(zone, nowMs)) / DAY_MS);
     return localToInstant((today + ahead) * DAY_MS + timeMs, zone);
   };
+}
+
+/** Whether the text is a date without a time or an offset, such as `2026-12-24` or `yesterday`. */
+export function isDate(text: string): boolean {
+  return !text.includes(':') && !isNow(text) && (!hasOffset(text) || readRelativeDate(text) !== undefined);
+}
+
+/** Returns the last millisecond of the local day that contains `atMs`. */
+export function endOfDay(atMs: number, zone: ZoneTable): number {
+  return localToInstant((Math.floor((atMs + offsetAt(zone, atMs)) / DAY_MS) + 1) * DAY_MS, zone) - 1;
 }
 
 /** Parses strict RFC 3339, the form in which schedules are stored. */
@@ -126,7 +137,8 @@ function parseTimestamp(text: string): ParsedTimestamp | undefined {
 
 type Six = [number, number, number, number, number, number];
 
-function localToInstant(localMs: number, zone: ZoneTable): number {
+/** `localMs` is a local time, read as if it were UTC. */
+export function localToInstant(localMs: number, zone: ZoneTable): number {
   // No UTC offset is as large as a day.
   for (let period = offsetPeriodAt(zone, localMs - DAY_MS); ; period += 1) {
     const atMs = localMs - periodOffsetMs(zone, period);

@@ -25,6 +25,7 @@ import type { State } from '../../state/core/state.ts';
 import { newestFire } from '../../state/history/fires.ts';
 import { endMsOf, hasReachedMaxRuns } from '../../state/limits/max-runs.ts';
 import type { BackfillPosition, Closing, FireItem, Opening, UtcOffset } from '../../state/model/command.ts';
+import { hasFeature } from '../../state/model/feature-level.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../state/model/rows.ts';
 import type { StatusRow } from '../../state/model/status-row.ts';
@@ -171,7 +172,12 @@ export function reopenChain(
   job: Job,
   at: Pick<Origin, 'nowMs' | 'defaultZone'>,
 ): Opening {
-  const origin = { ...at, anchorMs: row.anchorMs, before: row };
+  const origin = {
+    ...at,
+    anchorMs: row.anchorMs,
+    before: row,
+    dropsPostponed: !hasFeature(state, 'corrected-defaults'),
+  };
   const opening = openChain(schedules, job, origin);
   return hasReachedMaxRuns(job, statusRow(state, row.uid)) ? { ...opening, nextMs: null } : opening;
 }

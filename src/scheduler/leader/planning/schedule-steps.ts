@@ -149,7 +149,7 @@ function linksUntil(
 }
 
 function open(
-  { schedules, queue }: Planning,
+  { schedules, state, queue }: Planning,
   { key, timing, anchorMs }: QueueSchedule,
   before: ScheduleRow | undefined,
   fromMs: number,
@@ -161,7 +161,8 @@ function open(
     nowMs: fromMs,
     anchorMs: anchorMs ?? before?.anchorMs,
     defaultZone,
-    before,
+    before: before && { ...before, job: jobOfSchedule(queue.job.name, before) },
+    dropsPostponed: !hasFeature(state, 'corrected-defaults'),
   });
   return {
     opening: { fromMs, ...settings, ...inheriting },

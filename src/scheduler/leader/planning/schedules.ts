@@ -11,6 +11,7 @@ import { matchingDays } from '../../../jobs/schedule/cron/cron.ts';
 import type { CronList } from '../../../jobs/schedule/cron/match-list.ts';
 import { DEFAULT_DST_RULE } from '../../../jobs/schedule/next.ts';
 import { type DayMoves, type Pin, pinsAfterChange, runDays } from '../../../jobs/schedule/pinned-days.ts';
+import { type PostponedRun, postponedAfterEdit } from '../../../jobs/schedule/postponed-runs.ts';
 import { dependsOnName, parseSchedule, type Schedule } from '../../../jobs/schedule/schedule.ts';
 import { zoneOf } from '../../../jobs/schedule/schedule-check.ts';
 import type { ScheduledJob, ScheduleExceptions, ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
@@ -24,6 +25,8 @@ import type { JobRow } from '../../state/model/rows.ts';
 /** Cache size for compiled schedules and calendar versions; the oldest entry is evicted first. */
 const COMPILED_MAX = 50_000;
 
+type MovedJob = Pick<ScheduledJob, 'job' | 'zone' | 'exceptions'>;
+
 /** The context in which a job is saved or previewed. */
 export interface Origin {
   readonly nowMs: number;
@@ -31,8 +34,10 @@ export interface Origin {
   readonly anchorMs: number | null | undefined;
   /** The cluster's default time zone. */
   readonly defaultZone: string;
-  /** The job being replaced, if the times that its calendars moved must be kept (`pinned-days.ts`). */
-  readonly before?: Pick<ScheduleSettings, 'exceptions'> | undefined;
+  /** The job being replaced, if the times that its calendars moved must be kept (`pinned-days.ts`, `postponed-runs.ts`). */
+  readonly before?: MovedJob | undefined;
+  /** Servers below feature level 18 would ignore the postponed runs of an earlier schedule. */
+  readonly dropsPostponed?: boolean;
 }
 
 /** Compiles schedule texts once, however many jobs use them. */
@@ -57,7 +62,7 @@ export class Schedules {
     });
   }
 
-  readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): ScheduleSettings {
+  readingOf(job: Job, { nowMs, anchorMs, defaultZone, before, dropsPostponed }: Origin): ScheduleSettings {
     const names = calendarsOf(job);
     const own: ScheduleExceptions = {
       ...(names.length === 0 ? {} : { calendars: currentVersions(this.#rows, names) }),
@@ -66,7 +71,10 @@ export class Schedules {
     };
     const zone = zoneOf(this.of(job), job.timezone, defaultZone);
     const pins = before === undefined ? [] : this.#pins(job, { zone, nowMs }, before.exceptions ?? {}, own);
-    const exceptions = pins.length === 0 ? own : { ...own, pins };
+    const moved = pins.length === 0 ? own : { ...own, pins };
+    const postponed =
+      before === undefined || dropsPostponed ? [] : this.#postponed(before, { job, zone, exceptions: moved }, nowMs);
+    const exceptions = postponed.length === 0 ? moved : { ...moved, postponed };
     return {
       zone,
       zoneVersion: this.zones.version,
@@ -78,11 +86,12 @@ export class Schedules {
   sourceOf(timed: ScheduledJob, cursorMs: number): FireSource {
     const { startsAtMs, expiresAtMs, disabled } = timed.job;
     const zone = this.zones.table(timed.zone) ?? UTC;
-    const { clockChange } = timed.exceptions ?? {};
+    const { clockChange, postponed } = timed.exceptions ?? {};
     const moves = this.#moves(timed.exceptions ?? {}, timed.zone);
     const { calendars } = moves;
+    const schedule = this.#moved(timed, moves);
     return {
-      schedule: this.#moved(timed, moves),
+      schedule: postponed ? { ...schedule, postponedMs: postponed.map(([, runMs]) => runMs) } : schedule,
       context: { zone, anchorMs: timed.anchorMs, ...(clockChange === undefined ? {} : { clockChange }) },
       cursorMs,
       startsAtMs,
@@ -186,6 +195,19 @@ export class Schedules {
       return before.pins ?? [];
     const now = (at.nowMs + offsetAt(this.zones.table(at.zone) ?? UTC, at.nowMs)) / 1_000;
     return pinsAfterChange(schedule.lines, this.#moves(before, at.zone), this.#moves(after, at.zone), now);
+  }
+
+  #postponed(before: MovedJob, after: MovedJob, nowMs: number): readonly PostponedRun[] {
+    const { movesTo, pins, postponed } = before.exceptions ?? {};
+    if ((movesTo ?? pins ?? postponed) === undefined || !triggersOf(after.job).isScheduled) return [];
+    // Keep past runs too, so that saving the same job again finds it unchanged.
+    if (before.job.schedule === after.job.schedule) return postponed ?? [];
+    const compile = ({ job, zone, exceptions = {} }: MovedJob) => ({
+      schedule: this.of(job),
+      moves: this.#moves(exceptions, zone),
+      zone: this.zones.table(zone) ?? UTC,
+    });
+    return postponedAfterEdit(compile(before), compile(after), postponed ?? [], nowMs);
   }
 
   #calendar(name: string, version: number): Calendar {

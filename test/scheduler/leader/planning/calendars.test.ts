@@ -320,7 +320,30 @@ test('the schedule preview of a saved job includes a run moved by an earlier cal
   assert.equal(nextDue(machine.schedules.preview(view.job, origin)), Date.UTC(2026, 0, 5));
 });
 
-test('editing the schedule drops a moved time, unless the edit follows its run', () => {
+test('a run that was postponed before an edit of the schedule starts once', () => {
+  for (const [schedules, expected] of [
+    [['0 9 20 * *'], ['05 open']],
+    [['0 9 5 * *'], ['05 open']],
+    [['0 10 4 * *'], ['05 open']],
+    [['@every 240h'], ['05 open']],
+    [['@manually'], ['05 open']],
+    [
+      ['0 9 20 * *', '0 9 7 * *'],
+      ['05 open', '07 open'],
+    ],
+    [['0 9 20 * *', '0 10 4 * *'], ['05 open']],
+  ] as const) {
+    const { machine, uid, job } = monthlyJob('next', ['01-04']);
+    advance(machine, 3, uid);
+
+    for (const schedule of schedules) machine.put({ ...job, schedule });
+    advance(machine, 5, uid);
+
+    assert.deepEqual(outcomes(machine, uid), expected, schedules.join());
+  }
+});
+
+test('an edit of the schedule keeps no time that was not yet due, and repeats no postponed run', () => {
   const outcomesAfterEdit = (day: number): readonly string[] => {
     const { machine, uid, job } = monthlyJob('next', ['01-04']);
     advance(machine, day - 1, uid);
@@ -329,5 +352,36 @@ test('editing the schedule drops a moved time, unless the edit follows its run',
     return outcomes(machine, uid);
   };
 
-  assert.deepEqual([outcomesAfterEdit(4), outcomesAfterEdit(5)], [[], ['05 open']]);
+  assert.deepEqual([outcomesAfterEdit(3), outcomesAfterEdit(5)], [[], ['05 open']]);
+});
+
+test('a postponed run is skipped if the job is disabled, and not kept for servers below feature level 18', () => {
+  const { machine, uid, job } = monthlyJob('next', ['01-04']);
+  advance(machine, 3, uid);
+  const { schedules, nowMs } = machine;
+  const before = machine.job(uid);
+  const edited = { ...before.job, schedule: '0 9 20 * *' };
+
+  const older = schedules.readingOf(edited, { nowMs, anchorMs: 0, defaultZone: 'UTC', before, dropsPostponed: true });
+  machine.put({ ...job, schedule: edited.schedule, disabled: true });
+  advance(machine, 2, uid);
+  machine.put({ ...job, schedule: edited.schedule });
+
+  assert.equal(older.exceptions?.postponed, undefined);
+  assert.deepEqual(outcomes(machine, uid), ['05 disabled']);
+});
+
+test('a postponed run survives a calendar change after the edit, and the job counts as unchanged', () => {
+  const { machine, uid, job, updateCalendar } = monthlyJob('next', ['01-04..01-05']);
+  advance(machine, 3, uid);
+  machine.put({ ...job, schedule: '0 9 20 * *' });
+  updateCalendar(['12-25']);
+  advance(machine, 4, uid);
+  const { schedules, state, nowMs } = machine;
+  const row = machine.job(uid);
+
+  const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: 'UTC' });
+
+  assert.deepEqual(outcomes(machine, uid), ['06 open']);
+  assert.equal(isUnchanged(row, row.job, opening), true);
 });
