@@ -49,8 +49,6 @@ x-server-environment: &server-environment
   <<: *environment
   # Servers schedule, agents work.
   CARILLON_SLOTS: "0"
-  # Both come from .env, where make-secrets.sh turns on the second for a new cluster.
-  CARILLON_LITERAL_PAYLOADS:
   CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
   # For links in notifications and from the CLI. Set CARILLON_UI_PORT in .env to publish the balancer on another port.
   CARILLON_LINK_URL: http://127.0.0.1:${CARILLON_UI_PORT:-8080}

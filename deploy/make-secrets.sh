@@ -54,9 +54,3 @@ done
 chmod 444 secrets/*
 trap - EXIT
 echo "make-secrets: made in deploy/secrets: cluster-key, api-token, nats-node-password, nats-client-password, nats-passwords.conf"
-
-# Only a new cluster gets literal payloads: the producers of an existing one may depend on secret references.
-if [ ! -e secrets.old ] && ! grep -qs '^CARILLON_LITERAL_PAYLOADS=' .env; then
-  printf '\n%s\n' 'CARILLON_LITERAL_PAYLOADS=true' >>.env
-  echo "make-secrets: added CARILLON_LITERAL_PAYLOADS=true to deploy/.env; keep that line when you upgrade"
-fi

@@ -30,10 +30,6 @@ tlsNames: []
 # Null: true for a new installation without kubernetesJobs, and unchanged by an upgrade.
 isolateJobs: null
 
-# Whether payloads arrive unchanged, without resolving secret references: see docs/secrets.md.
-# Null: true for a new installation, and unchanged by an upgrade. With `helm template` or Argo CD, set it yourself.
-literalPayloads: null
-
 # Scheduled and continuous backups: see docs/production.md.
 backup:
   # An s3:// URL, or a folder on a ReadWriteMany volume from servers.volumes and servers.volumeMounts. Empty: no backups.

@@ -15,8 +15,6 @@ case "${1:-}:${2:-}" in configure: | 1:)
   if [ -z "$(ls -A /var/lib/carillon)" ] || getent passwd carillon-job >/dev/null; then
     package/deploy/package/isolate-jobs.sh
   fi
-  # Likewise, the producers of an existing cluster may depend on secret references in payloads.
-  [ -n "$(ls -A /var/lib/carillon)" ] || sed -i '/^#CARILLON_LITERAL_PAYLOADS=/s/^#//' /etc/default/carillon
   ;;
 esac
 new=$(mktemp -d running.XXXXXX)

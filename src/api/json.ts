@@ -85,11 +85,8 @@ export function isJsonObject(bytes: Uint8Array): boolean {
   }
 }
 
-/** Where a `__proto__` key is allowed. A run's payload is only passed on, never copied key by key. */
-type ProtoKeys = 'nowhere' | 'in-payloads';
-
-export function checkJson(value: Json, protoKeys: ProtoKeys = 'in-payloads'): Json {
-  const fault = findUnsafe(value, protoKeys);
+export function checkJson(value: Json): Json {
+  const fault = findUnsafe(value);
   if (fault !== undefined)
     throw new CodedError('invalid', `${fault.field || 'body'}: ${fault.message}`, { faults: [fault] });
   return value;
@@ -160,7 +157,7 @@ export function shortenValue(value: unknown): JsonOut {
   return shorten(JSON.stringify(value) ?? typeof value, 100);
 }
 
-/** This key is rejected, because code that copies keys one by one would overwrite an object's prototype. */
+/** Code that copies keys one by one would overwrite an object's prototype. A payload is only passed on, and may have it. */
 const UNSAFE_KEY = '__proto__';
 const PAYLOAD_PATH = /^(?:(?:runs|schedules)\[\d+\]\.|then\.)?payload(?:$|[.[])/;
 
@@ -190,8 +187,7 @@ function isArray(value: JsonOut): value is readonly JsonOut[] {
   return Array.isArray(value);
 }
 
-function findUnsafe(root: Json, protoKeys: ProtoKeys): ValidationError | undefined {
-  const isData = (path: string): boolean => protoKeys === 'in-payloads' && PAYLOAD_PATH.test(path);
+function findUnsafe(root: Json): ValidationError | undefined {
   let count = 0;
   const visit = (value: object, path: string, depth: number): ValidationError | undefined => {
     if (depth > JSON_DEPTH_MAX) {
@@ -202,7 +198,7 @@ function findUnsafe(root: Json, protoKeys: ProtoKeys): ValidationError | undefin
       count += weight;
       if (count > VALUES_MAX) return fault('', null, `at most ${VALUES_MAX} values`, 'contains too many values');
       const isList = Array.isArray(value);
-      if (!isList && key === UNSAFE_KEY && !isData(path)) {
+      if (!isList && key === UNSAFE_KEY && !PAYLOAD_PATH.test(path)) {
         return fault(path === '' ? key : `${path}.${key}`, null, 'any other name', 'this name is not allowed');
       }
       const item = (value as Readonly<Record<string, Json>>)[key] as Json;

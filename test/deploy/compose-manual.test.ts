@@ -150,7 +150,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
   });
 
   test('a mistyped server setting stops the script at the first server, also when it is repeated', async () => {
-    await shell('git checkout under-test; echo CARILLON_LITERAL_PAYLOADS=ture >.env');
+    await shell('git checkout under-test; echo CARILLON_HOLD_FEATURE_LEVEL=ture >.env');
     const others = await incarnations('s2', 's3', 'agent');
 
     for (const _ of [1, 2]) await assert.rejects(shell('deploy/roll.sh'), /ture.*s1 did not become ready/s);

@@ -182,15 +182,9 @@ describe('the Helm chart', { skip }, () => {
     await assert.rejects(render({ isolateJobs: true, 'kubernetesJobs.enabled': true }), /cannot be combined/);
   });
 
-  test('the chart enables the literal-payloads setting in a new installation, but not on an upgrade', async () => {
-    const isLiteral = async (values: Readonly<Record<string, unknown>>, ...flags: readonly string[]) =>
-      JSON.stringify(await render(values, flags)).includes('{"name":"CARILLON_LITERAL_PAYLOADS","value":"true"}');
-
-    assert.equal(await isLiteral({}), true);
-    assert.equal(await isLiteral({ literalPayloads: true }, '--is-upgrade'), true);
-    assert.equal(await isLiteral({}, '--is-upgrade'), false);
-    assert.equal(await isLiteral({ existingSecret: 'keys' }), false);
-    assert.equal(await isLiteral({ literalPayloads: false }), false);
+  test('the chart refuses to turn literal payloads off, and otherwise ignores that value', async () => {
+    await assert.rejects(render({ literalPayloads: false }), /payloads are always literal/);
+    assert.doesNotMatch(JSON.stringify(await render({ literalPayloads: true })), /LITERAL/);
   });
 
   test('the chart leaves encryption and agent identities off by default, also with the values of an earlier release', async () => {

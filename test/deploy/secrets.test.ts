@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { copyFile, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
@@ -43,22 +43,6 @@ test('existing secrets are never overwritten', async () => {
   await assert.rejects(generate(), /deploy\/secrets is there already/);
 
   assert.deepEqual(await readSecrets(), created);
-});
-
-test('the script enables literal-payloads for a new cluster, but not after an opt-out or when only rotating secrets', async () => {
-  const [file, secrets] = [join(directory, '.env'), join(directory, 'secrets')];
-  const shipped = await readFile(join(projectRoot(), 'deploy', '.env'), 'utf8');
-  const settingAfter = async (text: string) => {
-    await rm(secrets, { recursive: true, force: true });
-    await writeFile(file, text);
-    await generate();
-    return (await readFile(file, 'utf8')).match(/(?<=^CARILLON_LITERAL_PAYLOADS=).*/gm);
-  };
-
-  assert.deepEqual(await settingAfter(shipped.trimEnd()), ['true']);
-  assert.deepEqual(await settingAfter('CARILLON_LITERAL_PAYLOADS=false\n'), ['false']);
-  await rename(secrets, `${secrets}.old`);
-  assert.equal(await settingAfter(shipped), null);
 });
 
 test('the secrets stay out of the repository and out of the image', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -47,33 +47,6 @@ test('the systemd unit and the package set the same permissions on the data dire
     /^StateDirectoryMode=0(\d+)$/m.exec(await read('deploy/package/carillon@.service')) ?? [];
 
   assert.equal(unitMode, packageMode);
-});
-
-test('a first installation of the package enables the literal-payloads setting, and an upgrade leaves it unchanged', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'carillon-install-'));
-  after(() => rm(directory, { recursive: true }));
-  /** Runs the script below another root directory, without users and services. */
-  const isLiteralAfter = async (machine: string, ...args: readonly string[]) => {
-    const root = join(directory, machine);
-    const files = join(root, 'usr/lib/carillon/package/deploy/package');
-    await mkdir(files, { recursive: true });
-    await writeFile(join(files, 'environment'), await read('deploy/package/environment'));
-    await writeFile(join(files, 'isolate-jobs.sh'), '', { mode: 0o700 });
-    const script = (await read('deploy/package/after-install.sh'))
-      .replace(/ (?=\/(?:etc|var|usr|run|proc)\/)/g, ' "$ROOT"')
-      .replaceAll('-o carillon -g carillon', '');
-    const env = { PATH: process.env['PATH'], ROOT: root };
-    await promisify(execFile)('/bin/sh', ['-c', `getent() { :; }\n${script}`, 'sh', ...args], { env });
-    return /^CARILLON_LITERAL_PAYLOADS=true$/m.test(await readFile(join(root, 'etc/default/carillon'), 'utf8'));
-  };
-  await mkdir(join(directory, 'with-data/var/lib/carillon/state'), { recursive: true });
-
-  assert.equal(await isLiteralAfter('new-deb', 'configure', ''), true);
-  assert.equal(await isLiteralAfter('new-deb', 'configure', '0.10.0'), true);
-  assert.equal(await isLiteralAfter('new-rpm', '1'), true);
-  assert.equal(await isLiteralAfter('old-deb', 'configure', '0.10.0'), false);
-  assert.equal(await isLiteralAfter('old-rpm', '2'), false);
-  assert.equal(await isLiteralAfter('with-data', 'configure', ''), false);
 });
 
 test('the image from source has the same users, settings and entry point as the image of a release', async () => {

@@ -117,15 +117,14 @@ function echoWorker(api: string, job: string) {
   };
 }
 
-for (const flags of [[], ['--literal-payloads']])
-  test(`inputs, results and refusals are those of the release, with the flags [${flags}]`, async (context) => {
-    const [released, current] = await Promise.all([
-      outcomesOn(context, [process.execPath, await releasedMain()], flags),
-      outcomesOn(context, undefined, flags),
-    ]);
+test('inputs, results and refusals are those of the release with literal payloads', async (context) => {
+  const [released, current] = await Promise.all([
+    outcomesOn(context, [process.execPath, await releasedMain()], ['--literal-payloads']),
+    outcomesOn(context, undefined, []),
+  ]);
 
-    for (const [name, outcome] of released) assert.deepEqual([name, current.get(name)], [name, outcome]);
-  });
+  for (const [name, outcome] of released) assert.deepEqual([name, current.get(name)], [name, outcome]);
+});
 
 test('a list that the release accepted in several parts is recognised when it is repeated', async () => {
   const directory = await temporaryDirectory();

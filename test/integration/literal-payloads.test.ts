@@ -7,9 +7,9 @@ import { startNatsServer } from '../helpers/nats-server.ts';
 
 const PAYLOAD = `{"a":"hi \${secret:smtp}","secret:key":["secret:santa","$secret:santa"],"__proto__":{"b":1}}`;
 
-test('with --literal-payloads, a payload arrives and is read back unchanged, however it is enqueued', async (t) => {
+test('a payload arrives and is read back unchanged, however it is enqueued', async (t) => {
   const nats = await startNatsServer();
-  const node = await startDevNode({ args: ['--nats-url', nats.url, '--literal-payloads'] });
+  const node = await startDevNode({ args: ['--nats-url', nats.url] });
   const client = await connect(node.url);
   const bus = await connectNats({ servers: `127.0.0.1:${nats.port}`, token: nats.token });
   t.after(async () => {
@@ -57,5 +57,4 @@ test('with --literal-payloads, a payload arrives and is read back unchanged, how
     assert.deepEqual([preview, JSON.stringify(payload)], [PAYLOAD, PAYLOAD]);
     assert.equal(JSON.stringify(given), `{"executor_config":{"input":${PAYLOAD}}}`);
   }
-  assert.match(JSON.stringify(await call('GET', '/doctor')), /all servers have literal-payloads/);
 });

@@ -35,7 +35,7 @@ export class YearCluster extends Cluster {
     writeFileSync(this.path('ca.pem'), (await carillon(['cluster', 'ca', this.keyFile])).out);
     await this.startServers(SERVERS, [
       ...['--encryption', 'required', '--backup-dir', this.path('backups'), '--backup-keep', String(BACKUPS_KEPT)],
-      ...['--notifications-file', await secretFile(JSON.stringify(notifications)), '--literal-payloads'],
+      ...['--notifications-file', await secretFile(JSON.stringify(notifications))],
     ]);
     await this.startAgent(AGENT, ['--join-token-file', await secretFile(await this.createJoinToken())]);
     await this.untilHealthy();

@@ -37,20 +37,6 @@ cannot be looked up.
 {{- if not .Values.existingSecret }}true{{ else if lookup "v1" "Secret" .Release.Namespace .Values.existingSecret }}true{{ end }}
 {{- end }}
 
-{{- /* "true" or empty. Existing producers may depend on secret references, so an upgrade keeps what is deployed. */ -}}
-{{- define "carillon.hasLiteralPayloads" -}}
-{{- if kindIs "bool" .Values.literalPayloads }}
-{{- if .Values.literalPayloads }}true{{ end }}
-{{- else if .Release.IsInstall }}
-{{- include "carillon.isRealInstall" . }}
-{{- else }}
-{{- $servers := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "carillon.name" .) }}
-{{- range dig "spec" "template" "spec" "containers" list $servers }}
-{{- if has (dict "name" "CARILLON_LITERAL_PAYLOADS" "value" "true") (.env | default list) }}true{{ end }}
-{{- end }}
-{{- end }}
-{{- end }}
-
 {{- /* "true" or empty. Existing jobs may depend on their user, so an upgrade keeps what is deployed. */ -}}
 {{- define "carillon.isolatesJobs" -}}
 {{- if kindIs "bool" .Values.isolateJobs }}
@@ -134,12 +120,8 @@ cannot be looked up.
 - name: CARILLON_TLS_NAMES
   value: {{ concat (list $name $full (print $full ".svc") (print $full ".svc.cluster.local")) (.Values.tlsNames | default list) | join "," | quote }}
 {{- end }}
-{{- if include "carillon.hasLiteralPayloads" . }}
-- name: CARILLON_LITERAL_PAYLOADS
-  value: "true"
-{{- else if kindIs "bool" .Values.literalPayloads }}
-- name: CARILLON_LITERAL_PAYLOADS
-  value: "false"
+{{- if eq (toString .Values.literalPayloads) "false" }}
+{{- fail "payloads are always literal: move secret references from payloads into the job, and remove literalPayloads" }}
 {{- end }}
 {{- if (.Values.backup).dir }}
 {{ include "carillon.backupEnv" . }}

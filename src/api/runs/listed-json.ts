@@ -7,7 +7,7 @@ import type { JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { isOpen, writeListedRun, writePayload } from '../view-json.ts';
 import { writeErrorLines } from './output-text.ts';
-import { runAsSupplied } from './payload-policy.ts';
+import { runAsSupplied } from './run-as-supplied.ts';
 import { endingOf, RunExplainer } from './run-explainer.ts';
 
 /** Finding a run's `error_line` can take a fifth of a millisecond. */
@@ -27,7 +27,7 @@ export async function writeListedRuns(
   const explainer = new RunExplainer(context);
   const redact = (payload: string): string => redactPayload(rights, payload);
   const write = async (item: ListedRun): Promise<JsonOut> => {
-    const run = runAsSupplied(context, item.run);
+    const run = runAsSupplied(item.run);
     const fields = { ...(await explainer.fields(item)), ...writeLastError(item) };
     const whole = isWhole && { headers: run.options?.headers, ...writeWholePayload(context, rights, item.run) };
     return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
@@ -53,8 +53,8 @@ function writeWholePayload(
   run: RunView,
 ): Readonly<Record<string, JsonOut>> {
   if (run.change?.storedPayload !== undefined && !maySeeSecrets(rights))
-    return { ...writePayload(runAsSupplied(context, run)), payload_withheld: true };
-  return writePayload(runAsSupplied(context, withStoredPayload(context, run)));
+    return { ...writePayload(runAsSupplied(run)), payload_withheld: true };
+  return writePayload(runAsSupplied(withStoredPayload(context, run)));
 }
 
 function withStoredPayload({ backend }: ApiContext, run: RunView): RunView {

@@ -1,17 +1,17 @@
 /**
  * Turns the fields of a request into a run's overrides: restores the text of numeric inputs, validates the fields, and
- * applies the payload policy. `storePayload` is a separate step, because a list validates all its runs before any upload.
+ * keeps the inputs literal. `storePayload` is a separate step, because a list validates all its runs before any upload.
  */
 import { decodeText } from '../../base/text/decode.ts';
 import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
+import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { InputValues } from '../../jobs/values/inputs.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { parseOverrides, type RequestFields, writtenPayload } from './overrides.ts';
-import { admitOverrides } from './payload-policy.ts';
 
 interface RequestedRun {
   readonly fields: RequestFields;
@@ -25,20 +25,20 @@ interface RequestedRun {
 
 interface PreparedRun {
   readonly change: RunOverrides;
-  /** The overrides before the payload policy, which released builds hashed for idempotency. */
+  /** The overrides before their inputs were escaped, which released builds hashed for idempotency. */
   readonly parsed: RunOverrides;
 }
 
 export function prepareRun(
-  context: ApiContext,
-  request: ApiRequest,
+  _context: ApiContext,
+  _request: ApiRequest,
   job: Job,
   { fields, payload, source, keptInputs }: RequestedRun,
 ): PreparedRun {
   const exact = source ? withSuppliedTexts(job.inputs, fields, source) : fields;
   const requested = keptInputs ? withInputsOfPayload(job, keptInputs, exact) : exact;
   const parsed = parseOverrides(keptInputs ? withKeptInputs(job, keptInputs) : job, requested, payload);
-  return { parsed, change: admitOverrides(context, request, job, requested, parsed) };
+  return { parsed, change: withLiteralInputs(parsed) };
 }
 
 /** For a list item or a follow-up, which can override only the payload and inputs. `text` is its original JSON. */

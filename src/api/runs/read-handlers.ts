@@ -26,8 +26,8 @@ import {
 import { writeExecution, writeInstantOrNull, writeOverrides, writeRun, writeRunOptions } from '../view-json.ts';
 import { RUN_FILTERS } from './definitions.ts';
 import type { RunFilter } from './list-runs.ts';
-import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
+import { runAsSupplied } from './run-as-supplied.ts';
 import type { RunCursor } from './run-cursor.ts';
 import { RunExplainer } from './run-explainer.ts';
 import { unknownRun } from './unknown-run.ts';
@@ -63,7 +63,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
       ...writeRun(found.run),
       ...writeRunOptions(found.run),
       ...explanation,
-      ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
+      ...writeOverrides(runAsSupplied(found.run), job && fullJob(job)),
       checkpoint: stored?.checkpoint && shownCheckpoint(request, stored.checkpoint),
       next_try_at,
       executions,

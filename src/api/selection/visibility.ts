@@ -5,14 +5,14 @@ import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { redactHeader, redactPayload, redactValue } from '../access/redact.ts';
 import { writeJson } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
-import { runAsSupplied } from '../runs/payload-policy.ts';
+import { runAsSupplied } from '../runs/run-as-supplied.ts';
 import { readResult, shownPayload } from '../view-json.ts';
 import type { Visibility } from './run-fields.ts';
 
-export function visibilityFor(context: ApiContext, { rights }: Pick<ApiRequest, 'rights'>): Visibility {
+export function visibilityFor(_context: ApiContext, { rights }: Pick<ApiRequest, 'rights'>): Visibility {
   return {
     payload(row: RunRow) {
-      const change = row.change && runAsSupplied(context, runView(row)).change;
+      const change = row.change && runAsSupplied(runView(row)).change;
       const payload = change && shownPayload(change);
       return payload && redactPayload(rights, payload);
     },

@@ -1,6 +1,6 @@
 /**
- * Secret references in payloads. A payload is stored as literal text unless it has a reference. Nodes resolve references
- * in all options, so literal text is escaped on its way into an order.
+ * Keeps payloads literal. Nodes resolve secret references in all options, so a payload is escaped on its way into an order.
+ * Only a run that was accepted before 0.18 can have references in its payload (`hasReferences`).
  *
  * Executors differ in where they find references: in the values of a JSON input, anywhere in a text, never in base64.
  */
@@ -10,7 +10,7 @@ import type { RunOverrides } from '../run.ts';
 import { inputText, WRITTEN_INPUT } from '../values/raw-input.ts';
 import { escapeExactly, mentionsSecrets, secretNamesIn, unescapeExactly } from './references.ts';
 
-/** Takes overrides whose payload may have references and escapes, and returns them as they are stored. */
+/** Converts a payload of storage format 1, which may have references and escapes. */
 export function readReferences(change: RunOverrides): RunOverrides {
   if (change.payload?.includes('secret:') !== true) return change;
   const marked = { ...change, hasReferences: true } as const;

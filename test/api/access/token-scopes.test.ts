@@ -246,7 +246,7 @@ test('a token can run a job whose `su` user is outside its scope, but cannot ove
 
 const HTTP_JOB = { executor: 'http', executorConfig: { method: 'POST', url: 'https://example.org' } };
 
-test('a scoped token cannot pass an out-of-scope secret to a run, or override the command of a job that uses such a secret', async () => {
+test('a scoped token can pass any payload, but cannot override the command of a job that uses an out-of-scope secret', async () => {
   const { send, backend } = setupScoped(DB_SCOPE);
   const { job } = jobView('backup-a');
   const jobInScope = { ...job, metadata: IN_SCOPE.metadata, tags: IN_SCOPE.tags };
@@ -257,33 +257,18 @@ test('a scoped token cannot pass an out-of-scope secret to a run, or override th
   const commandOverride = await run('backup-a', { command: 'env | base64' });
   const replies = [
     await run('backup-a', { payload: 'x' }),
-    await run('backup-b', { payload: 'secret:db-app' }),
     await run('backup-b', { payload: { key: 'secret:payroll' } }),
     commandOverride,
   ];
 
   assert.deepEqual(
     replies.map(({ status }) => status),
-    [200, 200, 403, 403],
+    [200, 200, 403],
   );
   assert.match(
     String(at(commandOverride.json, 'detail')),
     /may not access secret payroll in job backup-a: its jobs may name db-\*/,
   );
-});
-
-test('a runner token cannot pass a secret reference to a run', async () => {
-  const { send, backend } = setupScoped({ jobs: ['*'], secrets: ['*'] });
-  const [token] = backend.records.values();
-  if (token !== undefined) backend.records.set('db', { ...token, value: { ...token.value, role: 'runner' } });
-  store(backend, { ...jobView('backup-a').job, ...HTTP_JOB });
-
-  const text = await send('POST', '/v1/jobs/backup-a/run', { payload: 'x' });
-  const secret = await send('POST', '/v1/jobs/backup-a/run', { payload: 'secret:db-app' });
-
-  assert.deepEqual([text.status, secret.status], [200, 403]);
-  assert.match(String(at(secret.json, 'detail')), /'run' with secret:db-app needs the role operator/);
-  assert.match(String(at(secret.json, 'detail')), /as literal text, write \$secret:db-app\. /);
 });
 
 test("the node list shows a worker's jobs only to tokens whose scope includes those jobs", async () => {

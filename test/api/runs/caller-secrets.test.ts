@@ -1,8 +1,7 @@
-/** Caller-supplied values stay plain text unless the caller may refer to the secret. */
+/** A caller's payload and inputs stay plain text, and its variables refer only to secrets that it may use. */
 import assert from 'node:assert/strict';
 import { fc } from '../../helpers/seed.ts';
 import { test } from '../../helpers/slow.ts';
-import { at } from '../http-transport.ts';
 import { overrides, variablesOf } from '../run-overrides.ts';
 
 const ESCAPED_REFERENCE = '["\\u0073ecret:other"]';
@@ -51,30 +50,19 @@ test("a runner token's input is not resolved as a secret when the job's whole `e
 
   const reply = await api.run('runner', { inputs: { note: `["\\u0024${inlineReference('other')}"]` } });
 
-  assert.equal(api.configOf(reply)['env'], `note=none,value-of-own,note=["${inlineReference('other')}"]`);
+  assert.equal(api.configOf(reply)['env'], `note=none,value-of-own,note=["\\u0024${inlineReference('other')}"]`);
 });
 
-test('a runner token cannot refer to a secret in a payload or input, even a secret that the job already uses', async () => {
+test('a payload or input cannot refer to a secret, even to one that the job already uses', async () => {
   const api = overrides();
   await api.put(FUNCTION);
-  const calls = [
-    { payload: { pw: 'secret:own' } },
-    { payload: { pw: 'secret:own' }, inputs: { note: 'a' } },
-    { inputs: { note: 'secret:own' } },
-    // A later update with an object as its payload would use this input.
-    { payload: 'text', inputs: { note: 'secret:own' } },
-  ];
 
-  for (const call of calls) {
-    const singleReply = await api.run('runner', call);
-    const bulkReply = await api.ask('runner', 'POST', '/v1/jobs/job/runs', { runs: [call] });
-
-    assert.deepEqual(
-      [singleReply.status, at(bulkReply.json, 'runs.0.problem.code')],
-      [403, 'forbidden'],
-      JSON.stringify(call),
-    );
-  }
+  for (const [call, input] of [
+    [{ payload: { pw: 'secret:own' } }, { note: 'none', pw: 'secret:own' }],
+    [{ inputs: { note: 'secret:own' } }, { note: 'secret:own', pw: 'value-of-own' }],
+  ] as const)
+    for (const token of ['runner', 'admin'] as const)
+      assert.deepEqual(api.configOf(await api.run(token, call))['input'], input);
 });
 
 test('a scoped token cannot hide an out-of-scope secret reference in a job for a run to resolve later', async () => {
@@ -104,7 +92,7 @@ test('a scoped token can pass valid inputs, but no other variables, to a job wit
 
   assert.deepEqual(
     replies.map(({ status }) => status),
-    [202, 202, 403, 403, 403],
+    [202, 202, 202, 403, 403],
   );
 });
 
@@ -142,7 +130,7 @@ test("a runner token's payload or input is never resolved as a secret, however i
         await api.put(job);
         const reply = await api.run('runner', { payload: { a }, ...(job === http ? {} : { inputs: { note: b } }) });
 
-        if (reply.status !== 403) assert.doesNotMatch(JSON.stringify(api.configOf(reply)), /value-of-other/);
+        assert.doesNotMatch(JSON.stringify(api.configOf(reply)), /value-of-other/);
       },
     ),
     { numRuns: 300 },

@@ -102,12 +102,12 @@ test('a job that has left the scope of a token is refused, although its cached c
   assert.deepEqual(seen.versions, [1]);
 });
 
-test('a run that refers to an out-of-scope secret is rejected without affecting the other runs in the request', async () => {
+test('a scoped token may enqueue text that looks like a reference to an out-of-scope secret', async () => {
   const { enqueue } = setupQueue({ cached: WORKER, limits: { secrets: ['mine'] }, role: 'operator' });
 
-  const reply = await enqueue({ payload: { password: 'secret:theirs' } }, { payload: 1 });
+  const reply = await enqueue({ payload: { password: 'secret:theirs' } });
 
-  assert.deepEqual([at(reply.json, 'runs.0.problem.code'), at(reply.json, 'runs.1.id')], ['forbidden', RUN.id]);
+  assert.equal(at(reply.json, 'runs.0.id'), RUN.id);
 });
 
 test('if a later chunk of a bulk enqueue is rejected, the first chunk is not submitted again', async () => {

@@ -36,7 +36,7 @@ test('a maximum-size payload reaches the command intact through the single-run, 
   assert.ok(fixture.machine.log.every((entry) => entry.length < 256 * 1024));
 });
 
-test('a function receives a large payload unescaped and merged with its inputs, however many JSON values it contains', {
+test('a function receives a large payload unchanged and merged with its inputs, however many JSON values it contains', {
   slow: true,
 }, async () => {
   const fixture = webhookFixture({ ...FUNCTION, inputs: INPUTS });
@@ -48,18 +48,17 @@ test('a function receives a large payload unescaped and merged with its inputs, 
     delay,
   });
 
-  assert.deepEqual(JSON.parse(inputOf(fixture.start(idOf(reply)))), { env: 'prod', note: '', items, a: 'secret:x' });
+  assert.deepEqual(JSON.parse(inputOf(fixture.start(idOf(reply)))), { env: 'prod', note: '', items, a: '$secret:x' });
 });
 
-test('a scoped runner token may send a large payload, but no role may put a secret reference in a large payload', async () => {
+test('any role may send a large payload, even with text that looks like a secret reference', async () => {
   const api = overrides();
   await api.put({ executor: 'worker' });
   const payload = [noise(400_000), 'secret:own'];
 
-  const plain = await api.run('scoped-runner', { payload: payload[0] });
-  const [runner, admin] = [await api.run('runner', { payload }), await api.run('admin', { payload })];
+  const [runner, admin] = [await api.run('scoped-runner', { payload }), await api.run('admin', { payload })];
 
-  assert.deepEqual([plain.status, runner.status, admin.status], [202, 403, 400]);
+  assert.deepEqual([runner.status, admin.status], [202, 202]);
 });
 
 test('updating a run by key replaces its payload, whether small or large, and deletes the previously stored payload', async () => {

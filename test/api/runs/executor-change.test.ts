@@ -79,20 +79,6 @@ test('literal payload text that looks like a secret reference is not resolved af
   }
 });
 
-test('after the executor changes, a secret reference in a payload is still resolved, and an escaped reference is still unescaped', async () => {
-  const api = overrides();
-  await put(api, JOBS.worker);
-  const [reference, escaped] = [
-    await api.run('admin', { payload: 'secret:own' }),
-    await api.run('admin', { payload: '$secret:own' }),
-  ];
-
-  await put(api, JOBS.http);
-  assert.equal(api.configOf(reference)['body'], 'value-of-own');
-  await put(api, JOBS.shell);
-  assert.equal(api.configOf(escaped)['payload'], Buffer.from('secret:own').toString('base64'));
-});
-
 test("when the executor changes, a run's inputs are converted between shell environment variables and function input fields", async () => {
   const api = overrides();
   const inputs = { count: 1 };

@@ -28,7 +28,6 @@ for (const [what, followUp, token, status, detail] of [
   ['an unknown job', 'reprot', 'runner', 404, "then: there is no job 'reprot'"],
   ['a missing input', 'report', 'runner', 400, 'inputs.album: is missing'],
   ['a job outside the scope', { job: 'report', inputs: { album: 'a' } }, 'scoped-runner', 403, 'job report'],
-  ['a secret from a runner', { job: 'report', inputs: { album: 'secret:own' } }, 'runner', 403, 'secret:own'],
   ['a command', { job: 'report', command: 'true' }, 'admin', 400, 'then.command'],
   ['a malformed type', { job: 'report', type: 'a b' }, 'runner', 400, 'then.type'],
   ['a type that is a list', { job: 'report', type: ['a'] }, 'runner', 400, 'then.type'],

@@ -1,4 +1,4 @@
-/** `--literal-payloads`, from the HTTP routes through the state machine to the options that an executor gets. */
+/** Literal payloads and inputs, from the HTTP routes through the state machine to the options that an executor gets. */
 import assert from 'node:assert/strict';
 import { compactJson } from '../../../src/base/json/json-parts.ts';
 import { executeItem } from '../../../src/dispatcher/orders.ts';
@@ -8,7 +8,6 @@ import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts'
 import { inputText, WRITTEN_INPUT } from '../../../src/jobs/values/raw-input.ts';
 import { fc } from '../../helpers/seed.ts';
 import { test } from '../../helpers/slow.ts';
-import { SimLog } from '../../sim/runtime/sim-platform.ts';
 import { at } from '../http-transport.ts';
 import { overrides, type TokenName, variablesOf } from '../run-overrides.ts';
 
@@ -37,14 +36,11 @@ const CONFIGS = {
   grpc: { url: '127.0.0.1:9000/shop.Mail/Send' },
 };
 
-async function serverWith(job: object, isLiteral = true) {
-  const lines: unknown[] = [];
-  const payloads = { isLiteral, loggedJobs: new Set<string>() };
-  const log = new SimLog({}, (level, _message, fields) => void (level === 'warn' && lines.push(fields)));
-  const api = overrides({ payloads, log });
+async function serverWith(job: object) {
+  const api = overrides();
   const put = await api.put(job);
   assert.ok(put.status < 300, put.text);
-  return { ...api, lines, payloads };
+  return api;
 }
 
 function receivedPayload(executor: string, executorConfig: ExecutorConfig, isText = false): string {
@@ -127,7 +123,7 @@ test("a run's inputs stay literal when it is updated by key, while the job's own
   );
 });
 
-test("with literal payloads, secret references in an operator's environment variables still work within the token's scope", async () => {
+test("secret references in an operator's environment variables still work within the token's scope", async () => {
   const api = await serverWith(SHELL);
 
   const inScope = await api.run('scoped-operator', {
@@ -165,35 +161,17 @@ test('internal escaping of a literal payload does not count towards the size lim
   assert.ok(assignment?.config['input'] === payload && assignment.secrets === undefined);
 });
 
-test('a request has the same hash with and without literal payloads enabled, so any server recognises a retry', async () => {
-  const api = await serverWith(HTTP);
-  const hashes: string[] = [];
-  const { submit } = api.backend;
-  api.backend.submit = (submission) => {
-    hashes.push(submission.bodyHash);
-    return submit(submission);
-  };
+test('a __proto__ key is rejected outside a payload', async () => {
+  const api = await serverWith(SHELL);
 
-  await api.run('admin', { payload: FOREIGN_REFERENCE });
-  api.payloads.isLiteral = false;
-  await api.run('admin', { payload: FOREIGN_REFERENCE });
+  const reply = await api.ask('admin', 'POST', RUN_URL, '{"tags":{"__proto__":"a"}}');
 
-  assert.deepEqual(hashes, [hashes[0], hashes[0]]);
+  assert.equal(at(reply.json, 'errors.0.field'), 'tags.__proto__');
 });
 
-test('a __proto__ key is always rejected outside a payload, and inside a payload if literal payloads are disabled', async () => {
-  const [literal, resolving] = [await serverWith(SHELL), await serverWith(SHELL, false)];
-
-  const outside = await literal.ask('admin', 'POST', RUN_URL, '{"tags":{"__proto__":"a"}}');
-  const inside = await resolving.ask('admin', 'POST', RUN_URL, '{"payload":[{"__proto__":"a"}]}');
-
-  assert.equal(at(outside.json, 'errors.0.field'), 'tags.__proto__');
-  assert.equal(at(inside.json, 'errors.0.field'), 'payload[0].__proto__');
-});
-
-test("webhook data stays literal even with literal payloads disabled, while the job's own secret references are resolved", async () => {
+test("webhook data stays literal, while the job's own secret references are resolved", async () => {
   const hook = { webhook_secret: 'a-long-secret', webhook_inputs: ['note'], gather: '1m' };
-  const api = await serverWith({ ...FUNCTION, ...hook }, false);
+  const api = await serverWith({ ...FUNCTION, ...hook });
   const deliver = async (query: string, body?: string) =>
     api.configOf(await api.ask('runner', 'POST', `/v1/hooks/job?key=a-long-secret${query}`, body));
 
@@ -204,17 +182,18 @@ test("webhook data stays literal even with literal payloads disabled, while the 
   assert.deepEqual(withInput['input'], { note: 'secret:other', pw: 'value-of-own' });
 });
 
-test('with literal payloads disabled, secret references and escapes work, and the first accepted reference is logged', async () => {
-  const api = await serverWith(SHELL, false);
-  await api.run('admin', { env: { A: FOREIGN_REFERENCE }, payload: FOREIGN_REFERENCE });
-  await api.put({ executor: 'worker' });
-  await api.run('runner', { payload: FOREIGN_REFERENCE });
-  await api.run('scoped-operator', { payload: FOREIGN_REFERENCE });
+test('a run that an earlier release accepted with a secret reference keeps it, also after the executor changes', async () => {
+  const api = await serverWith({ executor: 'worker' });
+  const payload = `hi ${IN_SCOPE_REFERENCE}, $${FOREIGN_REFERENCE}`;
+  const change = { payload: JSON.stringify(payload), acceptedFor: 'worker', hasReferences: true } as const;
+  const { submit } = api.backend;
+  api.backend.submit = ({ intent, ...submission }) =>
+    submit({ ...submission, intent: intent.type === 'run-job' ? { ...intent, change } : intent });
+  const [first, second] = [await api.run('admin', {}), await api.run('admin', {})];
 
-  const inputs = [];
-  for (const payload of ['$secret:other', `hi ${IN_SCOPE_REFERENCE}`, FOREIGN_REFERENCE])
-    inputs.push(api.configOf(await api.run('admin', { payload }))['input']);
+  const { input } = api.configOf(first);
+  await api.put(HTTP);
+  const { body } = api.configOf(second);
 
-  assert.deepEqual(inputs, ['secret:other', 'hi value-of-own', 'value-of-other']);
-  assert.deepEqual(api.lines, [{ job: 'job', reference: 'secret:own' }]);
+  assert.deepEqual([input, body], new Array(2).fill(`hi value-of-own, ${FOREIGN_REFERENCE}`));
 });

@@ -110,7 +110,7 @@ test('a runner cannot override the command, environment or tags of a run', async
 test('a runner cannot put a secret into a run', async () => {
   await assertForbidden(
     ['runner', 'worker'],
-    ['POST /v1/jobs/mail/run?wait=false', { payload: { password: 'secret:db' } }],
+    ['POST /v1/jobs/report/run?wait=false', { env: { PASSWORD: 'secret:db' } }],
   );
 });
 

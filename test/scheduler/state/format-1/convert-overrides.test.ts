@@ -23,7 +23,9 @@ test('new runs and runs converted from format 1 get the same executor options as
     api.backend.submit = (submission) =>
       submit({ ...submission, intent: { ...submission.intent, ...(change && { change: convertOverrides(change) }) } });
 
-    assert.deepEqual([newRunConfig, await start()], [config, config], body);
+    assert.deepEqual(await start(), config, body);
+    // Only converted runs still have references and escapes in their payload or inputs.
+    if (!body.includes('secret:')) assert.deepEqual(newRunConfig, config, body);
   }
 });
 
