@@ -28,7 +28,7 @@ import { DKRON_HANDLERS } from './dkron/handlers.ts';
 import { DOCTOR_HANDLERS } from './doctor/handlers.ts';
 import { FAILURE_HANDLERS } from './failures/handlers.ts';
 import { UNTIL_HEADER } from './http-constants.ts';
-import { ignoredWarnings, jsonOf } from './ignored-input.ts';
+import { ignoredWarnings, jsonOf, rejectIgnoredInput } from './ignored-input.ts';
 import { explainTime } from './jobs/explain-time.ts';
 import { readFailures, readMissedTimes } from './jobs/failures.ts';
 import { JOB_HANDLERS } from './jobs/handlers.ts';
@@ -60,7 +60,6 @@ import {
   wallClockIn,
   withWarnings,
 } from './request.ts';
-import { requestMonthWarnings } from './request-month-warnings.ts';
 import { BATCH_HANDLERS } from './runs/batch-handlers.ts';
 import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
@@ -94,10 +93,7 @@ export async function dispatchRequest(
   const { name } = operation;
   const startedMs = context.clock.monotonic();
   keepPayloadsOpaque(operation, request.body);
-  const answer = withWarnings(await attempt(context, transport, operation, request), [
-    ...ignoredWarnings(transport, operation, request),
-    ...requestMonthWarnings(name, request),
-  ]);
+  const answer = withWarnings(await attempt(context, transport, operation, request), ignoredWarnings(transport, operation, request));
   context.metrics.count('carillon_requests_total', { door: transport, operation: name, status: String(answer.status) });
   countRefusedRun(context.metrics, name, answer);
   context.metrics.observe('carillon_request_seconds', (context.clock.monotonic() - startedMs) / 1_000, {
@@ -192,6 +188,7 @@ async function attempt(
       const isInBody = SELECTORS[name as OperationName]?.some((field) => field in (operation.fields ?? {}));
       rejectEmptySelectors(name as OperationName, isInBody ? Object(jsonOf(request)) : request.query);
     }
+    rejectIgnoredInput(transport, operation, request);
     if (level !== undefined) await requireFeatureLevel(context, `'${name}'`, level);
     const answer =
       isRead === true

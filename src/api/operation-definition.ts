@@ -60,6 +60,14 @@ export interface OperationDefinition {
   readonly fields?: Params;
   /** The schema of a body that is a whole document. Over NATS, it is the entire message. */
   readonly body?: Shape;
+  /**
+   * Writes refuse input that they would not read, and reads warn about it (`ignored-input.ts`). The exceptions:
+   * - `dkron`: the body may also be a whole job, as Dkron's clients send it.
+   * - `webhook`: any body and any unrelated parameter is accepted.
+   * - `worker`: the handler checks each message, since those of a stream arrive later.
+   * - `selection`: a read that refuses like the writes that it previews.
+   */
+  readonly input?: 'dkron' | 'webhook' | 'worker' | 'selection';
   readonly answer: Shape;
   /** The success status. Default: 200. */
   readonly status?: number;
@@ -91,7 +99,7 @@ export function param<Value>(kind: QueryParser<Value>, meaning: string): Param<V
 
 export const LABELS: MapParam = { isMap: true, meaning: 'job labels to match' };
 
-/** Only for operations that have always refused unknown fields, so that an older server cannot take it for the write. */
+/** Only for operations that 0.17 already refuses unknown fields for, so that it cannot take a preview for the write. */
 export const PREVIEW = param(yesOrNo, '`true`: change nothing, and show what the request would affect');
 
 export const PAGE = {

@@ -158,6 +158,19 @@ export function readFields<Kinds extends Readonly<Record<string, QueryParser<unk
   return fields as Fields<Kinds>;
 }
 
+export const LIST_PROBLEM = 'is a list';
+
+/** Like `readFields`, for members of a body. A read takes the first of repeated parameters, as in Dkron. */
+export function readBodyFields<Kinds extends Readonly<Record<string, QueryParser<unknown> | MapParam>>>(
+  kinds: Kinds,
+  body: Query,
+): Fields<Kinds> {
+  for (const [field, kind] of Object.entries(kinds))
+    if (!('isMap' in kind) && Array.isArray(body[field]))
+      throw invalidField(field, body[field], kind.allowed, LIST_PROBLEM);
+  return readFields(kinds, body);
+}
+
 function asText(value: unknown): unknown {
   if (Array.isArray(value)) return asText(value[0]);
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;

@@ -3,7 +3,6 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { nearestName } from '../../base/text/nearest-name.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/job.ts';
@@ -12,7 +11,7 @@ import { isAtLeast, type Role } from '../../jobs/role.ts';
 import { type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { RecordChange, Records } from '../../scheduler/state/model/record-rows.ts';
 import { parseJson, shorten, shortenValue } from '../json.ts';
-import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import {
   type Access,
@@ -151,12 +150,10 @@ function sharedLimitWarnings({ backend }: ApiContext, { role, limits: scope }: R
 }
 
 const { fields: FIELDS } = OPERATIONS['token-create'];
-/** Other fields that the body can contain over NATS. */
-const ENVELOPE_FIELDS = ['name', 'id', ...Object.keys(COMMON_QUERY)];
 const TEXT_MAX = 255;
 const EXPIRES = 'a future time, such as 90d, 12h or 2027-12-24T18:00:00Z';
 
-/** Rejects unknown fields, so that a typo cannot widen a token. Throws `invalid` with all validation errors. */
+/** Throws `invalid` with all validation errors. */
 function readTokenRequest(body: Uint8Array, clock: WallClock): Omit<Records['token'], 'hash'> {
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
@@ -168,10 +165,6 @@ function readTokenRequest(body: Uint8Array, clock: WallClock): Omit<Records['tok
   const fail: Fail = (field, value, allowed, message = 'is not allowed') => {
     faults.push({ field: shorten(field, TEXT_MAX), value: shortenValue(value), allowed, message });
   };
-  const names = Object.keys(FIELDS);
-  for (const [field, value] of Object.entries(given))
-    if (!Object.hasOwn(FIELDS, field) && !ENVELOPE_FIELDS.includes(field))
-      fail(field, value, nearestName(field, names) ?? names.join(', '), 'is not a field of a token');
 
   const role = readRole(given['role'], fail);
   const limits = readScope(given, fail);

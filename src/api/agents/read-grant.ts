@@ -1,6 +1,5 @@
-/** Parses the request for a join token. Unknown fields are rejected, so that a typo cannot change what it grants. */
+/** Parses the request for a join token. */
 import type { ValidationError } from '../../base/errors.ts';
-import { nearestName } from '../../base/text/nearest-name.ts';
 import type { Json } from '../../jobs/job.ts';
 import { readUntil } from '../../jobs/pause.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
@@ -8,10 +7,8 @@ import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { parseDurationBetween, readWholeNumber } from '../../jobs/values/scalars.ts';
 import type { JoinTokenGrant } from '../../scheduler/state/model/agent-rows.ts';
 import { parseJson, shorten, shortenValue } from '../json.ts';
-import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 
-const FIELDS = Object.keys(OPERATIONS['join-token-create'].fields);
 const DESCRIPTION_MAX = 255;
 const TAGS_BYTES_MAX = 4_096;
 const USES_MAX = 1_000_000;
@@ -32,9 +29,6 @@ export function readGrant(body: Uint8Array, clock: WallClock): Omit<JoinTokenGra
   const faults: ValidationError[] = [];
   const fail: Fail = (field, value, allowed, message = 'is not allowed') =>
     void faults.push({ field: shorten(field, DESCRIPTION_MAX), value: shortenValue(value), allowed, message });
-  for (const [field, value] of Object.entries(given))
-    if (!FIELDS.includes(field) && !Object.hasOwn(COMMON_QUERY, field))
-      fail(field, value, nearestName(field, FIELDS) ?? FIELDS.join(', '), 'is not a field of a join token');
 
   const description = readDescription(given['description'], fail);
   const tags = readTags(given['tags'] ?? {}, given['any_tags'] ?? false, fail);

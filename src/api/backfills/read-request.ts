@@ -9,7 +9,7 @@ import { readInstantIn, type WallClock, writeInstant } from '../../jobs/schedule
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
-import { invalidField, readFields } from '../query.ts';
+import { invalidField, readBodyFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { BACKFILL_OPERATIONS } from './definitions.ts';
@@ -28,7 +28,7 @@ export interface BackfillPlan {
 
 export function readBackfillRequest(context: ApiContext, request: ApiRequest, view: JobView, sent: Json): BackfillPlan {
   if (!isJsonMap(sent)) throw new CodedError('invalid', 'the body is not a JSON object such as {"from": "72h"}');
-  const { from, to, parallel = 1, wait_workflow: waits, missing } = readFields(OTHER_FIELDS, sent);
+  const { from, to, parallel = 1, wait_workflow: waits, missing } = readBodyFields(OTHER_FIELDS, sent);
   const { times: listed = null } = sent;
   if (listed === null ? from === undefined : (from ?? to) !== undefined)
     throw new CodedError('invalid', 'specify either from, optionally with to, or times');

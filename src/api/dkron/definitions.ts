@@ -34,6 +34,7 @@ export const DKRON_OPERATIONS = {
     http: ['POST /v1/results'],
     nats: 'job.results',
     body: listOf(IMPORTED_RESULTS),
+    input: 'dkron',
     answer: listOf(PUT_OUTCOME),
     changes: 'jobs',
   },

@@ -23,7 +23,6 @@ import {
 import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
 import { missingParentsError } from './missing-parents.ts';
@@ -153,7 +152,6 @@ async function readSelection(
   operation: 'queue-retry' | 'queue-discard',
 ): Promise<Selection> {
   const { query: params } = FAILURE_OPERATIONS[operation];
-  rejectUnknownFilters({ ...request, name: '' }, params, { name: request.name });
   const { all, cursor, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(params, request.query);
   await context.backend.catchUp();
   const view = await jobOf(context, request.name);

@@ -6,14 +6,12 @@ import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
 import { EXPIRED } from '../../scheduler/state/model/run-expiry.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
-import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';
@@ -25,7 +23,6 @@ const SUPERSEDED = {};
 
 export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  rejectUnknownFilters(request, OPERATIONS['run-again'].query);
   await backend.catchUp();
   const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
   if (filter.states?.some((state) => !isFinished(state)) !== false)

@@ -243,6 +243,7 @@ export const JOB_OPERATIONS = {
       ...ENQUEUE_PARAMS,
       scheduled_at: param(plain, 'a past scheduled time to backfill; the run has the lowest priority'),
     },
+    input: 'dkron',
     answer: JOB_WITH_RUN,
     changes: 'runs',
   },

@@ -1,7 +1,6 @@
 /** Handlers that read, list, delete, enable, disable, pause, acknowledge and unquarantine jobs. */
 
 import { levelOf } from '../../base/features.ts';
-import { nearestName } from '../../base/text/nearest-name.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import {
   hasPauseEnded,
@@ -12,12 +11,10 @@ import {
   type Pause,
 } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
-import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import { NEVER_MS } from '../../scheduler/state/model/rows.ts';
 import type { Acknowledgement, Occurrence } from '../../scheduler/state/model/status-row.ts';
 import type { JobContents, JobView } from '../../scheduler/state/model/views.ts';
-import { jsonOf } from '../ignored-input.ts';
 import {
   isPlainJob,
   jobPath,
@@ -30,7 +27,7 @@ import {
   zoneWarning,
 } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
-import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import { OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readFiresQuery, readFutureTime, readJobsQuery, readMetadata } from '../query.ts';
 import {
@@ -130,7 +127,6 @@ function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiRes
 }
 
 async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  rejectMisplacedUntil(request);
   const { of, reason, until } = readPauseQuery(request);
   const { hold, replace } = readFields(OPERATIONS.pause.query, request.query);
   if (hold === 'true' && of.type !== 'job') throw invalidField('hold', hold, 'false', 'requires the name of a job');
@@ -258,27 +254,6 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
   const of: PauseChange['of'] =
     label !== undefined ? { type: 'label', label } : name !== '' ? { type: 'job', name } : { type: 'all' };
   return { of, reason, until };
-}
-
-const KNOWN = Object.keys({ ...OPERATIONS.pause.query, ...COMMON_QUERY });
-
-/** Rejects a misspelt or misplaced `until`. Ignoring it, as other operations would, makes the pause indefinite. */
-function rejectMisplacedUntil({ query, body }: Pick<ApiRequest, 'query' | 'body'>): void {
-  for (const [name, value] of Object.entries(query)) {
-    if (KNOWN.includes(name.replace(/\[.*$/s, ''))) continue;
-    const nearest = nearestName(name, KNOWN);
-    throw invalidField(
-      name,
-      value,
-      KNOWN.join(', '),
-      nearest === undefined ? 'is not a field of a pause' : `did you mean ${nearest}?`,
-    );
-  }
-  // Over NATS, these are the query fields checked above.
-  const sent = body.byteLength === 0 ? null : jsonOf({ body });
-  for (const [name, value] of isJsonMap(sent) ? Object.entries(sent) : [])
-    if (!Object.hasOwn(query, name) && nearestName(name, KNOWN) === 'until')
-      throw invalidField(name, value, `?until= in the address, with ${UNTIL_SYNTAX}`, 'is not read in the body');
 }
 
 function writerFor(request: ApiRequest): typeof writeJob {

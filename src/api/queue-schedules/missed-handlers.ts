@@ -15,7 +15,6 @@ import {
   withWarnings,
 } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { MISSED_SELECTOR, QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
 import type { MissedSelector } from './missed-schedules.ts';
 import type { ScheduleReads } from './reads.ts';
@@ -44,7 +43,6 @@ export async function listMissedTimes(context: ApiContext, request: ApiRequest):
 }
 
 export async function backfillMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  rejectUnknownFilters({ ...request, name: '' }, MISSED_SELECTOR, { name: request.name }, 'key=customer-7');
   // A lagging server would pass over times that another server has listed.
   await context.backend.catchUp();
   const reads = await readsOf(context, request);

@@ -13,7 +13,6 @@ import { listedMatch } from '../selection/handlers.ts';
 import { scanRuns } from '../selection/scan.ts';
 import { visibilityFor } from '../selection/visibility.ts';
 import { expectResult, submit } from '../submit.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { PURGE_OPERATIONS, type Purge } from './purge-definitions.ts';
 
 export const PURGE_HANDLERS = { 'queue-purge': purgeQueue, 'queue-purge-get': getPurge };
@@ -25,7 +24,6 @@ const KEPT_PAYLOADS =
   'disk space is low, and cancelled runs keep their payloads: lower keep_runs to free them. A purge with --delete-payloads (delete_payloads=true) deletes them instead';
 
 async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  rejectUnknownFilters({ ...request, name: '' }, QUERY, { name: request.name }, 'only=delayed');
   const { only = null, delete_payloads, preview } = readFields(QUERY, request.query);
   if (preview === 'true') return previewPurge(context, request, only);
   const evictsPayloads = delete_payloads === 'true';

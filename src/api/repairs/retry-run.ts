@@ -2,16 +2,12 @@
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { withNearestName } from '../../base/text/nearest-name.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { isFinished, type RunOverrides } from '../../jobs/run.ts';
 import { variablesOfRun } from '../../jobs/runs/run-executor.ts';
-import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { startReview } from '../failures/start-review.ts';
-import { parseJson, shorten } from '../json.ts';
-import { COMMON_QUERY } from '../operation-table.ts';
 import { RefusalError, unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
@@ -25,11 +21,10 @@ import { REPAIR_OPERATIONS } from './definitions.ts';
 import { runToRepair } from './run-to-repair.ts';
 
 const QUERY = REPAIR_OPERATIONS['run-retry'].query;
-const FIELDS = Object.keys(REPAIR_OPERATIONS['run-retry'].fields);
 
 export async function retryRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { id } = request;
-  const wanted = readEdit(request);
+  const wanted = readRequestedOverrides(request);
   const isFromStart = readFields(QUERY, request.query).from_start === 'true';
   if (isFromStart) await requireFeatureLevel(context, 'from_start', levelOf('checkpoints'));
   const { name, run } = await runToRepair(context, id);
@@ -56,23 +51,6 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
   };
   const owed = outcome.isRepeated ? stillOwedWarnings(run?.repair) : [];
   return withWarnings(response, [...repeatWarnings(`run ${id}`, outcome.repeats), ...owed, ...review.warnings]);
-}
-
-/** Rejects what would be ignored, which would spend the run's one retry on its old payload. */
-function readEdit(request: ApiRequest): RequestFields | null {
-  const sent = request.body.byteLength === 0 ? {} : parseJson(request.body);
-  const fields = isJsonMap(sent) ? sent : {};
-  // Over NATS, the body also holds the ID and the query fields.
-  const isKnown = (field: string): boolean =>
-    Object.hasOwn(COMMON_QUERY, field) ||
-    (Object.hasOwn(QUERY, field) && Object.hasOwn(request.query, field)) ||
-    (field === 'id' ? fields[field] === request.id : FIELDS.includes(field) && Object.hasOwn(fields, field));
-  const given = [...Object.keys(fields), ...Object.keys(request.query).map((field) => field.replace(/\[.*$/s, ''))];
-  const unknown = given.find((field) => !isKnown(field));
-  if (unknown === undefined) return readRequestedOverrides(request);
-  if (FIELDS.includes(unknown)) throw new CodedError('invalid', `${unknown} belongs in the JSON body`);
-  const field = withNearestName(shorten(unknown, 60), FIELDS);
-  throw new CodedError('invalid', `a retry can change only payload and inputs; unknown field: ${field}`);
 }
 
 function requireFailure({ id, state, phase }: RunView): void {

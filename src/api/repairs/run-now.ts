@@ -8,7 +8,6 @@ import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { expectResult, submitPart } from '../submit.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { REPAIR_OPERATIONS, writePromotionCursor } from './definitions.ts';
 import { runToRepair } from './run-to-repair.ts';
 
@@ -24,7 +23,6 @@ export async function runNow(context: ApiContext, request: ApiRequest): Promise<
 export async function runMatchingNow(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { clock } = context;
   const { name, query } = request;
-  rejectUnknownFilters({ ...request, name: '' }, QUERY, { name });
   const { all, only, group, key, cursor: first, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(QUERY, query);
   await context.backend.catchUp();
   if ((await context.backend.jobs.get(name)) === undefined) throw unknownJob(name);

@@ -96,7 +96,7 @@ async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiRes
 }
 
 async function submitList(context: ApiContext, request: ApiRequest, kind: ListKind): Promise<SubmittedList> {
-  const { given, next } = readRuns(request, kind);
+  const { given, next } = readRuns(request);
   const written = partsOf(textOf(request, 'runs')).map((text, place) => ({
     text,
     payload: opaquePayload(given[place]),
@@ -284,12 +284,10 @@ function canonicalText(run: Json): string {
 }
 
 /** `next` is the field `then`, or null. */
-function readRuns({ body }: ApiRequest, kind: ListKind): { readonly given: readonly Json[]; readonly next: Json } {
+function readRuns({ body }: ApiRequest): { readonly given: readonly Json[]; readonly next: Json } {
   const sent = body.byteLength === 0 ? {} : parseBody(body);
   const runs = isJsonMap(sent) ? sent['runs'] : sent;
   const next = isJsonMap(sent) ? (sent['then'] ?? null) : null;
-  if (next !== null && kind.isUnbatched === true)
-    throw new CodedError('invalid', 'then needs a batch: send the runs to POST /v1/jobs/<name>/runs');
   if (Array.isArray(runs) && (runs.length > 0 || next !== null) && runs.length <= RUNS_MAX)
     return { given: runs, next };
   const allowed = `a list of 1 to ${RUNS_MAX} runs, such as [{"payload": "a"}]`;

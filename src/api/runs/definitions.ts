@@ -210,6 +210,7 @@ export const RUN_OPERATIONS = {
       ),
     },
     body: anything('the payload of the run: any text or JSON of at most 4 MiB, or nothing'),
+    input: 'webhook',
     answer: WEBHOOK_RESULT,
     status: 202,
     otherAnswer: {

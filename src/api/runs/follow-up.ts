@@ -64,9 +64,6 @@ export async function readFollowUp(
 }
 
 function readTerms(given: RequestFields, clock: WallClock, job: Job, { rights }: ApiRequest): EnqueueOptions {
-  // The reader would take the first item, as it does for a repeated query parameter.
-  const list = Object.keys(given).find((field) => Array.isArray(given[field]));
-  if (list !== undefined) throw invalidField(`then.${list}`, null, 'a single value', 'is a list');
   try {
     return readEnqueueOptions(given, clock, job, rights);
   } catch (error) {

@@ -34,7 +34,7 @@ import { parseJson, readBody, shortenValue } from '../json.ts';
 import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
-import { invalidField, readFields, readFutureTime } from '../query.ts';
+import { invalidField, readBodyFields, readFutureTime } from '../query.ts';
 import type { ApiRequest } from '../request.ts';
 import { authorizeOptions, checkMap, readRetryParts } from './check-options.ts';
 import { bytesOfValue } from './store-payload.ts';
@@ -217,7 +217,7 @@ export function readEnqueueOptions(
   const mentioned = OPTIONS.filter(([, { json }]) => wanted[json] !== undefined);
   const parsers: Record<string, (typeof ENQUEUE_PARAMS)[EnqueueField]> = {};
   for (const [, { json }] of mentioned) parsers[json] = ENQUEUE_PARAMS[json as EnqueueField];
-  const given: Record<string, unknown> = readFields(parsers, wanted);
+  const given: Record<string, unknown> = readBodyFields(parsers, wanted);
   given['headers'] = wanted['headers'];
   given['retry'] = wanted['retry'] === undefined ? undefined : readRetryParts(wanted['retry']);
   const options = mentioned.filter(([, { json }]) => given[json] !== undefined);

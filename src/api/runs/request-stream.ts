@@ -20,7 +20,6 @@ const LIFETIME_MS = 60_000;
 const BYTES_MAX = 16 * 1024 * 1024;
 const HEADER_BYTES_MAX = 4_096;
 const NEWLINE = 0x0a;
-const NO_QUERY = {};
 const HEADER_FORM =
   'a message must start with a line such as {"id":1,"operation":"enqueue","name":"mail","key":"order-7"}';
 
@@ -33,10 +32,12 @@ export async function handleRequestStream(context: ApiContext, request: ApiReque
   const apiToken = hasToken === true && token === undefined ? bearerToken(authorization) : undefined;
   const headers = { [LEADER_HEADER]: String(context.backend.isLeading()) };
   channel.start(headers);
-  new RequestStream(channel, async ({ name, key }, body) => {
+  new RequestStream(channel, async (header, body) => {
     if (token !== undefined && !(await isValid(context, token).catch(() => false))) return null;
     if (apiToken !== undefined && apiToken !== context.access.apiToken?.()) return null;
-    return await dispatch(enqueue, { query: NO_QUERY, body, name, id: '', requestId: key, by, rights });
+    // The other members of the header are its query, which `enqueue` refuses.
+    const { id: _id, operation: _operation, name, key, ...query } = header;
+    return await dispatch(enqueue, { query, body, name, id: '', requestId: key, by, rights });
   }).listen(context);
   return { status: 101, headers, body: null };
 }

@@ -20,7 +20,7 @@ const FOUND_DEFAULT = 100;
 
 async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query: params } = SELECTION_OPERATIONS['run-find'];
-  const selection = await readSelection(context, request, params);
+  const selection = await readSelection(context, request);
   const { limit = FOUND_DEFAULT, payloads } = readFields(params, request.query);
   const isWhole = payloads === 'true';
   const found: ListedRun[] = [];
@@ -47,7 +47,7 @@ export function listedMatch({ reader, row }: Match, nowMs: number): ListedRun {
 
 async function countRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query: params } = SELECTION_OPERATIONS['run-count'];
-  const selection = await readSelection(context, request, params);
+  const selection = await readSelection(context, request);
   const { by } = readFields(params, request.query);
   const groups = by && new CountGroups(by, selection);
   let count = 0;

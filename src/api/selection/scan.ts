@@ -3,12 +3,10 @@
 import { MINUTE_MS } from '../../base/time-units.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { JsonOut } from '../json.ts';
-import type { Params } from '../operation-definition.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readMetadata, readPeriod } from '../query.ts';
 import { type ApiContext, type ApiRequest, jobWallClock, type Query } from '../request.ts';
 import type { Indexed } from '../state/stored-state.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeScanCursor } from './cursor.ts';
 import { SCAN_PARAMS } from './definitions.ts';
 import type { ScanProgress, ScanQuery } from './scan-step.ts';
@@ -26,18 +24,14 @@ export async function scanRuns({ backend }: ApiContext, query: ScanQuery): Promi
   return progress;
 }
 
-/** `params` are all fields of the operation. Refuses whatever would silently select other runs than intended. */
-export async function readSelection(context: ApiContext, request: ApiRequest, params: Params): Promise<Selection> {
+/** Refuses whatever would silently select other runs than intended. */
+export async function readSelection(context: ApiContext, request: ApiRequest): Promise<Selection> {
   const { query } = request;
-  rejectUnknownFilters(request, params);
   for (const [field, value] of Object.entries(query)) {
     const isLabel = /^metadata\[.+\]$/s.test(field);
-    if (!isLabel && field.includes('['))
-      throw invalidField(field, value, 'metadata[name]=value or header=name=value', 'is not a field');
     if (!isLabel && !SELECTOR_FIELDS.includes(field)) continue;
     if (value === '' || JSON.stringify(value) === '{}')
       throw invalidField(field, '', 'a value, or omit the field', 'is empty');
-    if (Array.isArray(value)) throw invalidField(field, value, 'one value', 'is repeated');
   }
   const { cursor = null, timeout: timeoutMs = STEP_MS, job } = readFields(SCAN_PARAMS, query);
   const { zone, nowMs } = await jobWallClock(context, job);

@@ -220,6 +220,12 @@ const WORKER_CHECKPOINT = object(
   'WorkerCheckpoint',
 );
 
+/** The fields of all messages, since a library may build its polls, lines and heartbeats from the same parts. */
+export const MESSAGE_FIELDS = [
+  ...new Set([WORKER_CALL, WORKER_LINE, WORKER_HEARTBEAT].flatMap(({ schema }) => Object.keys(schema.properties ?? {}))),
+];
+export const REPORT_FIELDS = Object.keys(RUN_OF_WORKER.schema.properties ?? {});
+
 export const WORKER_OPERATIONS = {
   work: {
     does: 'polls for work on jobs with the `worker` executor: reports results and receives new attempts',
@@ -228,6 +234,7 @@ export const WORKER_OPERATIONS = {
     http: ['POST /v1/work'],
     nats: 'job.work',
     body: WORKER_CALL,
+    input: 'worker',
     answer: WORKER_ANSWER,
     changes: 'runs',
   },
@@ -237,6 +244,7 @@ export const WORKER_OPERATIONS = {
     http: ['GET /v1/work/stream'],
     nats: null,
     body: WORKER_LINE,
+    input: 'worker',
     answer: STREAM_LINE,
     status: 101,
     isSocket: true,
@@ -248,6 +256,7 @@ export const WORKER_OPERATIONS = {
     http: ['POST /v1/work/stream'],
     nats: null,
     body: WORKER_LINE,
+    input: 'worker',
     answer: STREAM_LINE,
     isDuplex: true,
     changes: 'runs',
@@ -258,6 +267,7 @@ export const WORKER_OPERATIONS = {
     http: ['POST /v1/work/heartbeat'],
     nats: null,
     body: WORKER_HEARTBEAT,
+    input: 'worker',
     answer: object({
       valid_ms: integer('the lease, counted from when the request was sent; 0 if it was not renewed'),
       stall: optional(text('set once the worker is stalled and its unread tasks have expired')),

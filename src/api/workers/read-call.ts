@@ -19,9 +19,10 @@ import { delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs
 import { parseDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { SaveCheckpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
+import { rejectUnknownNames } from '../ignored-input.ts';
 import { checkJson, readBody, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
-import type { HandBack } from './definitions.ts';
+import { type HandBack, MESSAGE_FIELDS, REPORT_FIELDS } from './definitions.ts';
 
 const RUNS_MAX = 2 * WORKER_SLOTS_MAX;
 const WAIT_MS_MAX = 10_000;
@@ -200,7 +201,9 @@ function readSharing(
   return { sharing: entries.filter(([job]) => isId(job)) as [string, number][] };
 }
 
-function readRuns({ runs = [] }: Document, wrong: Wrong, bytes: Uint8Array): readonly WorkerRun[] {
+function readRuns(document: Document, wrong: Wrong, bytes: Uint8Array): readonly WorkerRun[] {
+  rejectUnknownNames(document, MESSAGE_FIELDS);
+  const { runs = [] } = document;
   if (!Array.isArray(runs) || runs.length > RUNS_MAX) {
     wrong('runs', runs, `a list of at most ${RUNS_MAX} attempts`);
     return [];
@@ -217,6 +220,8 @@ function readRuns({ runs = [] }: Document, wrong: Wrong, bytes: Uint8Array): rea
 }
 
 function readRun(run: Document, written: () => string, field: string, wrong: Wrong): WorkerRun {
+  // With a misspelt `error`, a failed attempt would succeed.
+  rejectUnknownNames(run, REPORT_FIELDS, `${field}.`);
   const { execution, output = '', progress, ended } = run;
   if (!isId(execution)) wrong(`${field}.execution`, execution, 'the attempt');
   if (typeof output !== 'string') wrong(`${field}.output`, output, 'a string');

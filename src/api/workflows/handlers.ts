@@ -29,7 +29,6 @@ import {
 import { repeatWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, submit } from '../submit.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
 import type { ReadWorkflow, StepsWanted } from './reads.ts';
 import { retryWorkflows } from './retry-many.ts';
@@ -101,8 +100,6 @@ function cancelWorkflow(context: ApiContext, request: ApiRequest): Promise<ApiRe
 
 async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query } = WORKFLOW_OPERATIONS['workflow-retry'];
-  // If `from` were ignored, other jobs would run than the caller wants.
-  rejectUnknownFilters({ ...request, id: '' }, query, { id: request.id });
   for (const field of ['from', 'only'])
     if (request.query[field] === '') throw invalidField(field, '', 'the name of a job', 'is empty');
   const { from, only } = readFields(query, request.query);
@@ -121,7 +118,6 @@ async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<
 
 async function markStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query } = WORKFLOW_OPERATIONS['workflow-mark'];
-  rejectUnknownFilters({ ...request, id: '' }, query, { id: request.id });
   const { step = '', as, reason = '' } = readFields(query, request.query);
   if (!isJobName(step))
     throw invalidField('step', step, 'the name of a job', step ? 'is not a job name' : 'is required');

@@ -9,7 +9,6 @@ import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
-import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
 import type { DateRange, ReadWorkflow } from './reads.ts';
 import type { RetriedWorkflow } from './schemas.ts';
@@ -21,7 +20,6 @@ const SUPERSEDING = { ...FAILED, states: ['succeeded', 'running', 'waiting', 'fa
 export async function retryWorkflows(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query } = WORKFLOW_OPERATIONS['workflow-retry-many'];
   const { name: job } = request;
-  rejectUnknownFilters({ ...request, name: '' }, query, { name: job });
   const { date, state = 'failed', preview, cursor = null } = readFields(query, request.query);
   if (date === undefined) throw invalidField('date', '', query.date.allowed, 'is required');
   const requestId = requestIdOf(context, request);

@@ -30,7 +30,7 @@ import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress 
 import type { Match, ScanProgress } from '../scan-step.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, selectsAll } from '../selector.ts';
 import { BulkWriter } from './bulk-writer.ts';
-import { ACTION_OPERATIONS, ACTION_PARAMS } from './definitions.ts';
+import { ACTION_PARAMS } from './definitions.ts';
 
 export const ACTION_HANDLERS = {
   'runs-cancel': (context: ApiContext, request: ApiRequest) => act(context, request, 'cancel'),
@@ -57,7 +57,7 @@ const CHECKED_JOBS_MAX = 1_000;
 
 async function act(context: ApiContext, request: ApiRequest, action: BulkAction): Promise<ApiResponse> {
   await context.backend.catchUp();
-  const given = await readSelection(context, request, ACTION_OPERATIONS[`runs-${action}`].query);
+  const given = await readSelection(context, request);
   const { all, preview } = readFields(ACTION_PARAMS, request.query);
   if (all !== 'true' && selectsAll(given.selector))
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
