@@ -43,7 +43,7 @@ export function responsesPage(operations) {
   return page(
     'API responses',
     'Times are RFC 3339 in UTC. Later versions may add fields, and job fields at their default may be omitted. `output` contains the last 256,000 bytes of an attempt, followed by the failure reason, such as `exit status 3`. One response carries up to 8 MiB of full outputs; further outputs are truncated to their tail. Consecutive scheduled times that were skipped or missed for the same reason form one item.',
-    'The `Carillon-Replaced` header is `true` if the request replaced an existing job, `Carillon-Unknown-Fields` counts the fields of a job that were ignored, `X-Whom` identifies the responding node, and `Carillon-Warning` lists fields that the operation ignored.',
+    'The `Carillon-Replaced` header is `true` if the request replaced an existing job, `X-Whom` identifies the responding node, and `Carillon-Warning` has its warnings.',
     ...[...sections].flatMap(([name, rows]) => [
       `## ${name}`,
       ...(name === 'JobDocument'

@@ -2,7 +2,7 @@
 
 import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
-import { withMonthHint } from '../jobs/schedule/time/month-warnings.ts';
+import { withMonthHint } from '../jobs/schedule/time/months.ts';
 import { type JsonOut, shorten, shortenValue } from './json.ts';
 import type { ApiResponse } from './request.ts';
 

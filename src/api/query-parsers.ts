@@ -23,15 +23,13 @@ export interface QueryParser<Value> {
   readonly read: (text: string) => Value | undefined;
   /** Defaults to any string. */
   readonly schema?: Schema;
-  /** The value can be or contain a duration, so `3M` causes a warning. */
-  readonly hasDuration?: true;
   /** A list is refused. Otherwise its first item is read, as released fields have always done. */
   readonly refusesLists?: true;
 }
 
 export const plain: QueryParser<string> = { allowed: 'text', read: (text) => text };
 /** A time, duration or schedule that the handler parses, since it needs a time zone. */
-export const timeText: QueryParser<string> = { ...plain, hasDuration: true };
+export const timeText: QueryParser<string> = plain;
 export const anyWord: QueryParser<string> = { ...plain, read: (text) => text.toLowerCase() };
 
 export const wholeNumber: QueryParser<number> = {
@@ -56,7 +54,6 @@ export const instant: QueryParser<(clock: WallClock) => number> = {
 
 /** An instant, or a relative past time such as `90m`, `03:00` or `yesterday`. */
 export const past: QueryParser<(clock: WallClock) => number> = {
-  hasDuration: true,
   allowed:
     'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration ago such as 90m, the most recent ' +
     'time of day such as 03:00, or now, today, yesterday or yesterday 22:00',
@@ -75,7 +72,6 @@ export const past: QueryParser<(clock: WallClock) => number> = {
 };
 
 export const upcoming: QueryParser<(clock: WallClock) => number> = {
-  hasDuration: true,
   allowed:
     'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration from now such as 90m, or now, tomorrow or today 22:00',
   read(text) {
@@ -106,7 +102,6 @@ export function oneOf<Word extends string>(...words: readonly Word[]): QueryPars
 }
 
 export const durationUpToDay: QueryParser<number> = {
-  hasDuration: true,
   allowed: 'a duration above 0s, at most 24h, such as 90s',
   read: (text) => parseDurationBetween(text, 1, DAY_MS),
 };
@@ -115,7 +110,6 @@ export const durationUpToDay: QueryParser<number> = {
 const LONG_POLL_MAX_MS = 50_000;
 
 export const shortWait: QueryParser<number> = {
-  hasDuration: true,
   allowed: 'a duration above 0s, at most 50s; poll again to wait longer',
   read: (text) => parseDurationBetween(text, 1, LONG_POLL_MAX_MS),
 };
@@ -193,13 +187,11 @@ export const targetsOrAll: QueryParser<number | 'all'> = {
 };
 
 export const upToYears: QueryParser<number> = {
-  hasDuration: true,
   allowed: 'a duration of at most ten years, such as 10m or 30d',
   read: (text) => parseDurationBetween(text, -Infinity, ENQUEUE_DELAY_MS_MAX),
 };
 
 export const positiveUpToYears: QueryParser<number> = {
-  hasDuration: true,
   allowed: 'a duration above 0s, at most ten years, such as 90s',
   read: (text) => parseDurationBetween(text, 1, ENQUEUE_DELAY_MS_MAX),
 };
@@ -217,13 +209,11 @@ export const runType: QueryParser<string> = {
 
 /** Null means no rate limit. */
 export const rate: QueryParser<Rate | null> = {
-  hasDuration: true,
   allowed: `${RATE_SYNTAX}, or none`,
   read: (text) => (text.trim().toLowerCase() === 'none' ? null : parseRate(text)),
 };
 
 export const longDuration: QueryParser<number> = {
-  hasDuration: true,
   allowed: 'a duration such as 90d or 9600h, at least 1h',
   read: (text) => parseDurationBetween(text, HOUR_MS),
 };

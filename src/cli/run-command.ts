@@ -41,10 +41,10 @@ Client commands print an error and exit with status 125 if the request fails.`,
   }
   if (!isNode)
     program.hook('preAction', async (_program: Command, command: Command): Promise<void> => {
-      const { createReporter, failOnIncompleteOutput } = await import('./commands/common/session.ts');
-      const { warnAboutMonthFlags } = await import('./commands/common/server-warnings.ts');
+      const { failOnIncompleteOutput } = await import('./commands/common/session.ts');
+      const { refuseMonthFlags } = await import('./commands/common/month-flags.ts');
       failOnIncompleteOutput(command.opts());
-      warnAboutMonthFlags(command, createReporter(command.opts()['json'] === true).warn);
+      refuseMonthFlags(command);
     });
   arrangeHelp(program, process.argv.includes('-h'));
   await program.parseAsync();

@@ -20,7 +20,6 @@ import { checkOptions } from './check-options.ts';
 import {
   type Client,
   type ClientCall,
-  type ClientReply,
   parseItems,
   pollUntilFinished,
   RUN_TIMEOUT,
@@ -112,8 +111,6 @@ export class Connection {
       send: async (call) => {
         const reply = throwIfError(await client.call(call), client);
         // The other warnings summarise the outcomes, which each call gets itself.
-        const text = warningOf(reply)?.match(/[^; ][^;]* for months/)?.[0];
-        if (text !== undefined) this.#warnOnce({ kind: 'capital M', text: `enqueue: ${text}` });
         if (warningOf(reply)?.includes(UNUSED_RETRY_WARNING))
           this.#warnOnce({ kind: 'unused retry', text: `enqueue: ${UNUSED_RETRY_WARNING}` });
         return reply;
@@ -375,8 +372,8 @@ export class Connection {
       const isHealth = asked.operation === 'health' && reply.text.startsWith('{"status":');
       if (!isHealth) throwIfError(reply, this.#client);
       const warning = warningOf(reply);
-      // A `put` response has its warnings in the body, so repeat only those about unknown fields, which were dropped.
-      const shouldWarn = asked.operation !== 'put' || hasUnknownFields(reply);
+      // A `put` response has its warnings in the body, so repeat only those about fields that were dropped.
+      const shouldWarn = asked.operation !== 'put' || warning?.includes(' is not stored ');
       if (warning !== undefined && shouldWarn) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
     };
@@ -423,9 +420,4 @@ function isBatchRun(given: Readonly<Record<string, unknown>>): boolean {
   if (Object.getPrototypeOf(given) !== Object.prototype) return false;
   for (const name in given) if (given[name] !== undefined && !Object.hasOwn(BATCH_RUN_PARAMS, name)) return false;
   return true;
-}
-
-/** Servers before 0.10.0 do not send the header, only the warning. */
-function hasUnknownFields(reply: ClientReply): boolean {
-  return reply.header('Carillon-Unknown-Fields') !== undefined || warningOf(reply)?.includes('unknown fields') === true;
 }

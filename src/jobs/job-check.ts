@@ -6,7 +6,6 @@
 import type { ValidationError } from '../base/errors.ts';
 import { levelOf } from '../base/features.ts';
 import { MASK } from '../base/text/mask.ts';
-import { withNearestName } from '../base/text/nearest-name.ts';
 import { pluralize } from '../base/text/pluralize.ts';
 import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
@@ -18,7 +17,7 @@ import { START_WITHIN_MS_MIN } from './fields/run-fields.ts';
 import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
 import { urlVariableWarnings } from './options/http-options.ts';
-import { type ExecutorConfig, type IgnoredOptions, parseGoBool } from './options/option-reader.ts';
+import { type ExecutorConfig, parseGoBool } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
 import { shellWarnings } from './options/shell-syntax.ts';
 import { type HasExecutors, hasExecutor } from './placement/node-executors.ts';
@@ -266,21 +265,8 @@ export function checkOptions(executor: string, config: ExecutorConfig, program?:
     };
     return { faults: read.faults.filter(isKnown), warnings: [] };
   }
-  // Only the nodes know the options of a custom executor.
-  if (program === undefined && kindOf(executor) === undefined) return { faults: [], warnings: [] };
-  return { faults: [], warnings: [...read.warnings, ...ignoredWarnings(executor, read.ignored)] };
+  return { faults: [], warnings: read.warnings };
 }
-
-/** Unknown options are kept, since a later Dkron version may define them, but most are typos and deserve a warning. */
-function ignoredWarnings(executor: string, { keys, unused }: IgnoredOptions): readonly string[] {
-  if (keys.length === 0) return [];
-  const shown = keys.slice(0, KEYS_SHOWN_MAX).map((key) => withNearestName(key.slice(0, KEY_CHARACTERS_MAX), unused));
-  const more = keys.length > shown.length ? ` and ${keys.length - shown.length} more` : '';
-  return [`the ${executor} executor ignores in executor_config: ${shown.join(', ')}${more}`];
-}
-
-const KEYS_SHOWN_MAX = 10;
-const KEY_CHARACTERS_MAX = 60;
 
 /** A job triggered by its parents has no scheduled times, so a time-of-day deadline would have no date. */
 export function checkDeadlines(job: Job): readonly ValidationError[] {

@@ -1,155 +1,209 @@
-/** No operation silently ignores input: on each transport, the response names every unread field. */
+/** A write never ignores part of its request, and a read says what it ignores. The tests go through the operation table. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API, dispatchRequest } from '../../src/api/dispatch.ts';
-import { ignoredWarnings } from '../../src/api/ignored-input.ts';
-import type { OperationDefinition } from '../../src/api/operation-definition.ts';
-import type { ApiRequest, ApiTransport } from '../../src/api/request.ts';
+import type { ApiRequest, ApiTransport, Operation } from '../../src/api/request.ts';
+import { readLaterLine } from '../../src/api/workers/read-call.ts';
 import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
+import { at, setup } from './http-transport.ts';
 import { operationOf } from './operation-of.ts';
 
-const UNKNOWN_FIELD = 'no_such_member';
+const JOB = { name: 'a', schedule: '@hourly', command: 'date' };
+/** A webhook accepts any body, and the parameters of its sender. */
+const WRITES = API.filter(
+  ({ name, http, changes }) => name !== 'hook' && (changes !== undefined || !http[0]?.startsWith('GET ')),
+);
+/** These have messages in place of a body. */
+const hasBody = ({ isSocket, isDuplex }: Operation): boolean => isSocket !== true && isDuplex !== true;
+const transportsOf = ({ nats }: Operation): readonly ApiTransport[] => (nats === null ? ['http'] : ['http', 'nats']);
 
-function setup() {
+interface Sent {
+  readonly query?: ApiRequest['query'];
+  readonly fields?: object;
+}
+
+/** Sends a request as the transport would parse it, and returns all that the response says. */
+async function send(transport: ApiTransport, operation: Operation, { query = {}, fields }: Sent) {
   const backend = new FakeBackend();
   backend.stored.set('a', jobView('a'));
-  return fakeContext(backend);
+  const { body: shape, http, name: operationName } = operation;
+  const isMessage = transport === 'nats' && shape === undefined;
+  const { properties } = shape?.schema.items ?? shape?.schema ?? {};
+  const document = shape && (properties === undefined || 'command' in properties) ? { ...JOB, ...fields } : fields;
+  const isList = shape?.schema.type === 'array' || operationName === 'plan';
+  const sent = isMessage ? { ...query, ...fields } : isList ? [document] : document;
+  const { status, headers, body, events, file } = await dispatchRequest(fakeContext(backend), transport, operation, {
+    query: isMessage ? { ...query, ...fields } : query,
+    body: Buffer.from(JSON.stringify(sent) ?? ''),
+    name: /:(?!id)/.test(http.join()) ? 'a' : '',
+    id: http.join().includes(':id') ? '1' : '',
+  });
+  await events?.return(undefined);
+  await file?.return(undefined);
+  const text = JSON.stringify(body);
+  const isRefused = (status === 400 || /"refused"|fail create/.test(text)) && backend.submissions.length === 0;
+  return { isRefused, text, warning: headers['Carillon-Warning'], where: `${transport} ${operationName}: ${text}` };
 }
 
-/** Builds a request as the transport would parse it. */
-function requestWith(transport: ApiTransport, { body }: OperationDefinition, fields: object): ApiRequest {
-  const isList = body?.schema.type === 'array';
-  const input = { name: 'a', schedule: '@hourly', command: 'date', ...fields };
-  const bytes = Buffer.from(JSON.stringify(body === undefined ? fields : isList ? [input] : input));
-  const query = transport === 'nats' && body === undefined ? { ...fields } : {};
-  return { query, body: bytes, name: body === undefined ? 'a' : '', id: '' };
+async function assertRefused(transport: ApiTransport, operation: Operation, sent: Sent, cause: RegExp): Promise<void> {
+  const { isRefused, text, where } = await send(transport, operation, sent);
+  assert.ok(isRefused, where);
+  assert.match(text, cause, where);
 }
 
-test('every operation warns about or rejects an unknown field, on each transport', async () => {
-  const context = setup();
+function setupJob() {
+  const api = setup();
+  api.backend.stored.set('a', jobView('a'));
+  return api;
+}
 
-  // A webhook accepts any body.
-  for (const operation of API.filter(({ name }) => name !== 'hook')) {
-    for (const transport of ['http', ...(operation.nats === null ? [] : ['nats' as const])] as const) {
-      const { headers, body, events, file } = await dispatchRequest(
-        context,
-        transport,
-        operation,
-        requestWith(transport, operation, { [UNKNOWN_FIELD]: 17 }),
-      );
-      await events?.return(undefined);
-      await file?.return(undefined);
+test('every write refuses an unknown parameter, and changes nothing', async () => {
+  assert.ok(WRITES.length > 70);
+  for (const operation of WRITES)
+    await assertRefused('http', operation, { query: { no_such_name: '' } }, /unknown parameter: no_such_name/);
+});
 
-      assert.match(
-        `${headers['Carillon-Warning']} ${JSON.stringify(body)}`,
-        new RegExp(UNKNOWN_FIELD),
-        `${transport} ${operation.name}`,
-      );
+test('every write refuses an unknown field, on each transport', async () => {
+  for (const operation of WRITES.filter(hasBody))
+    for (const transport of transportsOf(operation))
+      await assertRefused(transport, operation, { fields: { no_such_name: 17 } }, /no_such_name/);
+});
+
+test('every write refuses a parameter in its body, and a field in its query string', async () => {
+  for (const operation of WRITES.filter(({ body }) => body === undefined)) {
+    for (const name of Object.keys(operation.query ?? {}))
+      await assertRefused('http', operation, { fields: { [name]: 'x' } }, /belongs in the query string/);
+    for (const name of Object.keys(operation.fields ?? {}))
+      await assertRefused('http', operation, { query: { [name]: 'x' } }, /belongs in the JSON body/);
+  }
+});
+
+test('every write refuses a repeated parameter or label, and brackets after a single value', async () => {
+  for (const operation of WRITES)
+    for (const [name, param] of Object.entries(operation.query ?? {})) {
+      const isMap = 'isMap' in param;
+      const query = { [isMap ? `${name}[team]` : name]: ['x', 'y'] };
+      await assertRefused('http', operation, { query }, /is repeated/);
+      await assertRefused('http', operation, { query: { [`${name}[]`]: 'x' } }, /unknown parameter|is empty/);
+      if (operation.nats !== null && operation.body === undefined)
+        await assertRefused(
+          'nats',
+          operation,
+          { query: isMap ? { [name]: { team: ['x', 'y'] } } : query },
+          /is a list/,
+        );
     }
-  }
 });
 
-test('a run request warns about ignored body fields, and about query fields placed in the body', async () => {
-  const context = setup();
+test('a list where one value belongs is refused in a run, a batch item, a follow-up and a backfill', async () => {
+  const { call, backend } = setupJob();
+  const options = { key: 'ada', concurrency_key: 'ada', delay: '1h', at: '18:00', priority: 1, retries: 1, type: 'x' };
+
+  for (const [name, value] of Object.entries(options)) {
+    const run = { [name]: [value, value] };
+    const replies = [
+      await call('POST', '/v1/jobs/a/run', run),
+      await call('POST', '/v1/queues/a/runs', { runs: [run] }),
+    ];
+    for (const { text } of replies) assert.match(text, new RegExp(`"detail":"${name} .*: is a list`));
+  }
+  const followUp = '{"runs": [], "then": {"job": "a", "priority": [1, 2]}}';
+  assert.match((await call('POST', '/v1/jobs/a/runs', followUp)).text, /then.priority .*: is a list/);
+  assert.match((await call('POST', '/v1/jobs/a/backfills', { from: ['2h', '1h'] })).text, /from .*: is a list/);
+  assert.doesNotMatch(JSON.stringify(backend.submissions), /ada/);
+});
+
+test('a refusal names the cause, and the corrected request is accepted', async () => {
   const table = [
-    [{ order: 17 }, 'unknown fields were ignored: order'],
-    [{ paylaod: 17 }, 'unknown fields were ignored: paylaod (did you mean payload?)'],
-    [{ data: 17 }, 'unknown fields were ignored: data (did you mean payload?)'],
-    [{ jobId: 17 }, 'unknown fields were ignored: jobId (did you mean key?)'],
-    [{ dely: '2d' }, 'unknown fields were ignored: dely (did you mean delay?)'],
-    [{ AT: '18:00' }, 'unknown fields were ignored: AT (did you mean at?)'],
-    [{ wait: false }, 'ignored in the body, because it belongs in the query string: wait'],
-    [{ name: 'a', payload: 'x' }, undefined],
-    [null, 'the body was ignored, since it is not a JSON object'],
-    [[17], 'the body was ignored, since it is not a JSON object'],
-  ] as const;
-
-  for (const [input, warning] of table) {
-    const request = { query: {}, body: Buffer.from(JSON.stringify(input)), name: 'a', id: '' };
-    const { status, headers } = await dispatchRequest(context, 'http', operationOf('run'), request);
-
-    assert.deepEqual([status, headers['Carillon-Warning']], [200, warning], JSON.stringify(input));
-  }
-});
-
-test('a pause with a misspelt or misplaced `until` is rejected, since it would never end', async () => {
-  const context = setup();
-  const request = { query: {}, body: Buffer.alloc(0), name: 'a', id: '' };
-  const cases = [
-    [{ query: { untill: '2h' } }, /^untill "2h": did you mean until\?; allowed: reason, until, /],
-    [{ query: { duration: '2h' } }, /^duration "2h": is not a field of a pause; allowed: reason, until, /],
     [
-      { body: Buffer.from('{"until": "2h"}') },
-      /^until "2h": is not read in the body; allowed: \?until= in the address/,
+      '',
+      { customer: 7 },
+      /^unknown field: customer; the data of a run belongs in payload; /,
+      { payload: { customer: 7 } },
     ],
+    ['', { dealy: '1h' }, /^unknown field: dealy \(did you mean delay\?\)$/, { delay: '1h' }],
+    ['', { startAfter: 60, jobId: 'k' }, /: startAfter \(did you mean delay\?\), jobId \(did you mean key\?\)$/, {}],
+    ['&delay=1h', {}, /^delay belongs in the JSON body$/, { delay: '1h' }],
+    ['', { wait: false }, /^wait belongs in the query string$/, {}],
+    ['', { name: 'b' }, /^unknown field: name/, { name: 'a' }],
   ] as const;
 
-  for (const [input, expected] of cases) {
-    const { status, body } = await dispatchRequest(context, 'http', operationOf('pause'), { ...request, ...input });
+  for (const [query, body, cause, corrected] of table) {
+    const { call, backend } = setupJob();
 
-    assert.equal(status, 400);
-    assert.match(String((body as { detail?: string }).detail), expected);
+    const refused = await call('POST', `/v1/jobs/a/run?wait=false${query}`, body);
+
+    assert.deepEqual([refused.status, backend.submissions], [400, []]);
+    assert.match(String(at(refused.json, 'detail')), cause);
+    assert.ok((await call('POST', '/v1/jobs/a/run?wait=false', corrected)).status < 300);
   }
 });
 
-test('a pause request over NATS takes its fields from the message body', async () => {
-  const context = setup();
-  const query = { until: '2h', reason: 'x' };
-  const request = { query, body: Buffer.from(JSON.stringify({ name: 'a', ...query })), name: 'a', id: '' };
+test('a deletion that asks for a dry run is refused, also in a form', async () => {
+  const { call, backend } = setupJob();
 
-  await dispatchRequest(context, 'nats', operationOf('pause'), request);
+  const replies = [
+    await call('DELETE', '/v1/jobs/a?dry_run=true'),
+    await call('DELETE', '/v1/jobs/a?preview=true'),
+    await call('DELETE', '/v1/jobs/a', 'dry_run=true'),
+  ];
 
-  assert.deepEqual(
-    (context.backend as FakeBackend).submissions.map(({ intent }) => intent.type),
-    ['set-pause'],
-  );
+  assert.deepEqual([replies.map(({ status }) => status), backend.submissions], [[400, 400, 400], []]);
+  assert.equal((await call('DELETE', '/v1/jobs/a?pretty', 'null')).status, 200);
 });
 
-test('a run request with body fields in the query string, or option names from other queue systems, succeeds with a corrective warning', async () => {
-  const run = (query: ApiRequest['query'], body = '') =>
-    dispatchRequest(setup(), 'http', operationOf('run'), { query, body: Buffer.from(body), name: 'a', id: '' });
+test('over NATS, a write refuses a name or an ID that it would not read, but accepts a job from a response', async () => {
+  const context = fakeContext(setupJob().backend);
+  const statusOf = async (operation: 'disable' | 'runs-cancel', name: string, id: string, query = {}) =>
+    (await dispatchRequest(context, 'nats', operationOf(operation), { query, body: Buffer.from('{}'), name, id }))
+      .status;
 
-  const misplaced = await run({ delay: '1h', key: 'k' });
-  const otherSystemOptions = await run({}, '{"startAfter": 60, "singletonKey": "k"}');
-
-  assert.deepEqual([misplaced.status, otherSystemOptions.status], [200, 200]);
-  assert.equal(
-    misplaced.headers['Carillon-Warning'],
-    'ignored in the query string, because it belongs in the body: delay, key',
-  );
-  assert.match(
-    String(otherSystemOptions.headers['Carillon-Warning']),
-    /startAfter \(did you mean delay\?\), singletonKey \(did you mean key\?\)/,
-  );
+  assert.equal(await statusOf('runs-cancel', 'a', '', { all: 'true' }), 400);
+  assert.equal(await statusOf('disable', 'a', 'run-1'), 400);
+  assert.equal(await statusOf('disable', 'a', 'a'), 200);
 });
 
-test('valid body fields are not reported as ignored', () => {
-  for (const operation of API) {
-    const schema = operation.body?.schema;
-    const knownFields = Object.keys((schema?.items ?? schema)?.properties ?? {});
-    if (knownFields.length === 0) continue;
-    const input = Object.fromEntries(knownFields.map((name) => [name, 17]));
-    const body = Buffer.from(JSON.stringify(schema?.type === 'array' ? [input] : input));
+test('as in Dkron, a run request may have a whole job or any other text as its body', async () => {
+  const { call } = setupJob();
+  const job = { id: 'a', name: 'a', schedule: '@hourly', executor: 'shell', success_count: 3, next: null, tags: null };
 
-    const warnings = ignoredWarnings('http', operation, { query: {}, body, name: '', id: '' });
+  for (const body of [job, [17], 'go']) {
+    const { status, headers } = await call('POST', '/v1/jobs/a', body);
 
-    assert.deepEqual(warnings, [], operation.name);
+    assert.equal(status, 200);
+    assert.match(String(headers['carillon-warning']), /ignored/);
   }
+  assert.equal((await call('POST', '/v1/jobs/a', { ...job, dealy: '1h' })).status, 400);
+});
+
+test("a worker's stream refuses an unknown field, so that a misspelt error is no success", () => {
+  const read = (line: object) => () => readLaterLine(Buffer.from(JSON.stringify({ seq: 2, ...line })));
+
+  assert.throws(
+    read({ runs: [{ execution: 'e', ended: true, eror: 'x' }] }),
+    /runs\[0\].eror \(did you mean error\?\)/,
+  );
+  assert.throws(read({ leave: true }), /unknown field: leave/);
+});
+
+test('every read warns about or refuses an unknown parameter, on each transport', async () => {
+  for (const operation of API.filter((one) => one.name !== 'hook' && !WRITES.includes(one)))
+    for (const transport of transportsOf(operation)) {
+      const { warning, text, where } = await send(transport, operation, { query: { no_such_name: '1' } });
+
+      assert.match(`${warning} ${text}`, /no_such_name/, where);
+    }
 });
 
 test('no NATS operation reports a missing field as not allowed', async () => {
   const details: string[] = [];
-  for (const operation of API.filter(({ nats }) => nats !== null)) {
-    const request = { query: {}, body: Buffer.from('{}'), name: 'a', id: '' };
-    const { body, events } = await dispatchRequest(setup(), 'nats', operation, request);
-    await events?.return(undefined);
-    details.push(`${operation.name}: ${Object(body).detail}`);
-  }
+  for (const operation of API.filter(({ nats }) => nats !== null))
+    details.push((await send('nats', operation, { fields: {} })).where);
 
-  assert.match(details.join('\n'), /enqueue: the body: runs: is required/);
+  assert.match(details.join('\n'), /enqueue: .*the body: runs: is required/);
   assert.deepEqual(
-    details.filter((detail) => detail.includes('is not allowed')),
+    details.filter((detail) => /"detail":"[^"]*is not allowed/.test(detail)),
     [],
   );
 });

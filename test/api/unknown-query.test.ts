@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-transport.ts';
+import { setup } from './http-transport.ts';
 
-test('unknown query fields are ignored with a warning that suggests the closest name', async () => {
+test('unknown query fields of a read are ignored with a warning that suggests the closest name', async () => {
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
   const table = [
     ['GET', '/v1/jobs?stauts=failed&_page=2', 'stauts (did you mean status?), _page'],
     ['GET', '/v1/jobs/a/executions?limit=5&pretty', 'limit'],
-    ['POST', '/v1/jobs/a/run?wiat=false', 'wiat (did you mean wait?)'],
     ['GET', '/v1/members?status=failed', 'status'],
   ] as const;
 
@@ -19,18 +18,6 @@ test('unknown query fields are ignored with a warning that suggests the closest 
     assert.equal(reply.status, 200, url);
     assert.equal(reply.headers['carillon-warning'], `unknown query fields were ignored: ${names}`);
   }
-});
-
-test("a warning about unknown query fields is combined with the job's warnings", async () => {
-  const { call } = setup();
-
-  const reply = await call('POST', '/v1/jobs?runOnCreate=true', { name: 'a', schedule: '@hourly', command: 'date' });
-
-  assert.equal(at(reply.json, 'name'), 'a');
-  assert.match(
-    String(reply.headers['carillon-warning']),
-    /^no tags: .*; unknown query fields were ignored: runOnCreate \(did you mean runoncreate\?\)$/,
-  );
 });
 
 test('known query fields cause no warning', async () => {

@@ -5,10 +5,10 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import {
   hasPauseEnded,
   PAUSE_REASON_MAX,
+  type Pause,
   readUntil,
   reasonSuffix,
   UNTIL_SYNTAX,
-  type Pause,
 } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';

@@ -1,11 +1,9 @@
 /** Validates a client's job document and normalises it into the job to propose. Jobs are normalised only here. */
 import type { ValidationError } from '../../base/errors.ts';
-import { descriptionWarnings } from '../../jobs/fields/description-field.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../jobs/job-check.ts';
 import { JOB_DEFAULTS, JOB_FIELDS } from '../../jobs/job-fields.ts';
-import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import type { Cron } from '../../jobs/schedule/cron/cron.ts';
 import { checkCronLine } from '../../jobs/schedule/cron/cron-parser-check.ts';
 import type { Schedule } from '../../jobs/schedule/schedule.ts';
@@ -16,7 +14,7 @@ import { text } from '../../jobs/values/field-types.ts';
 import { shorten, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { resolveLocalTimes, type StoredTimes } from './document-times.ts';
-import { misspeltFields, unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
+import { unknownFieldFaults, withFieldNames } from './unknown-fields.ts';
 
 interface ReadJob {
   readonly job: Job;
@@ -35,32 +33,26 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
     throw invalid('the body', [{ field: '', value: shortenValue(value), allowed, message: 'is not a job' }]);
   }
   const document = withFieldNames(value as Document);
-  const warnings = [
-    ...unknownFieldWarnings(document),
-    ...descriptionWarnings(document['description']),
-    ...documentMonthWarnings(document, context.programs),
-  ];
   const { name } = document;
-  if (pathName !== undefined && typeof name === 'string' && document['name'] !== pathName) {
-    warnings.push(
-      `the URL specifies job ${shorten(pathName, 60)} but the document ${shorten(name, 60)}: using the name in the document`,
-    );
-  }
   const errors: ValidationError[] = [];
   const named = { ...document, name: name ?? pathName ?? null };
   const { job, declared, warnings: readings, contradictions: found } = readFields(named, context, errors);
   /** Unparsable fields fall back to their defaults, so further errors about them would mislead. */
   const unparsable = new Set(errors.map(({ field }) => rootOf(field)));
-  warnings.push(...dstAtWarnings(declared, context));
   const check = checkJob(job, context);
   found.push(...check.faults);
   if (found.length === 0) found.push(...crossCheckCron(check.schedule));
   errors.push(...found.filter((fault) => !followsFrom(fault, unparsable)));
-  if (errors.length > 0) {
-    const all = [...misspeltFields(document), ...errors];
-    throw invalid(subjectOf(document), all.slice(0, VALIDATION_ERRORS_MAX).map(withShortValue));
-  }
-  return { job, warnings: [...warnings, ...readings, ...check.warnings] };
+  // A misspelt field comes first, since it may explain why another one is missing.
+  const all = [...unknownFieldFaults(document), ...nameFaults(name, pathName), ...errors];
+  if (all.length > 0) throw invalid(subjectOf(document), all.slice(0, VALIDATION_ERRORS_MAX).map(withShortValue));
+  return { job, warnings: [...dstAtWarnings(declared, context), ...readings, ...check.warnings] };
+}
+
+function nameFaults(name: Json | undefined, pathName: string | undefined): readonly ValidationError[] {
+  if (pathName === undefined || typeof name !== 'string' || name === pathName) return [];
+  const allowed = `${shorten(pathName, 60)}, or no name`;
+  return [{ field: 'name', value: name, allowed, message: 'differs from the name in the URL' }];
 }
 
 /** Parses, without validation, a job that a server has already accepted. Its secrets may be redacted. */

@@ -39,8 +39,9 @@ import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { anchorOfNext, anchorWarnings } from './keep-next.ts';
+import { refuseMistakes } from './mistakes.ts';
 import { retentionWarnings } from './retention-warnings.ts';
-import { hasForeignDefaults, unknownFields, unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
+import { withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
   readonly full: Job;
@@ -48,7 +49,6 @@ export interface PreparedJob extends DesiredJob {
   /** The warnings about defaults that the cluster cannot provide. */
   readonly unsetDefaults: readonly string[];
   readonly advice: CommandAdvice | undefined;
-  readonly unknownFieldCount: number;
   /** The document has an explicit `on_pause: run`. */
   readonly runsWhilePaused: boolean;
 }
@@ -76,8 +76,7 @@ export async function prepareJob(
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
-  const understood = hasForeignDefaults(fields) ? { ...fields, defaults: null } : document;
-  const resolved = await withJobDefaults(context, request, understood);
+  const resolved = await withJobDefaults(context, request, document);
   const { job: given, warnings } = readJobDocument(
     await withKeptDescription(context, request, resolved.document),
     checking,
@@ -85,6 +84,7 @@ export async function prepareJob(
   );
   const executorConfig = given.executorConfig && withShortReferences(given.executor, given.executorConfig);
   const job = executorConfig === given.executorConfig ? given : { ...given, executorConfig };
+  const mistakes = await refuseMistakes(context, request, fields, job);
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
@@ -127,12 +127,11 @@ export async function prepareJob(
     advice,
     unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
-    unknownFieldCount: unknownFields(fields).length,
     runsWhilePaused: fields['on_pause'] === 'run',
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
       ...(isNewReading ? reading : []),
-      ...unknownFieldWarnings({ defaults: fields['defaults'] }),
+      ...mistakes,
       ...(warnings.length === 0 ? [] : await withoutInherited(context, job, warnings)),
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.cluster.storedLimits(), job.limits)),
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),

@@ -10,8 +10,8 @@ import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { retryOnStaleDefaults } from './choose-defaults.ts';
-import { isDroppedFieldWarning } from './dropped-fields.ts';
 import { effectsOf } from './job-effects.ts';
+import type { SaveRequest } from './mistakes.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import {
   desiredJob,
@@ -25,14 +25,19 @@ import {
 import { writePreview } from './preview-schedule.ts';
 
 export function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  return putWithRemains(context, request, undefined);
+  return saveJob(context, request);
 }
 
+/** Restores a version of a job. */
 export function putWithRemains(
   context: ApiContext,
   request: ApiRequest,
   remains: JobRemains | undefined,
 ): Promise<ApiResponse> {
+  return saveJob(context, { ...request, isRestore: true }, remains);
+}
+
+function saveJob(context: ApiContext, request: SaveRequest, remains?: JobRemains): Promise<ApiResponse> {
   let requestId: string | undefined;
   return retryOnStaleDefaults(context, async () => {
     const prepared = { ...(await readPreparedJob(context, request)), ...(remains && { remains }) };
@@ -52,12 +57,10 @@ async function putPrepared(context: ApiContext, request: ApiRequest, read: Prepa
   const body = asked.length === 0 ? request.body : `${asked.join(' ')} ${sha256Hex(request.body)}`;
   const { job, isNew } = await putSingle(context, request, prepared, body);
   const warnings = warningsOf(context, prepared, job);
-  const ignoredCount = prepared.unknownFieldCount + warnings.filter(isDroppedFieldWarning).length;
   const headers = {
     Location: jobPath(job.job.name),
     // The status is 201 either way, as in Dkron.
     ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
-    ...(ignoredCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(ignoredCount) }),
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.

@@ -1,12 +1,8 @@
-/**
- * Detects unknown fields in job documents. The API ignores them with a warning, because Dkron clients may send some;
- * the CLI rejects them. Most are typos, so a similar missing field is suggested.
- */
+/** Detects unknown fields in job documents. Most are typos, so a similar missing field is suggested. */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { equivalentOf, withEquivalent } from '../../base/text/foreign-names.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
 import { DEFAULTS_SYNTAX } from '../../jobs/fields/defaults-field.ts';
-import { isForeignDescription } from '../../jobs/fields/description-field.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { READ_ONLY_FIELDS } from '../job-json.ts';
 import { shorten, shortenValue } from '../json.ts';
@@ -32,26 +28,25 @@ export function unknownFieldWarnings(document: Document): string[] {
   return names.length === 0 ? [] : [`unknown fields were ignored: ${shownNames(names, document)}`];
 }
 
-/** For a rejected document: a misspelt field may explain why another one is missing. */
-export function misspeltFields(document: Document): ValidationError[] {
-  const missing = missingFields(document);
-  return unknownFields(document)
-    .slice(0, VALIDATION_ERRORS_MAX)
-    .flatMap((field) => {
-      const allowed = nearestName(equivalentOf('job', field)?.split(',')[0] ?? field, missing);
-      if (allowed === undefined) return [];
-      return [{ field, value: shortenValue(document[field]), allowed, message: 'is not a field of a job' }];
-    });
+export function unknownFieldFaults(document: Document): ValidationError[] {
+  const names = unknownFields(document).slice(0, VALIDATION_ERRORS_MAX);
+  const missing = names.length === 0 ? [] : missingFields(document);
+  return names.map((field) => {
+    if (field === 'defaults')
+      return { field, value: shortenValue(document[field]), allowed: DEFAULTS_SYNTAX, message: 'is not allowed' };
+    const allowed =
+      equivalentOf('job', field) ?? nearestName(field, missing) ?? 'job fields; put your own data in metadata';
+    return { field, value: null, allowed, message: 'is not a field of a job' };
+  });
 }
 
-/** For callers that reject unknown fields. `subject` is the job or the document's source. */
+/** For callers that check a document before it is parsed. `subject` is the job or the document's source. */
 export function unknownFieldsError(document: Document, subject: string): CodedError | undefined {
   const names = unknownFields(document);
   if (names.length === 0) return undefined;
   if (Array.isArray(document['jobs']))
     return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
   if (names.includes('defaults')) return new CodedError('invalid', `${subject}: defaults must be ${DEFAULTS_SYNTAX}`);
-  if (names.includes('description')) return new CodedError('invalid', `${subject}: description must be a string`);
   const fields = names.length === 1 ? 'field' : 'fields';
   const missing = missingFields(document);
   const hasHints = names.every((name) => equivalentOf('job', name) ?? nearestName(name, missing));
@@ -60,12 +55,7 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
 }
 
 export function unknownFields(document: Document): string[] {
-  return Object.keys(document).filter(
-    (key) =>
-      !KNOWN.has(key) ||
-      (key === 'defaults' && hasForeignDefaults(document)) ||
-      (key === 'description' && isForeignDescription(document[key])),
-  );
+  return Object.keys(document).filter((key) => !KNOWN.has(key) || (key === 'defaults' && hasForeignDefaults(document)));
 }
 
 /** Up to 0.13.0, clients could send a `defaults` field of their own. What resembles a year is validated instead. */

@@ -1,7 +1,6 @@
 /** Handlers that enqueue a list of runs. */
 
 import type { Writable } from '../../base/defined-fields.ts';
-import { hasUnusedRetry, OptionGate } from './check-options.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
@@ -24,6 +23,7 @@ import { listProblem } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
+import { hasUnusedRetry, OptionGate } from './check-options.ts';
 import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
 import { fullJobOf, mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';

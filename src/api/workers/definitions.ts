@@ -222,7 +222,9 @@ const WORKER_CHECKPOINT = object(
 
 /** The fields of all messages, since a library may build its polls, lines and heartbeats from the same parts. */
 export const MESSAGE_FIELDS = [
-  ...new Set([WORKER_CALL, WORKER_LINE, WORKER_HEARTBEAT].flatMap(({ schema }) => Object.keys(schema.properties ?? {}))),
+  ...new Set(
+    [WORKER_CALL, WORKER_LINE, WORKER_HEARTBEAT].flatMap(({ schema }) => Object.keys(schema.properties ?? {})),
+  ),
 ];
 export const REPORT_FIELDS = Object.keys(RUN_OF_WORKER.schema.properties ?? {});
 

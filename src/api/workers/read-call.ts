@@ -1,7 +1,5 @@
 /** Validates what a worker sends: the body of a poll, or a line of a stream. All functions throw `invalid`. */
 
-import { isRunType, RUN_TYPE_SYNTAX } from '../../jobs/runs/run-type.ts';
-import { NO_TYPE, WORKER_TYPES_MAX } from '../../jobs/placement/worker-types.ts';
 import type { ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
@@ -13,9 +11,11 @@ import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/w
 import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX, WORKER_SLOTS_MAX } from '../../jobs/placement/queue-shares.ts';
+import { NO_TYPE, WORKER_TYPES_MAX } from '../../jobs/placement/worker-types.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { progressOf, progressWarnings } from '../../jobs/runs/progress.ts';
 import { delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
+import { isRunType, RUN_TYPE_SYNTAX } from '../../jobs/runs/run-type.ts';
 import { parseDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { SaveCheckpoint } from '../../scheduler/state/model/checkpoint-rows.ts';

@@ -14,10 +14,9 @@ import {
   size,
   text,
 } from '../options/option.ts';
-import { BOOLEAN_SYNTAX, parseGoBool } from '../options/option-reader.ts';
+import { BOOLEAN_SYNTAX, parseGoBool, parseTimeLimit } from '../options/option-reader.ts';
 import { splitWords } from '../options/split-words.ts';
 import { isJsonMap, type Json, type JsonMap } from '../values/field-types.ts';
-import { parseDurationBetween } from '../values/scalars.ts';
 import type { ExecutorKind } from './executor-kind.ts';
 
 export interface ProgramManifest {
@@ -154,8 +153,8 @@ function parseNumber(text: string): number | undefined {
 
 /** Custom executors receive durations in seconds. */
 function parseSeconds(text: string): number | undefined {
-  const durationMs = parseDurationBetween(text, 0);
-  return durationMs === undefined ? undefined : durationMs / 1_000;
+  const durationMs = parseTimeLimit(text);
+  return durationMs === undefined ? undefined : (durationMs ?? 0) / 1_000;
 }
 
 function parseJson(text: string): Json | undefined {

@@ -4,9 +4,8 @@
  */
 import type { ValidationError } from '../../base/errors.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
-import { parseDuration } from '../schedule/time/duration.ts';
+import { parseStoredDuration } from '../schedule/time/duration.ts';
 import type { Json } from '../values/field-types.ts';
-import { parseDurationBetween } from '../values/scalars.ts';
 
 export type ExecutorConfig = Readonly<Record<string, Json>>;
 
@@ -130,12 +129,13 @@ export const BOOLEAN_SYNTAX = 'true or false';
 
 /** Returns milliseconds. As in Dkron, a bare number means seconds. */
 export function secondsOrDuration(text: string): number | undefined {
-  return /^[0-9.]+$/.test(text) ? Number(text) * 1_000 : parseDuration(text);
+  return /^[0-9.]+$/.test(text) ? Number(text) * 1_000 : parseStoredDuration(text);
 }
 
 /** Returns milliseconds, null for `0s` (no limit, as in Dkron), or undefined if the text is invalid. */
 export function parseTimeLimit(text: string): number | null | undefined {
-  const durationMs = parseDurationBetween(text, 0);
+  const durationMs = parseStoredDuration(text);
+  if (durationMs === undefined || durationMs < 0) return undefined;
   return durationMs === 0 ? null : durationMs;
 }
 

@@ -2,7 +2,8 @@
  * The registry of output processors, which receive the full output of each execution of a job. To add one, add an entry
  * here and implement it in `messages/processors/`.
  */
-import { withNearestName } from '../../base/text/nearest-name.ts';
+import type { ValidationError } from '../../base/errors.ts';
+import { nearestName } from '../../base/text/nearest-name.ts';
 import type { Job } from '../job.ts';
 import { type OptionTable, readTable, text } from './option.ts';
 import { OptionReader, type OptionsRead } from './option-reader.ts';
@@ -54,30 +55,30 @@ export function readProcessor<Table extends OptionTable>(
   return reader.result(readTable(options, reader));
 }
 
-/** Released versions stored processors without validation, so an invalid one causes a warning and does nothing. */
+/** Dkron Pro's clients can save these, so they are accepted. */
+const DKRON_PRO_PROCESSORS = ['elasticsearch', 'email', 'slack'];
+
 export function processorWarnings({ processors }: Pick<Job, 'processors'>): readonly string[] {
-  const given = Object.entries(processors ?? {});
-  const unknown = given.map(([name]) => name).filter((name) => !isProcessor(name));
-  const names = shown(unknown, Object.keys(PROCESSORS));
-  return [
-    ...(unknown.length > 0 ? [`unknown processors are ignored: ${names}`] : []),
-    ...given.flatMap(([name, options]) => (isProcessor(name) ? optionWarnings(name, options) : [])),
-  ];
+  return Object.keys(processors ?? {})
+    .filter((name) => DKRON_PRO_PROCESSORS.includes(name))
+    .map((name) => `the ${name} processor of Dkron Pro does nothing here: use notify, or the http processor`);
 }
 
-function optionWarnings(name: ProcessorName, given: Readonly<Record<string, string>>): readonly string[] {
-  const read = readProcessor(name, PROCESSORS[name], given);
-  if (read.type === 'faults') {
-    const faults = read.faults.map(({ field, message, allowed }) => `${field}: ${message}; allowed: ${allowed}`);
-    return [`the ${name} processor does nothing: ${faults.join('; ')}`];
-  }
-  const { keys, unused } = read.ignored;
-  return keys.length > 0 ? [`the ${name} processor ignores: ${shown(keys, unused)}`] : [];
+/** A stored job may have an unknown or invalid processor, which does nothing. */
+export function processorMistakes({ processors }: Pick<Job, 'processors'>): readonly ValidationError[] {
+  return Object.entries(processors ?? {}).flatMap(([name, given]) => {
+    if (DKRON_PRO_PROCESSORS.includes(name)) return [];
+    if (!isProcessor(name)) return [unknownName('processors', name, PROCESSORS, 'is not a processor')];
+    const kind: ProcessorKind = PROCESSORS[name];
+    const read = readProcessor(name, kind, given);
+    if (read.type === 'faults') return read.faults;
+    return read.ignored.keys
+      .filter((key) => given[key] !== '')
+      .map((key) => unknownName(`processors.${name}`, key, kind.options, `is not an option of the ${name} processor`));
+  });
 }
 
-function shown(names: readonly string[], known: readonly string[]): string {
-  const few = names.slice(0, SHOWN_MAX).map((name) => withNearestName(name.slice(0, 60), known));
-  return few.join(', ');
+function unknownName(path: string, name: string, table: object, message: string): ValidationError {
+  const known = Object.keys(table);
+  return { field: `${path}.${name}`, value: null, allowed: nearestName(name, known) ?? known.join(', '), message };
 }
-
-const SHOWN_MAX = 10;

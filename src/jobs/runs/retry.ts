@@ -3,8 +3,8 @@ import { definedFields } from '../../base/defined-fields.ts';
 import { unreachable, type ValidationError } from '../../base/errors.ts';
 import { crc32OfText, mix32 } from '../../base/portable-hash.ts';
 import type { Excuse, ExecutionOutcome, Finish, RetryHint } from '../execution.ts';
-import { parseDuration } from '../schedule/time/duration.ts';
-import { monthWarnings } from '../schedule/time/month-warnings.ts';
+import { parseStoredDuration } from '../schedule/time/duration.ts';
+import { hasAmbiguousUnit } from '../schedule/time/months.ts';
 import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from '../values/field-types.ts';
 
 export type RetryDecision =
@@ -141,7 +141,7 @@ export function isFreeAttempt(
 /** Parses a retry hint from user code: `false`, `no`, or a duration such as `5m`. Returns undefined if invalid. */
 export function readRetryHint(hint: unknown): RetryHint | undefined {
   if (hint === false || hint === 'no') return null;
-  const delayMs = typeof hint === 'string' ? parseDuration(hint) : undefined;
+  const delayMs = typeof hint === 'string' ? parseStoredDuration(hint) : undefined;
   return delayMs === undefined || delayMs < 0 ? undefined : capRetryDelayMs(delayMs);
 }
 
@@ -152,10 +152,13 @@ export function capRetryDelayMs(delayMs: number): number {
 
 /** Returns the ways in which a delay from user code, as text or in milliseconds, does not mean what it may seem to. */
 export function delayWarnings(field: 'retry' | 'snooze', delay: unknown): readonly string[] {
-  const delayMs = typeof delay === 'string' ? parseDuration(delay) : delay;
+  const delayMs = typeof delay === 'string' ? parseStoredDuration(delay) : delay;
   if (typeof delayMs !== 'number') return [];
+  // The attempt has ended, so its delay cannot be refused.
   if (delayMs <= DELAY_MS_MAX)
-    return monthWarnings(field, delay).map((text) => text.replace(/, or \S+ for months$/, '; the limit is one day'));
+    return hasAmbiguousUnit(delay)
+      ? [`M in the ${field} delay ${delay} means minutes, since the limit is one day`]
+      : [];
   return [`the ${field} delay of ${delay === delayMs ? `${delay} ms` : delay} is shortened to its limit of one day`];
 }
 

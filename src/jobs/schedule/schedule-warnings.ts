@@ -40,7 +40,7 @@ function expressionWarnings(written: string): readonly string[] {
     tooOften(fields),
     ...fields.flatMap((field, index) => field.split(',').map((item) => misleadingStep(item, parts[index] as Part))),
     weekdayOfMonth(fields),
-    yearAtEnd(fields) ?? weekdaysOfQuartz(fields),
+    weekdaysOfQuartz(fields),
   ];
   return warnings.filter((warning) => warning !== undefined);
 }
@@ -74,12 +74,6 @@ function weekdaysOfQuartz(fields: readonly string[]): string | undefined {
   // Steps and the number after `#` are not weekdays.
   const meant = [...fields.slice(0, -1), weekdays.replace(/(?<![/#])\d/g, (day) => String(Number(day) - 1))].join(' ');
   return suggestInstead(fields, ', since 0 is Sunday and 1 is Monday, unlike in Quartz', meant);
-}
-
-/** Detects the AWS format, which has no seconds and ends with the year, as in `0 9 ? * 2-6 *`. */
-function yearAtEnd(fields: readonly string[]): string | undefined {
-  if (fields.length !== 6 || (fields[2] !== '?' && fields[4] !== '?')) return undefined;
-  return suggestInstead(fields, ', since the first of six fields is the second', fields.slice(0, 5).join(' '));
 }
 
 /** Replaces leading wildcard minute and hour fields with 0 if a specific hour or day follows. */

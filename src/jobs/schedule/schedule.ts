@@ -6,7 +6,7 @@ import { crontabMistake, withoutComments } from './cron/crontab-mistakes.ts';
 import { splitCycle, withCycle } from './cron/day-cycle.ts';
 import type { CronList } from './cron/match-list.ts';
 import { parseCron, SCHEDULE_LENGTH_MAX } from './cron/parse-cron.ts';
-import { parseDuration, toGoDuration } from './time/duration.ts';
+import { parseStoredDuration, toGoDuration } from './time/duration.ts';
 import { parseInstant, readInstant } from './time/instant.ts';
 
 export type Schedule =
@@ -208,7 +208,7 @@ function suggestDescriptor(whole: string, text: string): ParsedSchedule | undefi
   const time = text.replace(/^at\s+/i, '');
   if (readInstant(time) !== undefined) return invalid(whole, `@at ${time}`, 'a single time must start with @at');
   const interval = text.replace(/^every\s+/i, '');
-  const intervalMs = parseDuration(interval);
+  const intervalMs = parseStoredDuration(interval);
   if (intervalMs !== undefined && intervalMs >= 1_000 && intervalMs % 1_000 === 0) {
     return invalid(whole, `@every ${interval}`, 'an interval must start with @every');
   }
@@ -227,7 +227,7 @@ function parseEvery(whole: string, text: string): ParsedSchedule {
   const [, argument = text, from] = /^(.*?)\s+from\b\s*(.*)$/is.exec(text) ?? [];
   const allowed =
     "@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m, and optionally a start, as in @every 36h from 2030-01-04T09:00; for days or weeks at a local time, words such as 'every 2 weeks on Monday at 9:00'";
-  const intervalMs = parseDuration(argument);
+  const intervalMs = parseStoredDuration(argument);
   if (intervalMs === undefined && toGoDuration(argument) !== undefined)
     return invalid(whole, allowed, 'the interval must be at most 292 years');
   if (intervalMs === undefined) return invalid(whole, allowed, `'${argument.slice(0, 40)}' is not a duration`);

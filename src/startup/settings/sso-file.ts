@@ -17,7 +17,6 @@ import { oneOf } from '../../api/query-parsers.ts';
 import { isLoopbackHost } from '../../api/transports/http-guard.ts';
 import type { ValidationError } from '../../base/errors.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
-import { monthWarnings } from '../../jobs/schedule/time/month-warnings.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { duration } from './parsers.ts';
 
@@ -74,7 +73,6 @@ async function readOidc(given: Json, { publicUrl, readSecret, faults, warnings }
     '8h',
     (text) => readLifetime(text) !== undefined,
   );
-  warnings.push(...monthWarnings('sso-file.oidc.session_lifetime', lifetime));
   const auth = oidc.text('client_auth', 'client_secret_basic or client_secret_post', 'client_secret_basic', (text) =>
     /^client_secret_(basic|post)$/.test(text),
   );

@@ -12,28 +12,13 @@ function setup() {
   return call;
 }
 
-test('a job scheduled for a past time is saved with a warning that shows how the time was interpreted', async () => {
+test('a new job scheduled for a past time is refused, with the time as it was interpreted', async () => {
   const call = setup();
 
   const put = await call('POST', '/v1/jobs', JOB);
 
-  const warning = "the time of '@at 2026-11-25T12:55:00+01:00' has passed: the job does not run by its schedule";
-  assert.deepEqual([put.status, put.headers['carillon-warning']], [201, warning]);
-  assert.deepEqual(at(put.json, 'warnings'), [warning]);
-  assert.equal((await call('GET', '/v1/jobs/a')).status, 200);
-});
-
-test('a bulk save with a job scheduled in the past is accepted with a warning, since the job may have run in another cluster', async () => {
-  const call = setup();
-
-  const [planned] = (await call('POST', '/v1/plan', [JOB])).json as readonly unknown[];
-  const [applied] = (await call('POST', '/v1/apply', [{ ...JOB, modified_index: null }])).json as readonly unknown[];
-  const [bulkSaved] = (await call('PUT', '/v1/jobs', [{ ...JOB, name: 'b' }])).json as readonly unknown[];
-
-  for (const response of [planned, applied, bulkSaved]) {
-    assert.equal(at(response, 'outcome'), 'created');
-    assert.match(String(at(response, 'warnings.0')), /^the time of '@at .*' has passed: the job does not run/);
-  }
+  assert.match(String(at(put.json, 'detail')), /^job a: schedule "@at 2026-11-25T11:55:00Z": has passed/);
+  assert.deepEqual([put.status, (await call('GET', '/v1/jobs/a')).status], [400, 404]);
 });
 
 test('a job scheduled less than a minute in the past is accepted without a warning', async () => {
@@ -42,14 +27,13 @@ test('a job scheduled less than a minute in the past is accepted without a warni
   assert.deepEqual([reply.status, reply.headers['carillon-warning']], [201, undefined]);
 });
 
-test('a scheduled time in the past is accepted with a warning for an existing, disabled or ephemeral job', async () => {
+test('a scheduled time in the past is accepted with a warning for an existing, disabled or imported job', async () => {
   const call = setup();
   await call('POST', '/v1/jobs', { ...JOB, name: 'known', disabled: true });
   const jobs = [
     { ...JOB, name: 'known', schedule: '@at 2026-11-25T11:55:00Z' },
     { ...JOB, disabled: true },
-    { ...JOB, ephemeral: true },
-    { ...JOB, last_success: '2026-11-25T11:55:01Z' },
+    { ...JOB, name: 'ran', id: 'ran', success_count: 1, last_success: '2026-11-25T11:55:01Z' },
   ];
 
   for (const job of jobs) {

@@ -5,7 +5,7 @@ import { withNearestName } from '../../../base/text/nearest-name.ts';
 import { validationErrorText } from '../../../client/client.ts';
 import { type Definitions, RESOURCE_KINDS, type ResourceKind, readDefinition } from '../../../jobs/resources.ts';
 import { calendarEnd, declaredEnd, isEnding } from '../../../jobs/schedule/calendar-end.ts';
-import { monthWarnings } from '../../../jobs/schedule/time/month-warnings.ts';
+import { withMonthHint } from '../../../jobs/schedule/time/months.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
 import { endWarnings, OBSERVANCE_CHOICES } from '../../formats/icalendar.ts';
@@ -84,9 +84,7 @@ export async function readResource(
   }
   const errors: ValidationError[] = [];
   let definition = readDefinition(kind, document, errors);
-  for (const error of errors) await fail(error.field, validationErrorText(error));
-  for (const warning of monthWarnings('rate', document['rate']))
-    warnings.push(`${await locationOf(at, 'rate')}: ${kind} ${name}: ${warning}`);
+  for (const error of errors) await fail(error.field, validationErrorText(withMonthHint(error)));
   if ('closed' in definition) {
     if (ends !== null && declaredEnd(`# ends: ${ends}`) === undefined)
       await fail('ends', `ends ${ends}: must be a date such as 2027-12-31, or never`);

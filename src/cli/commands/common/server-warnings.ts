@@ -1,30 +1,12 @@
 /** Selects the server warnings that a command prints. */
-import type { Command } from 'commander';
 import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
 import { sectionPath, warningSection } from '../../../jobs/manual-sections.ts';
 import { RERUN_WARNING } from '../../../jobs/runs/backfill.ts';
 import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
-import { monthWarnings } from '../../../jobs/schedule/time/month-warnings.ts';
 
 /** Commands add these query fields by themselves, and also work with an older server that ignores them. */
 const IGNORED_EXTRA =
   /^unknown (?:query )?fields were ignored: (check_retry|missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
-
-/** The warnings about the current command's flags, without the flags' names. A server gives the same ones. */
-let flagWarnings: ReadonlySet<string> = new Set();
-
-/** Warns of flags such as `--since 3M` before the command acts. Some flags never reach a server. */
-export function warnAboutMonthFlags(command: Command, warn: (text: string) => void): void {
-  const warnings = command.options
-    .filter(({ flags }) => /\b(?:duration|time|rate)>/.test(flags))
-    .flatMap((option) => monthWarnings(`--${option.name()}`, command.getOptionValue(option.attributeName())));
-  flagWarnings = new Set(warnings.map(withoutField));
-  for (const warning of warnings) warn(warning);
-}
-
-function withoutField(warning: string): string {
-  return warning.replace(/ in \S+ means /, ' ');
-}
 
 /** A long suggested command does not fit into the header, but the saved job repeats its warnings. */
 function wholeWarningOf(reply: ClientReply): string | undefined {
@@ -49,7 +31,6 @@ export function warningPrinter(
     const parts = (operation === 'put' ? wholeWarningOf(reply) : warningOf(reply))
       ?.split('; ')
       .filter((part) => !Object.hasOwn(query, IGNORED_EXTRA.exec(part)?.[1] ?? ''))
-      .filter((part) => !flagWarnings.has(withoutField(part)))
       .filter(isNew);
     if (!parts?.length) return;
     const text = `${subject === undefined ? '' : `${subject}: `}${parts.join('; ')}`;

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { readJobDocument } from '../../../api/jobs/job-document.ts';
+import { invalid } from '../../../api/problem.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { outboundFetch } from '../../../base/net/system-outbound-fetch.ts';
 import { parseJsonText } from '../../../base/text/decode.ts';
@@ -12,6 +13,7 @@ import { documentOf, type Imported, type ImportedJob, type JobFields, type Note 
 import { matchPrevious } from '../../../jobs/import/previous-jobs.ts';
 import type { Json } from '../../../jobs/job.ts';
 import type { JobCheckContext } from '../../../jobs/job-check.ts';
+import { jobMistakes, passedTime } from '../../../jobs/job-mistakes.ts';
 import { createIntlZones } from '../../../jobs/schedule/time/intl-zones.ts';
 import type { Zones } from '../../../jobs/schedule/time/zone.ts';
 import { unknownZone, ZONE_SYNTAX } from '../../../jobs/schedule/time/zone-names.ts';
@@ -22,8 +24,8 @@ import { importCronJobs } from '../../import/kubernetes.ts';
 import type { TaskExecutor } from '../../import/kubernetes-task.ts';
 import { readManifests } from '../../import/manifests.ts';
 import { loadJobs } from '../apply/job-directory.ts';
-import { extractBasicAuth, withScheme } from '../common/server-address.ts';
 import { readBody, readText } from '../common/read-input.ts';
+import { extractBasicAuth, withScheme } from '../common/server-address.ts';
 import { type OutFlags, writeImported } from './write-files.ts';
 
 interface SourceFlags extends OutFlags {
@@ -204,7 +206,12 @@ export function checkJobs(
     try {
       const read = readJobDocument(job.document as unknown as Json, context);
       const warnings = read.warnings.concat(adviseOnCommand(read.job)?.warning ?? []);
-      good.push(job);
+      const mistakes = jobMistakes(read.job, undefined, job.document['schedule']);
+      if (mistakes.length > 0) throw invalid('', mistakes);
+      // The cluster refuses a new job that would never run, unless it is disabled.
+      const isOver = !read.job.disabled && passedTime(read.job, at.nowMs).length > 0;
+      if (isOver) warnings.push('it is imported as a disabled job');
+      good.push(isOver ? { ...job, document: { ...job.document, disabled: true } } : job);
       for (const text of warnings) found.push({ place: job.place, job: job.document.name, text });
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;

@@ -1,4 +1,5 @@
 /** Parses and formats durations. Output uses Go's format, as Dkron does; input may also be in plain English. */
+import { hasAmbiguousUnit } from './months.ts';
 
 /** Returns whole milliseconds (truncated, and possibly negative as in Go), or undefined if the text is invalid. */
 export function parseDuration(text: string): number | undefined {
@@ -15,13 +16,19 @@ export function parseDuration(text: string): number | undefined {
   const ms = Number(total / 1_000_000n);
   return sign === '-' && ms !== 0 ? -ms : ms;
 }
+
+/** For schedules and executor options, which are stored as they were written. There, `3M` is three minutes. */
+export function parseStoredDuration(text: string): number | undefined {
+  return parseDuration(text.toLowerCase());
+}
+
 /**
  * Rewrites a duration in Go's syntax, which all versions can parse: `1 hour and 30 minutes` becomes `1h30m`, and `1D`
  * becomes `24h`. The comma is a thousands separator in `1,000s` and a decimal point in `1,5h`.
  */
 export function toGoDuration(text: string): string | undefined {
   const normalized = text.trim().toLowerCase();
-  if (normalized.length > LENGTH_MAX) return undefined;
+  if (normalized.length > LENGTH_MAX || hasAmbiguousUnit(text)) return undefined;
   const [, sign = '', amounts = ''] = /^([+-]?)(.*)$/s.exec(normalized) ?? [];
   if (amounts === '0') return normalized;
   const parts = [...amounts.matchAll(PART)];

@@ -1,0 +1,53 @@
+/**
+ * Refuses job values that can be parsed, but would be ignored or misread. Stored jobs may have them, so a value is accepted
+ * with a warning if the stored job has it already, or if the job is restored or copied from a cluster.
+ */
+import type { ValidationError } from '../../base/errors.ts';
+import { fullJob, type Job } from '../../jobs/job.ts';
+import { jobMistakes, passedTime } from '../../jobs/job-mistakes.ts';
+import type { JsonMap } from '../../jobs/values/field-types.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { shorten, shortenValue } from '../json.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
+import type { ApiContext, ApiRequest } from '../request.ts';
+
+export interface SaveRequest extends ApiRequest {
+  /** The job is an earlier version of itself. */
+  readonly isRestore?: true;
+}
+
+/** `document` is the job as it was written. Returns warnings about the mistakes that are accepted. */
+export async function refuseMistakes(
+  { backend, clock, programs }: ApiContext,
+  request: SaveRequest,
+  document: JsonMap,
+  job: Job,
+): Promise<readonly string[]> {
+  const nowMs = clock.now();
+  const mistakes = jobMistakes(job, programs, document['schedule']);
+  const all = [...mistakes, ...(job.disabled ? [] : passedTime(job, nowMs))];
+  if (all.length === 0) return [];
+  const view = (await backend.jobs.get(job.name))?.job;
+  if (request.isRestore !== true && !isCopy(document, view)) {
+    const stored = view && fullJob(view.job);
+    const known = stored === undefined ? [] : [...jobMistakes(stored, programs), ...passedTime(stored, nowMs)];
+    const added = all.filter((mistake) => !known.some((one) => isSame(one, mistake)));
+    if (added.length > 0)
+      throw invalid(`job ${shorten(job.name, 60)}`, added.slice(0, VALIDATION_ERRORS_MAX).map(shortened));
+  }
+  return mistakes.slice(0, VALIDATION_ERRORS_MAX).map(({ field, message }) => `${shorten(field, 200)} ${message}`);
+}
+
+/** Whether the document is a whole response of Carillon or Dkron, other than an edit of the stored job. */
+function isCopy({ id, success_count: successes, uid, modified_index: version }: JsonMap, stored?: JobView): boolean {
+  if (typeof id !== 'string' || id === '' || successes === undefined) return false;
+  return stored === undefined || (uid !== undefined && (uid !== stored.uid || version !== stored.modifiedIndex));
+}
+
+function isSame(left: ValidationError, right: ValidationError): boolean {
+  return left.field === right.field && left.message === right.message && left.value === right.value;
+}
+
+function shortened(fault: ValidationError): ValidationError {
+  return { ...fault, field: shorten(fault.field, 200), value: shortenValue(fault.value) };
+}
