@@ -51,7 +51,7 @@ async function previewPurge(context: ApiContext, request: ApiRequest, only: Purg
   const found: ListedRun[] = [];
   await scanRuns(context, {
     selector: { job: name, phases: only === null ? PURGED_KINDS : [only] },
-    ...{ visible: visibilityFor(context, request), cursor: null, nowMs, timeoutMs: SAMPLE_MS },
+    ...{ visible: visibilityFor(request), cursor: null, nowMs, timeoutMs: SAMPLE_MS },
     visit: (match) => found.push(listedMatch(match, nowMs)) < SAMPLE_MAX,
   });
   const sample = await writeListedRuns(context, request, found);

@@ -38,7 +38,7 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
   const page = await scanRuns(context, {
     // The selector's period is the narrower one.
     selector: period === 'selector' ? given : anyTime,
-    visible: visibilityFor(context, request),
+    visible: visibilityFor(request),
     cursor,
     nowMs: clock.nowMs,
     timeoutMs: STEP_MS,

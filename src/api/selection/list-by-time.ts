@@ -60,7 +60,7 @@ async function readFilter(context: ApiContext, request: ApiRequest): Promise<Run
   const selector = readSelector(Object.fromEntries(fields.map((name) => [name, query[name]])), clock);
   if (selectsAll(selector) && !isActivity) return filter;
   const { phases = RUN_PHASES } = selector;
-  const visible = visibilityFor(context, request);
+  const visible = visibilityFor(request);
   return {
     ...filter,
     ...(isActivity && { activity: { phases } }),

@@ -38,7 +38,7 @@ export async function readSelection(context: ApiContext, request: ApiRequest): P
   const clock = { zone, nowMs: cursor?.start?.nowMs ?? Math.floor(nowMs) };
   return {
     selector: readSelector(query, clock),
-    visible: visibilityFor(context, request),
+    visible: visibilityFor(request),
     cursor,
     timeoutMs,
     ...clock,

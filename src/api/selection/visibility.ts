@@ -4,12 +4,12 @@ import { runView } from '../../scheduler/state/model/reader.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { redactHeader, redactPayload, redactValue } from '../access/redact.ts';
 import { writeJson } from '../json.ts';
-import type { ApiContext, ApiRequest } from '../request.ts';
+import type { ApiRequest } from '../request.ts';
 import { runAsSupplied } from '../runs/run-as-supplied.ts';
 import { readResult, shownPayload } from '../view-json.ts';
 import type { Visibility } from './run-fields.ts';
 
-export function visibilityFor(_context: ApiContext, { rights }: Pick<ApiRequest, 'rights'>): Visibility {
+export function visibilityFor({ rights }: Pick<ApiRequest, 'rights'>): Visibility {
   return {
     payload(row: RunRow) {
       const change = row.change && runAsSupplied(runView(row)).change;
