@@ -17,7 +17,7 @@ import { WARNING_SECTIONS, warningSection } from '../../src/jobs/manual-sections
 import { PROBLEM_KINDS } from '../../src/jobs/problems/cluster-events.ts';
 import { PROBLEM_TABLE } from '../../src/jobs/problems/problems.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
-import { adviseOnCommand } from '../../src/jobs/shell/advice.ts';
+import { commandWarning } from '../../src/jobs/shell/advice.ts';
 import { commandTree } from '../helpers/command-tree.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { test } from '../helpers/slow.ts';
@@ -109,9 +109,9 @@ test("a job's warnings lead to the section about their subject", () => {
     [{ schedule: '* 3 * * *' }, 'schedules#syntax'],
     [{ catchUp: 'all', concurrency: 'forbid' }, 'jobs#late-and-missed-runs'],
     [{ priority: 3 }, 'reference/job-fields#which-fields-apply-to-which-runs'],
-    [{ executorConfig: { command: 'pg_dump shop | gzip >shop.gz', shell: 'true' } }, 'defaults#pipelines'],
-    [{ executorConfig: { command: 'dump; upload', shell: 'true' } }, 'defaults#pipelines'],
-    [{ executorConfig: { command: 'test -f new && upload', shell: 'true' } }, 'defaults#pipelines'],
+    [{ executorConfig: { command: 'sh -c "pg_dump shop | gzip"', shell: 'true' } }, 'jobs#failed-commands'],
+    [{ executorConfig: { command: 'dump && upload; date', shell: 'true' }, errexit: true }, 'jobs#failed-commands'],
+    [{ executorConfig: { command: 'grep new log', shell: 'true' } }, 'jobs#failed-commands'],
     [{ retries: 5000 }, 'jobs#retries'],
     [{ executorConfig: { command: 'true', colour: 'red' } }, 'reference/executors'],
     [{ executorConfig: { command: 'true', cwd: '~/secret files' } }, 'jobs#shell-jobs'],
@@ -125,7 +125,7 @@ test("a job's warnings lead to the section about their subject", () => {
       executorConfig: { command: 'true' },
       ...changes,
     });
-    const warnings = checkJob(job, context).warnings.concat(adviseOnCommand(job)?.warning ?? []);
+    const warnings = checkJob(job, context).warnings.concat(commandWarning(job) ?? []);
     assert.deepEqual(warnings.map(warningSection), [section], JSON.stringify([changes, warnings]));
   }
 });

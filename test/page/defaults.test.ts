@@ -134,16 +134,15 @@ test("a copy keeps its original's defaults, and a new job shows the cluster's de
   await untilPlaceholder(await openForm('new', {}, own), 'Number of nodes', 'all');
 });
 
-test("a job's page shows the corrected command once, also right after saving", async () => {
-  const command = 'false | cat\necho "Größe $(date +%F)"';
-  await node.call('PUT', '/v1/jobs/hiding', { body: { schedule: '@manually', command, defaults: 2027 } });
+test("a job's page shows the warning about its command once, also right after saving", async () => {
+  await node.call('PUT', '/v1/jobs/hiding', { body: { schedule: '@manually', command: 'curl localhost' } });
   const tab = await openForm('jobs/hiding/edit', {});
 
   await save(tab, 'hiding');
 
-  assert.ok((await tab.getByText('Suggested command').textContent())?.includes(`\nset -e\n${command}`));
+  await tab.getByText('add --fail').waitFor();
   await tab.reload();
-  assert.equal(await tab.locator('.command-warning pre').textContent(), `set -e\n${command}`);
+  assert.match(String(await tab.locator('.command-warning').textContent()), /add --fail/);
 });
 
 test('a new schedule of a queue with the 2027 defaults is shown as inheriting', async () => {

@@ -1,9 +1,8 @@
 /** Finds the corrections to a draft that the user can accept with a click. */
-import type { Check } from '../../src/api/job-schemas.ts';
 import { RECORD_NAME_PATTERN } from '../../src/jobs/names.ts';
 import { type Document, valueAt } from '../format/job-document.ts';
 import { HEADER_PAIRS } from './controls/pair-formats.ts';
-import { executorOf, optionPath } from './definition.ts';
+import { executorOf } from './definition.ts';
 
 export interface Correction {
   /** The text of the button. */
@@ -16,14 +15,8 @@ export interface Correction {
 const HEADERS = 'executor_config.headers';
 const BARE_REFERENCE = new RegExp(`^(\\w+ +)(secret:${RECORD_NAME_PATTERN})$`);
 
-export function correctionsOf(document: Document, { command_advice: advice }: Check): readonly Correction[] {
-  if (executorOf(document) === 'http') return headerCorrections(document);
-  const value = advice?.suggested;
-  if (value === undefined) return [];
-  return [{ action: 'Use this command', preview: value, path: optionPath(document, 'command'), value }];
-}
-
-function headerCorrections(document: Document): readonly Correction[] {
+export function correctionsOf(document: Document): readonly Correction[] {
+  if (executorOf(document) !== 'http') return [];
   const headers = HEADER_PAIRS.read(valueAt(document, HEADERS));
   if (headers === undefined) return [];
   return headers.flatMap(([name, written], at) => {

@@ -23,8 +23,7 @@ export function Problems({ check, hasNameField, isReadOnly }: ProblemsProps): Re
     'timezone',
     hasNameField ? 'name' : 'displayname',
   ];
-  const advice = answer?.command_advice;
-  const corrections = answer === undefined || isReadOnly ? [] : correctionsOf(check.document, answer);
+  const corrections = answer === undefined || isReadOnly ? [] : correctionsOf(check.document);
   return (
     <div className="draft-problems" role="status">
       {faults
@@ -36,8 +35,7 @@ export function Problems({ check, hasNameField, isReadOnly }: ProblemsProps): Re
         ))}
       {answer?.warnings.map((warning) => (
         <p key={warning} className="warning">
-          <ServerText>{warning === advice?.warning ? advice.problems.join('; ') : warning}</ServerText>{' '}
-          <ManualLink warning={warning} />
+          <ServerText>{warning}</ServerText> <ManualLink warning={warning} />
         </p>
       ))}
       {corrections.map(({ action, preview, path, value }) => (

@@ -60,8 +60,8 @@ export function withLocalTimes(text: string, zone: string, format = formatTimeWi
 const QUOTES_AND_INSTANTS =
   /"[^"]*"|\B'[^']*'\B|(?<![^\s(])\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)(?=[).,;:!?]*(?:\s|$))/g;
 const BEFORE_LITERAL = /(?:(?:--[a-z-]+|@at|@every \S+ from|write|with starts_at) |such as [^;]*)$/;
-/** A suggested shell command can contain any punctuation, so it is taken to last until the end of the text. */
-const IN_COMMAND = /Suggested command|\bcarillon(?: \S*[^\s.,;:)])+ $/;
+/** Matches the text before an argument of a suggested command. */
+const IN_COMMAND = /\bcarillon(?: \S*[^\s.,;:)])+ $/;
 
 /** Completes the server's description of a schedule with the events that also start the job. */
 export function triggersText(meaning: string, job: Readonly<Record<string, unknown>>): string {

@@ -1,41 +1,16 @@
 /** The jobs and warnings of a crontab, and the button that creates the jobs. */
-import { useMutation } from '@tanstack/react-query';
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { Link } from 'wouter';
 import { usePermissions } from '../api/permissions.ts';
-import { ErrorMessage } from '../components/card.tsx';
 import { ServerText } from '../components/server-text.tsx';
 import { count } from '../format/text.ts';
 import { useJobActions } from '../jobs/actions.ts';
 import { Entry } from './crontab-entry.tsx';
-import {
-  type Corrections,
-  type CrontabPreview,
-  createImported,
-  type PreviewedJob,
-  previewCorrected,
-} from './crontab-requests.ts';
-import { sharedNotes, suggestionOf } from './crontab-warnings.ts';
+import { type CrontabPreview, createImported } from './crontab-requests.ts';
+import { sharedNotes } from './crontab-warnings.ts';
 
-interface PreviewCardProps {
-  readonly initial: CrontabPreview;
-  readonly onCorrected: (corrections: Corrections) => void;
-}
-
-export function PreviewCard({ initial, onCorrected }: PreviewCardProps): ReactNode {
-  const [preview, setPreview] = useState(initial);
+export function PreviewCard({ preview }: { readonly preview: CrontabPreview }): ReactNode {
   const { jobs, notes } = preview;
-  const latestInput = useRef(initial.input);
-  const correction = useMutation({
-    // Quick clicks are applied in order, each to the result of the previous one.
-    scope: { id: 'crontab-correction' },
-    mutationFn: async ([chosen, isAccepted]: readonly [readonly PreviewedJob[], boolean]) => {
-      const next = await previewCorrected(latestInput.current, chosen, isAccepted);
-      latestInput.current = next.input;
-      setPreview(next);
-      onCorrected(next.input.corrections);
-    },
-  });
   const actions = useJobActions();
   const { may } = usePermissions();
   const [shouldPause, setShouldPause] = useState(true);
@@ -46,9 +21,6 @@ export function PreviewCard({ initial, onCorrected }: PreviewCardProps): ReactNo
   const created = actions.data?.filter(({ hasFailed }) => !hasFailed).length;
   const shared = sharedNotes(preview);
   const sharedTexts = new Set(shared.map(({ text }) => text));
-  const mayCorrect = may('put') && actions.isIdle;
-  const correctable = jobs.filter((job) => suggestionOf(job) !== undefined);
-  const correctAll = (): void => correction.mutate([correctable, true], { onSuccess: () => heading.current?.focus() });
   const create = (): void =>
     actions.mutate(
       { jobs: names, order: createImported(jobs, shouldPause) },
@@ -81,19 +53,12 @@ export function PreviewCard({ initial, onCorrected }: PreviewCardProps): ReactNo
           <ServerText>{text}</ServerText>
         </p>
       ))}
-      {mayCorrect && correctable.length > 1 && (
-        <button type="button" disabled={correction.isPending} onClick={correctAll}>
-          Use all {correctable.length} suggested commands
-        </button>
-      )}
-      <ErrorMessage error={correction.error} />
       <ol className="changes job-entries">
         {jobs.map((job) => (
           <Entry
             key={job.document.name}
             job={job}
             shared={sharedTexts}
-            onCorrect={mayCorrect ? (isAccepted) => correction.mutate([[job], isAccepted]) : undefined}
             result={actions.data?.find((one) => one.job === job.document.name)}
           />
         ))}
@@ -110,7 +75,7 @@ export function PreviewCard({ initial, onCorrected }: PreviewCardProps): ReactNo
             />
             Create the jobs paused
           </label>
-          <button type="button" className="main" disabled={actions.isDisabled || correction.isPending} onClick={create}>
+          <button type="button" className="main" disabled={actions.isDisabled} onClick={create}>
             {actions.isPending ? `${actions.done} of ${names.length} done` : `Create ${count(names.length, 'job')}`}
           </button>
         </>

@@ -1,73 +1,41 @@
 /** Converts a crontab with the importer of `carillon import crontab`, has the server check the jobs, and creates them. */
-import type { Check, PlannedJob } from '../../src/api/job-schemas.ts';
+import type { PlannedJob } from '../../src/api/job-schemas.ts';
 import { messageOf } from '../../src/base/errors.ts';
 import { type CrontabOptions, importCrontab } from '../../src/jobs/import/crontab.ts';
 import type { ImportedJob, Note } from '../../src/jobs/import/import.ts';
-import { ApiError, encodeSegment, fetchJson, query } from '../api/client.ts';
+import { encodeSegment, fetchJson, query } from '../api/client.ts';
 import { recordWarning } from '../api/write-warnings.ts';
 import type { JobAction } from '../jobs/actions.ts';
 
 export interface CrontabInput extends CrontabOptions {
   readonly text: string;
   readonly labels: Readonly<Record<string, string>> | undefined;
-  readonly corrections: Corrections;
 }
 
-/** Maps commands of the crontab to the suggested commands that the user has accepted for them. */
-export type Corrections = ReadonlyMap<string, string>;
-
 export interface PreviewedJob extends ImportedJob {
-  /** The command before any correction. */
-  readonly originalCommand: string;
   readonly plan: PlannedJob | undefined;
   /** Why the job cannot be created. */
   readonly refusal: string | undefined;
 }
 
 export interface CrontabPreview {
-  readonly input: CrontabInput;
   readonly jobs: readonly PreviewedJob[];
   readonly notes: readonly Note[];
 }
 
 export async function previewCrontab(input: CrontabInput): Promise<CrontabPreview> {
-  const { text, labels, corrections, ...options } = input;
+  const { text, labels, ...options } = input;
   const imported = importCrontab(text, options);
   const jobs = imported.jobs.map((job) => {
-    const originalCommand = String(job.document['command']);
-    const command = corrections.get(originalCommand) ?? originalCommand;
-    const document = { ...job.document, command, ...(labels && { metadata: labels }) };
-    return { ...job, document, originalCommand, notes: job.notes.map(withFieldNames) };
+    const document = { ...job.document, ...(labels && { metadata: labels }) };
+    return { ...job, document, notes: job.notes.map(withFieldNames) };
   });
   const body = jobs.map(({ document }) => document);
   const plans = jobs.length === 0 ? [] : (await fetchJson<PlannedJob[]>('/v1/plan', { method: 'POST', body })).body;
   return {
-    input,
     jobs: jobs.map((job, index) => ({ ...job, plan: plans[index], refusal: refusalOf(plans[index]) })),
     notes: imported.notes.map((note) => ({ ...note, text: withFieldNames(note.text) })),
   };
-}
-
-/** Previews the crontab again, with the suggested commands of these jobs or with their original ones. */
-export async function previewCorrected(
-  input: CrontabInput,
-  jobs: readonly PreviewedJob[],
-  isAccepted: boolean,
-): Promise<CrontabPreview> {
-  const corrections = new Map(input.corrections);
-  for (const job of jobs) {
-    if (isAccepted) corrections.set(job.originalCommand, await fetchSuggestedCommand(job));
-    else corrections.delete(job.originalCommand);
-  }
-  return previewCrontab({ ...input, corrections });
-}
-
-/** A plan has the command only inside a warning, with its secrets masked. */
-async function fetchSuggestedCommand({ document, place }: PreviewedJob): Promise<string> {
-  const { body } = await fetchJson<Check>('/v1/check', { method: 'POST', body: document });
-  const suggested = body.command_advice?.suggested;
-  if (suggested === undefined) throw new ApiError(409, `the server no longer suggests a command for line ${place}`);
-  return suggested;
 }
 
 function refusalOf(plan: PlannedJob | undefined): string | undefined {

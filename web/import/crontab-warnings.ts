@@ -8,27 +8,8 @@ export interface SharedNote {
   readonly isLeftOut: boolean;
 }
 
-export interface Suggestion {
-  /** With its secrets masked. */
-  readonly command: string;
-  /** The command's requirements, or its change in behaviour. May be empty. */
-  readonly remarks: string;
-}
-
-/** How the server appends a corrected command to a warning. */
-const SUGGESTION = /\. Suggested command(?: \((.*)\))?:\n(.*)\n$/s;
-
-/** The job's warnings, without the suggested command. */
 export function warningsOf({ notes, plan }: PreviewedJob): readonly string[] {
-  return [...new Set([...notes, ...(plan?.warnings ?? []).map((text) => text.replace(SUGGESTION, ''))])];
-}
-
-export function suggestionOf({ plan, refusal }: PreviewedJob): Suggestion | undefined {
-  const found = plan?.warnings?.map((text) => SUGGESTION.exec(text)).find((match) => match !== null);
-  if (!found || refusal !== undefined) return undefined;
-  const [, remarks = '', command = ''] = found;
-  // An accepted command has its secrets, so there is nothing to fill in.
-  return { command, remarks: remarks.replace(/(?:, )?fill in each .*/, '') };
+  return [...new Set([...notes, ...(plan?.warnings ?? [])])];
 }
 
 /** The notes on lines without a job, and the warnings that several jobs have. */

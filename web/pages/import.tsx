@@ -7,14 +7,12 @@ import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { ManualLink } from '../components/manual-link.tsx';
 import { LOCAL_ZONE } from '../format/time.ts';
 import { PreviewCard } from '../import/crontab-preview.tsx';
-import { type Corrections, previewCrontab } from '../import/crontab-requests.ts';
+import { previewCrontab } from '../import/crontab-requests.ts';
 
 const INITIAL = { text: '', zone: LOCAL_ZONE, userColumn: '', user: '', home: '', prefix: '', tags: '', labels: '' };
 
 export function ImportPage(): ReactNode {
   const [form, setForm] = useState(INITIAL);
-  // Kept for the next preview, since its warnings often lead to a change in the form.
-  const [corrections, setCorrections] = useState<Corrections>(new Map());
   const preview = useMutation({ mutationFn: previewCrontab });
   const isBusy = useIsMutating() > 0;
   const change = (field: keyof typeof INITIAL, value: string): void => {
@@ -33,8 +31,7 @@ export function ImportPage(): ReactNode {
   const isReady = text.trim() !== '' && zone !== '' && hasUsers !== undefined && !tags.fault && !labels.fault;
   const submit = (): void => {
     const [user, home, host] = [form.user, form.home, form.prefix].map((value) => value.trim() || undefined);
-    if (isReady)
-      preview.mutate({ text, zone, hasUsers, user, home, host, tags: tags.pairs, labels: labels.pairs, corrections });
+    if (isReady) preview.mutate({ text, zone, hasUsers, user, home, host, tags: tags.pairs, labels: labels.pairs });
   };
   return (
     <div className="import">
@@ -102,9 +99,7 @@ export function ImportPage(): ReactNode {
         </fieldset>
         <ErrorMessage error={preview.error} />
       </form>
-      {preview.isSuccess && (
-        <PreviewCard key={preview.submittedAt} initial={preview.data} onCorrected={setCorrections} />
-      )}
+      {preview.isSuccess && <PreviewCard key={preview.submittedAt} preview={preview.data} />}
     </div>
   );
 }

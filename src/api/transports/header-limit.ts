@@ -7,8 +7,6 @@ const TRUNCATED = '... (truncated)';
 export function limitHeader(value: string): string {
   if (value.length <= HEADER_BYTES_MAX) return value;
   const kept = value.slice(0, HEADER_BYTES_MAX - TRUNCATED.length);
-  // A suggested command starts on a new line, and a part of it could be dangerous to run.
-  if (kept.includes(':%0A')) return `${kept.slice(0, kept.indexOf(':%0A'))}${TRUNCATED}`;
   // The last encoded character may be incomplete: a lead byte, continuation bytes, part of an escape.
   return kept.replace(/(?:%[C-F][\dA-F](?:%[89AB][\dA-F]){0,3})?(?:%[\dA-F]?)?$/, '') + TRUNCATED;
 }

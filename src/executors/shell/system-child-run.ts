@@ -5,8 +5,8 @@ import type { Timer } from '../../base/clock.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
-import { isShell, SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
 import { listedSuccess, withListedRetry } from '../../jobs/options/exit-code-lists.ts';
+import { isShell, SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { describeRedirect } from '../../jobs/runs/redirected-output.ts';
 import { endingOf, failedEnding, MEMORY_STOP, PROCESS_STOP, type Stop, timeLimitStop } from '../endings.ts';
@@ -354,7 +354,7 @@ export class ChildRun implements LaunchListener {
         diagnoseScript(words, directory) ?? notStartedText(exitCode, this.#options.command, this.output.end().read());
       this.output.write(Buffer.from(`carillon: ${explanation}\n`));
     }
-    if (exitCode === SIGPIPE_STATUS && this.#options.command.allowsSigpipe === false) this.#note(SIGPIPE_ADVICE);
+    if (exitCode === SIGPIPE_STATUS && this.#options.command.allowsSigpipe === true) this.#note(SIGPIPE_ADVICE);
     const { kernelKills, killsBefore } = this.#options;
     const isKilled = exitCode === 137 || signalName === 'SIGKILL';
     if (isKilled && this.#stop === null && kernelKills() > killsBefore) this.#stop = OUT_OF_MEMORY;
@@ -406,7 +406,7 @@ function namesOf(processes: readonly ProcessInfo[]): string {
 }
 
 const SIGPIPE_ADVICE =
-  'status 141 is SIGPIPE: if a reader such as head stopped early on purpose, set pipefail to false';
+  'status 141 is SIGPIPE: if a program stopped reading its pipe early on purpose, set pipefail to false';
 
 function describeExit(exitCode: number | null, signalName: string | null): string {
   return signalName === null ? `exit status ${exitCode}` : `signal ${signalName}`;

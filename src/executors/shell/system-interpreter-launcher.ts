@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { asUser, canActAs } from '../../base/process/system-job-users.ts';
-import { isShell, SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
+import { isShell } from '../../jobs/options/shell-syntax.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 
@@ -18,21 +18,16 @@ export class InterpreterLauncher implements Launcher {
   }
 
   launch(command: ChildCommand, listener: LaunchListener): void {
-    if (command.allowsSigpipe !== true) this.#launch(command, listener);
+    const { allowsSigpipe, interpreter, words } = command;
+    const isForShell = words[0] === '/bin/sh' && (interpreter === null || isShell(interpreter));
+    if (!allowsSigpipe || !isForShell || !MAY_STOP_READING.test(words[2] ?? '')) this.#launch(command, listener);
     else this.#launchAllowingSigpipe(command, listener).catch((error) => listener.failed(`shell: ${messageOf(error)}`));
   }
 
   async #launchAllowingSigpipe(command: ChildCommand, listener: LaunchListener): Promise<void> {
-    const { acceptingLastSigpipe } = await import('../../jobs/shell/last-pipeline.ts');
-    const { interpreter, words } = command;
-    const isForShell = words[0] === '/bin/sh' && (interpreter === null || isShell(interpreter));
-    const script = isForShell ? acceptingLastSigpipe(words[2] ?? '') : undefined;
-    if (script !== undefined) return this.#launch({ ...command, words: wordsOf(words.with(2, script)) }, listener);
-    this.#launch(command, {
-      started: (pid, outputs) => listener.started(pid, outputs),
-      failed: (message) => listener.failed(message),
-      exited: (exitCode, signal) => listener.exited(exitCode === SIGPIPE_STATUS ? 0 : exitCode, signal),
-    });
+    const { allowingSigpipe } = await import('../../jobs/shell/allow-sigpipe.ts');
+    const { words } = command;
+    this.#launch({ ...command, words: wordsOf(words.with(2, allowingSigpipe(words[2] ?? ''))) }, listener);
   }
 
   #launch(command: ChildCommand, listener: LaunchListener): void {
@@ -91,6 +86,8 @@ export class InterpreterLauncher implements Launcher {
   }
 }
 
+/** Other commands have no early reader, and need not load the parser. */
+const MAY_STOP_READING = /(?:\b(?:head|read|rg|sed|yes)|awk|grep)\b/;
 /** Matches the system's `sh` and `dash`, also after `env`, and captures their flags. */
 const PLAIN_SHELL = /^(?:\S*\/env (?:-S\s*)?)?(?:(?:\/usr)?\/bin\/)?(?:da)?sh(\s.*|)$/;
 const PIPEFAIL = ['-o', 'pipefail'];

@@ -3,8 +3,8 @@
 import type { ValidationError } from '../../base/errors.ts';
 import type { Job } from '../job.ts';
 import { JOB_DEFAULTS } from '../job-fields.ts';
-import { type ExecutorConfig, parseGoBool } from '../options/option-reader.ts';
-import { lineForShell } from '../options/shell-syntax.ts';
+import type { ExecutorConfig } from '../options/option-reader.ts';
+import { isShellOptionOn, lineForShell } from '../options/shell-syntax.ts';
 import { isManualOnly } from '../triggers.ts';
 import { asVariables, defaultInputs, requiredInputs, withInputFields } from '../values/inputs.ts';
 import { joinVariables, VARIABLE_NAME, VARIABLE_NAME_SYNTAX, writeVariables } from '../values/variables.ts';
@@ -28,10 +28,9 @@ export function configWithFields(job: Job): ExecutorConfig {
 }
 
 /** The command carries `set -e` itself, so that a node of any version applies it. */
-export function hasErrexit({ errexit, executorConfig }: Pick<Job, 'errexit' | 'executorConfig'>): boolean {
-  const { command, shell, errexit: option } = executorConfig ?? {};
-  if (!(typeof option === 'string' ? (parseGoBool(option.trim()) ?? errexit) : errexit)) return false;
-  const line = lineForShell(command, shell);
+function hasErrexit(job: Job): boolean {
+  const { command, shell } = job.executorConfig ?? {};
+  const line = isShellOptionOn(job, 'errexit') ? lineForShell(command, shell) : '';
   return line.trim() !== '' && !line.startsWith('#!');
 }
 

@@ -16,7 +16,6 @@ import {
   parseTimeLimit,
   SIZE_SYNTAX,
 } from './option-reader.ts';
-import { endsWithEarlyReader } from './pipefail-default.ts';
 import { isShell, readShebang } from './shell-syntax.ts';
 import { splitWords } from './split-words.ts';
 
@@ -25,7 +24,7 @@ export interface ShellOptions extends ExitCodeLists {
   /** The interpreter from the command's shebang line, or null. Even with one, `words` passes the script to a shell. */
   readonly interpreter: readonly string[] | null;
   readonly isPipefail: boolean;
-  /** Whether exit status 141 counts as 0. Absent without `pipefail` and `allow_sigpipe`. */
+  /** Whether a command may die of SIGPIPE if its reader stops early. Absent without `pipefail` and `allow_sigpipe`. */
   readonly allowsSigpipe?: boolean;
   readonly environment: Variables;
   /** Empty for the node's working directory. */
@@ -61,7 +60,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
     words,
     interpreter,
     isPipefail,
-    ...(allowsSigpipe && isPipefail && { allowsSigpipe: endsWithEarlyReader(words[2] ?? '') }),
+    ...(allowsSigpipe && isPipefail && { allowsSigpipe }),
     environment,
     directory,
     timeoutMs,

@@ -55,6 +55,14 @@ export function lineForShell(command: unknown, shell: unknown): string {
   return isForShell ? command : '';
 }
 
+/** The executor option takes precedence over the job field of the same name. */
+export function isShellOptionOn(
+  job: Pick<Job, 'executorConfig' | 'pipefail' | 'errexit'>,
+  name: 'pipefail' | 'errexit',
+): boolean {
+  return parseGoBool(String(job.executorConfig?.[name]).trim()) ?? job[name];
+}
+
 /** Returns the text that the shell checks would read, or '' if the job is too simple to need them. */
 export function textToCheck({ executor, executorConfig }: Pick<Job, 'executor' | 'executorConfig'>): string {
   const { command, entrypoint, manifest } = executorConfig ?? {};

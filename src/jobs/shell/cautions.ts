@@ -1,8 +1,8 @@
-/** Warnings that never come with a correction, and do not prevent the correction of other problems. */
+/** Warnings about valid commands that often do not mean what their author intends. */
 import { isShell, readShebang } from '../options/shell-syntax.ts';
-import type { Scope } from './findings.ts';
-import { baseName, hasFlag, labelOf } from './programs.ts';
-import { findProgram, outputOf, type Pipeline, type Program } from './tree.ts';
+import { baseName, hasFlag, labelOf, PREPARATIONS } from './programs.ts';
+import type { Scope } from './scope.ts';
+import { allSteps, findProgram, firstWork, outputOf, type Pipeline, type Program, type Step } from './tree.ts';
 
 const OWN_LOCATION =
   /\b(?:dirname|readlink|realpath)(?: +-\S{1,20}){0,3} +"?\$\{?(?:0|BASH_SOURCE)|\$\{(?:0|BASH_SOURCE(?:\[0\])?)%\/|\b(?:__file__|__dirname|__DIR__|FindBin)\b/;
@@ -29,10 +29,10 @@ export function pastedScriptCautions(command: string): readonly string[] {
 }
 
 /** For `sh -c`, a `#!` line is a comment. */
-export function checkInnerShebang(script: string, shell: string, { cautions }: Scope): void {
+export function checkInnerShebang(script: string, shell: string, { report }: Scope): void {
   const wanted = readShebang(script.trimStart())?.map(baseName).join(' ').replace(/^env /, '');
   if (wanted !== undefined && wanted !== 'sh' && wanted !== baseName(shell))
-    cautions.set('shebang', 'the #! line of a script after -c is ignored: start that shell, with its options, instead');
+    report('shebang', 'the #! line of a script after -c is ignored: start that shell, with its options, instead');
 }
 
 /** A configuration file or a variable may contain `--fail`, and other protocols do not need it. */
@@ -40,28 +40,64 @@ const MAY_FAIL =
   /^(?:-[a-zA-Z\d#]*[fKV]|--fail|--config|--version|(?:s?ftp|smtp|imap|scp|file)s?:|\$\{?(?:@|\w*(?:OPT|ARG|FLAG|opt|arg|flag)))/;
 const TESTS_OUTPUT = /\b(?:[ef]?grep|jq|test|case|cmp|diff|sha\d+sum)\s|\[ /;
 
-export function checkCurl(program: Program, { findings, cautions, isProducer, isCaptured }: Scope): void {
+export function checkCurl(program: Program, { source, report, isCaptured }: Scope): void {
   if (program.name !== 'curl' || hasFlag(program, MAY_FAIL)) return;
-  const rest = findings.source.slice(program.end);
+  const rest = source.slice(program.end);
   const isSaved = outputOf(program) !== undefined || hasFlag(program, /^(?:-[a-zA-Z]*[oO]$|--output)/);
   const isKept =
-    isProducer || isCaptured || (isSaved && !/[^2]> ?\/dev\/null|o \/dev\/null/.test(findings.textOf(program)));
+    isCaptured || (isSaved && !/[^2]> ?\/dev\/null|o \/dev\/null/.test(source.slice(program.pos, program.end)));
   if ((isKept && TESTS_OUTPUT.test(rest)) || /^\s*\|\|\s*(?:true\b|:)/.test(rest)) return;
-  cautions.set('curl', 'curl succeeds even if the response has an error status such as 500: add --fail');
+  report('curl', 'curl succeeds even if the response has an error status such as 500: add --fail');
 }
 
-/** Almost every program uses 1 or 2 for its own errors. Higher codes, such as rsync's 24, tend to be specific. */
-export function checkSharedCode(step: Pipeline | Program, { successCodes, status, findings, cautions }: Scope): void {
+export function checkSuccessCodes(step: Pipeline | Program, scope: Scope): void {
+  const { successCodes, counts, isLast, source, report } = scope;
+  if (successCodes.length === 0) return;
+  if (counts && !isLast && step.type === 'program' && step.role === 'work' && !PREPARATIONS.has(step.name))
+    report(
+      'skipped',
+      `if ${labelOf(step)} exits with a code in success_exit_codes, the run succeeds without the commands after it: write { COMMAND || [ $? = CODE ]; } to continue, or COMMAND || exit with an unlisted code to fail`,
+    );
+  // Almost every program uses 1 or 2 for its own errors. Higher codes, such as rsync's 24, tend to be specific.
   const code = successCodes.find((listed) => listed === 1 || listed === 2);
   if (code === undefined) return;
-  if (status !== 'counts' && !/^ *\|\| *exit(?: 1)? *(?:[;\n]|$)/.test(findings.source.slice(step.end))) return;
+  if (!counts && !/^ *\|\| *exit(?: 1)? *(?:[;\n]|$)/.test(source.slice(step.end))) return;
   const programs =
     step.type === 'program'
       ? [step]
       : step.steps.flatMap((stage) => findProgram([stage], ({ role }) => role === 'work' || role === 'search') ?? []);
   if (programs[0]?.name !== 'cd' && new Set(programs.map(labelOf)).size < 2) return;
-  cautions.set(
+  report(
     'shared-code',
     `success_exit_codes accepts ${code} from any command, including ${programs.slice(0, 3).map(labelOf).join(' and ')}: remove it from the list, and write { COMMAND || [ $? = ${code} ]; } where it is harmless`,
+  );
+}
+
+export function checkBackground(steps: readonly Step[], { source, report }: Scope): void {
+  let started: Program | undefined;
+  let left: Program | undefined;
+  for (const step of allSteps(steps)) {
+    if (step.type === 'program' && step.name === 'wait') {
+      if (started && step.args.length === 0)
+        report('wait', `wait hides the failure of ${labelOf(started)}: pass it each process ID, as in wait $!`);
+      [left, started] = [undefined, undefined];
+    }
+    if (step.type !== 'block' || step.kind !== 'background') continue;
+    started ??= firstWork(step.bodies.flat());
+    if (!source.slice(step.pos, step.end).includes('>')) left ??= findProgram([step], ({ name }) => name !== 'cd');
+  }
+  if (left === undefined) return;
+  report(
+    'background',
+    `the run ends without waiting for ${labelOf(left)}, which its '&' starts in the background: end the command with wait $!, or send the output of a service elsewhere, as in > /dev/null 2>&1 &`,
+  );
+}
+
+export function checkRedirects(steps: readonly Step[], { report }: Scope): void {
+  const redirects = allSteps(steps).flatMap((step) => ('redirects' in step ? step.redirects : []));
+  if (!redirects.some(({ operator }) => operator.startsWith('&>'))) return;
+  report(
+    'redirect',
+    'where /bin/sh is dash, &> starts the command in the background, which hides its failure: write > FILE 2>&1',
   );
 }

@@ -77,7 +77,7 @@ export function unquote(word: Word): Unquoted {
 }
 
 /** Chooses the kind of quotes that is easier to read. */
-export function quote(text: string): string {
+function quote(text: string): string {
   if (!text.includes("'")) return `'${text}'`;
   const single = `'${text.replaceAll("'", "'\\''")}'`;
   const double = doubleQuote(text);

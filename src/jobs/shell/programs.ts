@@ -17,7 +17,7 @@ export interface Call {
   readonly args: readonly string[];
 }
 
-export const setOf = (names: string): ReadonlySet<string> => new Set(names.split(' '));
+const setOf = (names: string): ReadonlySet<string> => new Set(names.split(' '));
 
 const HARMLESS = setOf(
   ': true echo printf yes seq date sleep logger export local readonly declare unset set shopt shift trap umask ulimit ' +
@@ -29,7 +29,6 @@ const SEARCHES = setOf('pgrep diff cmp');
 const JUMPS = setOf('exit return break continue');
 const PREFIXES = setOf('sudo env nice ionice nohup timeout stdbuf exec command busybox');
 const INTERPRETERS = setOf('sh bash php python python3 perl ruby node . source');
-const NEEDS_OPERAND = setOf('rm rmdir kill chmod chown chgrp mv cp touch renice');
 /** These hardly ever fail while they read a pipe. */
 export const FILTERS = setOf('cat sort uniq head tail cut tr wc sed awk');
 export const REPORTERS = setOf('echo printf logger mail mailx sendmail mutt cat tail');
@@ -78,42 +77,6 @@ export function hasFlag({ args }: Call, flag: RegExp): boolean {
 export function stopsEarly(call: Call): boolean {
   if (isGrep(call)) return hasFlag(call, /^(?:-[a-zA-Z]*[qml]|--quiet|--silent|--max-count)/);
   if (call.name === 'sed') return hasFlag(call, /(?:^|[\d/;{ ])q(?:$|[;} ])/);
-  if (call.name.endsWith('awk')) return hasFlag(call, /\bexit\b/) && !hasFlag(call, /\bEND\b/);
-  return call.name === 'read' || (call.name === 'head' && !/-[nc] ?-\d/.test(call.args.join(' ')));
-}
-
-export function failsWithoutInput(call: Call): boolean {
-  if (call.name !== 'xargs') return false;
-  const at = call.args.findIndex((arg) => NEEDS_OPERAND.has(baseName(arg)));
-  if (at < 0 || call.args.slice(0, at).some((arg) => /^(?:-[0t]*[rIi]|--no-run|--replace)/.test(arg))) return false;
-  return !(call.args[at] === 'rm' || call.args[at]?.endsWith('/rm')) || !hasFlag(call, /^(?:-[a-zA-Z]*f|--force)/);
-}
-
-const UNDOES =
-  /^(?:[^/]*[-_:=])?(?:start|startup|restart|up|on|off|resume|enable|disable|thaw|CONT|lvremove|un(?:lock|pause|freeze)|un?mount|fusermount|p?kill)(?:[-_.][^/]*)?$/;
-const SUSPENDS = /(?:^|[-_:])(?:stop|shutdown|down|pause|suspend|freeze)(?:$|[-_.])/;
-const TEMPORARY = /(?<![a-z])(?:lock(?:file|dir)?|pid|lck|flag|running|maintenance|te?mp(?:file|dir)?)(?![a-z])/i;
-
-/** Whether it seems to stop a service, which any later command may start again. */
-export function suspends(call: Call): boolean {
-  return !HARMLESS.has(call.name) && (SUSPENDS.test(call.name) || hasFlag(call, SUSPENDS));
-}
-
-/** Whether it seems to undo a preparation, and so must also run after a failure. */
-export function cleansUp(call: Call): boolean {
-  const { name, args } = call;
-  if (['rm', 'rmdir', 'shred'].includes(name)) return hasFlag(call, TEMPORARY);
-  return !HARMLESS.has(name) && [name, ...args].some((word) => word.length < 100 && UNDOES.test(word));
-}
-
-/** Whether it deletes or replaces files other than temporary ones. */
-export function destroys(call: Call): boolean {
-  if (call.name === 'rm') return call.args.some((arg) => !arg.startsWith('-') && !TEMPORARY.test(arg));
-  return call.name === 'mv' || hasFlag(call, /^(?:--?delete|(?:\S*\/)?rm|prune|forget)$/);
-}
-
-/** `rm old` and `mkdir dir` are expected to fail at times, and a profile ends with any status. */
-export function mayFailHarmlessly(call: Call): boolean {
-  if (call.name === '.' || call.name === 'source') return hasFlag(call, /(?:profile|rc)$/);
-  return ['rm', 'rmdir', 'mkdir'].includes(call.name);
+  if (call.name.endsWith('awk')) return hasFlag(call, /\bexit\b/);
+  return call.name === 'read' || call.name === 'head';
 }

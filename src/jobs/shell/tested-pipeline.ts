@@ -1,5 +1,5 @@
 /** Finds a pipeline whose status chooses a branch, so that `pipefail` could change which commands run. */
-import { childrenOf, findProgram, isQuestion, parseCommand, type Step } from './tree.ts';
+import { childrenOf, isQuestion, parseCommand, readsStatus, type Step } from './tree.ts';
 
 /** The limit of the Linux kernel for a command. */
 const CHARACTERS_MAX = 128 * 1_024;
@@ -14,7 +14,6 @@ export function describeTestedPipeline(command: string): string | undefined {
 
 function findInList(steps: readonly Step[], source: string, isTested: boolean): Step | undefined {
   return steps
-    .values()
     .map((step, at) => find(step, source, isTested || (isQuestion(step) && readsStatus(steps[at + 1], source))))
     .find(Boolean);
 }
@@ -28,7 +27,6 @@ function find(step: Step, source: string, isTested: boolean): Step | undefined {
       return findInList(step.steps, source, isTested || step.isNegated);
     case 'chain':
       return step.steps
-        .values()
         .map((link, at) => {
           const next = step.steps[at + 1];
           const branches = next !== undefined && !(step.operators[at] === '||' && isVerdict(next));
@@ -39,7 +37,6 @@ function find(step: Step, source: string, isTested: boolean): Step | undefined {
       return (
         findInList(step.conditions, source, true) ??
         step.bodies
-          .values()
           .map((body) => findInList(body, source, isTested || (step.kind === 'function' && endsWithQuestion(step))))
           .find(Boolean)
       );
@@ -59,11 +56,4 @@ function onlyPrints(step: Step): boolean {
 /** `|| true` and `|| exit 1` only decide the result. */
 function isVerdict(step: Step): boolean {
   return step.type === 'program' && (step.name === 'true' || (step.name === 'exit' && step.args[0] !== '0'));
-}
-
-/** Only the first program of a statement sees the previous status. */
-export function readsStatus(step: Step | undefined, source: string): boolean {
-  if (step === undefined) return false;
-  const { end } = findProgram([step], () => true) ?? step;
-  return /\$\{?(?:\?|PIPESTATUS)/.test(source.slice(step.pos, end));
 }

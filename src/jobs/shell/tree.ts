@@ -60,6 +60,11 @@ export function parseCommand(text: string, charactersMax = CHARACTERS_MAX): read
   if (text.length > charactersMax) return `it has more than ${charactersMax} characters`;
   if ((text.match(/[$<>]\(/g)?.length ?? 0) > SUBSTITUTIONS_MAX)
     return `it has more than ${SUBSTITUTIONS_MAX} substitutions`;
+  return parseTrusted(text);
+}
+
+/** Like `parseCommand`, without limits on the size. For the node that is about to run the command. */
+export function parseTrusted(text: string): readonly Step[] | string {
   try {
     const script = parse(text);
     const error = script.errors?.[0];
@@ -79,12 +84,17 @@ export function findProgram(steps: readonly Step[], matches: (program: Program) 
   return undefined;
 }
 
+/** Returns the steps at every depth, each before its children. */
+export function allSteps(steps: readonly Step[]): readonly Step[] {
+  return steps.flatMap((step) => (step.type === 'program' ? step : [step, ...allSteps(childrenOf(step))]));
+}
+
 export function childrenOf(step: Pipeline | Chain | Block): readonly Step[] {
   return step.type === 'block' ? step.conditions.concat(...step.bodies) : step.steps;
 }
 
 /** Returns the first program whose failure is meant to be the step's failure. */
-export function workOf(step: Step): Program | undefined {
+function workOf(step: Step): Program | undefined {
   switch (step.type) {
     case 'program':
       return step.role === 'work' ? step : undefined;
@@ -116,6 +126,13 @@ export function isQuestion(step: Step): boolean {
   if (step.type === 'pipeline') return step.isNegated || step.steps.slice(-1).some(isQuestion);
   if (step.type !== 'program') return false;
   return step.role === 'test' || (step.role === 'search' && (isSilent(step) || outputOf(step) === undefined));
+}
+
+/** Only the first program of a statement sees the previous status. */
+export function readsStatus(step: Step | undefined, source: string): boolean {
+  if (step === undefined) return false;
+  const { end } = findProgram([step], () => true) ?? step;
+  return /\$\{?(?:\?|PIPESTATUS)/.test(source.slice(step.pos, end));
 }
 
 export function outputOf({ redirects }: Program): string | undefined {

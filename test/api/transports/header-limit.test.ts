@@ -16,14 +16,6 @@ test('the warning for a cron expression with a range of seconds stays short', as
   );
 });
 
-test('a truncated header never contains a part of a suggested command', async () => {
-  const command = `dump; prune ${'x'.repeat(HEADER_BYTES_MAX)}`;
-
-  const reply = await setup().call('POST', '/v1/jobs', { ...JOB, schedule: '@daily', command });
-
-  assert.match(String(reply.headers['carillon-warning']), /Suggested command \([a-z ]+\)\.\.\. \(truncated\)$/);
-});
-
 test('a long warning header is truncated, and the body keeps every warning', async () => {
   const { call } = setup();
   const schedule = Array.from({ length: 20 }, (_, hour) => `* 5-49 ${hour} * * SUN`).join('\n');

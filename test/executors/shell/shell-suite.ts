@@ -138,16 +138,19 @@ export function testShell(launcher: LauncherName): void {
     }
   });
 
-  test('pipefail with allow_sigpipe accepts status 141 only from the last pipeline', async () => {
+  test('pipefail with allow_sigpipe accepts status 141 only from the producer of an early reader', async () => {
+    const note =
+      '\ncarillon: status 141 is SIGPIPE: if a program stopped reading its pipe early on purpose, set pipefail to false\n';
     for (const [command, exitCode, output] of [
-      ['(exit 141) && ls | head -1', 141, ''],
-      ['set -e\n(exit 141)\nls | head -1', 141, ''],
-      ['(sh -c "exit 141" && ls | head -1)', 141, ''],
-      ['(exit 141) || exit $?; ls | head -1', 141, ''],
-      ['exit $(echo 141 | head -1)', 141, ''],
-      ["bash -o pipefail -c '(exit 141) && ls | head -1'", 141, ''],
+      ['(exit 141) && ls | head -1', 141, note],
+      ['set -e\n(exit 141)\nls | head -1', 141, note],
+      ['(sh -c "exit 141" && ls | head -1)', 141, note],
+      ['(exit 141) || exit $?; ls | head -1', 141, note],
+      ['exit $(echo 141 | head -1)', 141, note],
+      ["bash -o pipefail -c '(exit 141) && ls | head -1'", 141, note],
       ["bash -o pipefail -c 'true && yes | head -1'", 0, 'y\n'],
       ['true && (exit 3) | head -1', 3, ''],
+      ['set -e; first=$(yes | head -1); echo $first', 0, 'y\n'],
       ['trap "echo end" EXIT; true && yes | head -1 # first', 0, 'y\nend\n'],
       ['#!/bin/sh -e\ntrue\nyes | head -1\n', 0, 'y\n'],
     ] as const) {

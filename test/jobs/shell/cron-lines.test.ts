@@ -1,71 +1,78 @@
 import assert from 'node:assert/strict';
-import type { Job } from '../../../src/jobs/job.ts';
-import { adviseOnCommand } from '../../../src/jobs/shell/advice.ts';
-import { bySize } from '../../helpers/size.ts';
+import { pipefailRefusal } from '../../../src/jobs/options/shell-defaults.ts';
+import { commandWarning } from '../../../src/jobs/shell/advice.ts';
 import { test } from '../../helpers/slow.ts';
 import { CRON_LINES, type CronLine, MORE_LINES } from './cron-lines.ts';
 import { NEEDS_SHELLS, SHELLS, type Shell, StandIns, shellJob } from './stand-ins.ts';
 
-const SAMPLE = CRON_LINES.filter((_, at) => at % 4 === 1);
+const OPTIONS = { slow: true, ...NEEDS_SHELLS };
 
-async function tryDays(standIns: StandIns, job: Job, shell: Shell, [, producer, expected = {}]: CronLine) {
+async function judge(standIns: StandIns, shell: Shell, [command, producer, expected = {}]: CronLine) {
+  const job = shellJob(command);
   const work = await standIns.run(job, shell, 'work');
   const idle = await standIns.run(job, shell, 'idle');
   const failure = await standIns.run(job, shell, 'failure', producer);
   const isCalled = (start: string): boolean => failure.calls.some((call) => call.startsWith(start));
-  const isRight =
-    work.status === 0 &&
-    (idle.status === 0) === !expected.failsIfIdle &&
-    (failure.status !== 0) === !expected.recovers &&
-    (expected.skips === undefined || !isCalled(expected.skips)) &&
-    isCalled(expected.keeps ?? '');
-  // A correction makes the same calls, except that `xargs -r` omits the one without arguments.
-  return { isRight, calls: [work.calls, idle.calls.filter((call) => call !== 'rm ')].join() };
-}
-
-async function judge(standIns: StandIns, lines: readonly CronLine[], defaults: Job['defaults']) {
-  const verdicts: Record<'right' | 'needless' | 'silent' | 'warned' | 'corrected' | 'miscorrected', string[]> = {
-    ...{ right: [], needless: [], silent: [], warned: [], corrected: [], miscorrected: [] },
+  return {
+    succeedsWithWork: work.status === 0,
+    isRightIfIdle: (idle.status === 0) === !expected.failsIfIdle,
+    isRightIfFailed: (failure.status !== 0) === !expected.recovers && !(expected.skips && isCalled(expected.skips)),
+    cleansUp: isCalled(expected.keeps ?? ''),
   };
-  for (const line of lines) {
-    const job = shellJob(line[0], defaults);
-    const advice = adviseOnCommand(job);
-    const { isRight, calls } = await tryDays(standIns, job, 'dash', line);
-    const ifWrong = advice === undefined ? 'silent' : advice.suggested === undefined ? 'warned' : 'corrected';
-    verdicts[isRight ? (advice ? 'needless' : 'right') : ifWrong].push(line[0]);
-    if (advice?.suggested === undefined) continue;
-    const corrected = shellJob(advice.suggested, defaults);
-    assert.equal(adviseOnCommand(corrected), undefined);
-    // With the 2026 defaults, nearly all corrections start bash themselves.
-    for (const shell of defaults === 2027 ? SHELLS : SHELLS.slice(0, 1)) {
-      const result = await tryDays(standIns, corrected, shell, line);
-      if (!result.isRight || result.calls !== calls) verdicts.miscorrected.push(`${shell}: ${advice.suggested}`);
-    }
-  }
-  return verdicts;
 }
 
-for (const [title, lines, defaults] of [
-  ['cron lines', CRON_LINES, 2027],
-  ['imported cron lines', bySize({ quick: SAMPLE, all: SAMPLE, long: CRON_LINES }), 2026],
-  ['less common lines', MORE_LINES, 2027],
-] as const)
-  test(`${title} get the right result or a warning`, {
-    slow: true,
-    ...NEEDS_SHELLS,
-  }, async (context) => {
+test(
+  'with the defaults, a cron line fails if its producer does, and succeeds with work, or else gets a warning',
+  OPTIONS,
+  async (context) => {
     const standIns = new StandIns();
     context.after(() => standIns.close());
+    const wrong: string[] = [];
 
-    const verdicts = await judge(standIns, lines, defaults);
+    for (const line of [...CRON_LINES, ...MORE_LINES]) {
+      const [command] = line;
+      if ((await pipefailRefusal(command, 'true')) ?? commandWarning(shellJob(command))) continue;
+      const { succeedsWithWork, isRightIfFailed } = await judge(standIns, 'dash', line);
+      if (!succeedsWithWork || !isRightIfFailed) wrong.push(command);
+    }
 
-    context.diagnostic(
-      Object.entries(verdicts)
-        .map(([verdict, lines]) => `${lines.length} ${verdict}`)
-        .join(', '),
-    );
-    assert.deepEqual(verdicts.miscorrected, []);
-    assert.ok(verdicts.silent.length <= 5, verdicts.silent.join('\n'));
-    assert.ok(verdicts.needless.length <= 3, verdicts.needless.join('\n'));
-    assert.ok(verdicts.warned.length <= 5, verdicts.warned.join('\n'));
-  });
+    // `|| true` asks for it, and the manual says that a failure inside an argument is ignored.
+    assert.deepEqual(wrong, [
+      'grep DENIED app.log | mail -s denied root || true',
+      'echo "disk: $(df | tail -1)" | mail -s disk root',
+      '[ -f ready ] && report | logger || true',
+    ]);
+  },
+);
+
+test(
+  'the remedies in the warnings and in the manual give the right result in every shell',
+  OPTIONS,
+  async (context) => {
+    const standIns = new StandIns();
+    context.after(() => standIns.close());
+    const remedies: readonly CronLine[] = [
+      ['pg_dump shop > shop.sql; rsync shop.sql vault:; echo done', 'pg_dump', { skips: 'rsync' }],
+      ['#!/bin/sh\nset -e\npg_dump shop > shop.sql\nrsync shop.sql vault:', 'pg_dump', { skips: 'rsync' }],
+      [`ssh db "bash -o pipefail -c 'pg_dump shop | gzip'" > shop.gz`, 'pg_dump'],
+      ['report || { echo failed | mail root; exit 1; }', 'report', { keeps: 'mail' }],
+      ['report || true; uptime', 'report', { recovers: true, keeps: 'uptime' }],
+      ['set +e; report; uptime', 'report', { recovers: true, keeps: 'uptime' }],
+      ['{ grep DENIED app.log || [ $? = 1 ]; } | mail root; echo done', 'app.log'],
+      ['grep DENIED app.log || exit 1', 'app.log', { failsIfIdle: true }],
+      ["systemctl stop app; trap 'systemctl start app' EXIT; tar cf - site", 'tar', { keeps: 'systemctl start' }],
+      ['report & wait $!', 'report'],
+      ['report > log 2>&1', 'report'],
+    ];
+
+    for (const line of remedies) {
+      assert.equal(commandWarning(shellJob(line[0])), undefined, line[0]);
+      for (const shell of SHELLS)
+        assert.deepEqual(
+          await judge(standIns, shell, line),
+          { succeedsWithWork: true, isRightIfIdle: true, isRightIfFailed: true, cleansUp: true },
+          `${shell}: ${line[0]}`,
+        );
+    }
+  },
+);

@@ -8,7 +8,7 @@ import { findProgram } from '../../../src/executors/hosts/system-environment.ts'
 import { InterpreterLauncher } from '../../../src/executors/shell/system-interpreter-launcher.ts';
 import { configWithFields } from '../../../src/jobs/executor-kinds/shell-fields.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
-import { suitsPipefail } from '../../../src/jobs/options/pipefail-default.ts';
+import { shellDefaults } from '../../../src/jobs/options/shell-defaults.ts';
 import { readShellOptions } from '../../../src/jobs/options/shell-options.ts';
 
 export const SHELLS = ['dash', 'bash', 'busybox'] as const;
@@ -33,9 +33,9 @@ call="\${0##*/} $*"; echo "\${0##*/} $1" >> "$CALLS"
 case "$DAY $call " in "failure $PRODUCER "*) exit 2;; esac
 `;
 
-export function shellJob(command: string, defaults: Job['defaults'] = 2027): Job {
-  const pipefail = defaults === 2027 && suitsPipefail(command);
-  return fullJob({ name: 'a', executor: 'shell', executorConfig: { command, shell: 'true' }, defaults, pipefail });
+export function shellJob(command: string): Job {
+  const executorConfig = { command, shell: 'true' };
+  return fullJob({ name: 'a', executor: 'shell', executorConfig, ...shellDefaults(command, 'true') });
 }
 
 export class StandIns {

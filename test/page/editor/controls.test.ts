@@ -224,16 +224,6 @@ test('YAML edits the form, and invalid YAML blocks saving and survives a reload'
   assert.deepEqual((await node.call('GET', '/v1/jobs/filed')).body['env'], { V: '1.10' });
 });
 
-test('a suggested command is accepted with a click', async () => {
-  const tab = await openDraft({ command: 'cd /srv/reports; ./build.sh' });
-  const suggested = await tab.locator('.correction code').textContent();
-
-  await click(tab, 'Use this command');
-
-  assert.equal(await tab.getByLabel('Command', { exact: true }).inputValue(), suggested);
-  assert.doesNotMatch(await summaryOf(tab), /Use this command|Learn more/);
-});
-
 test('a bearer secret is corrected with a click', async () => {
   const config = { method: 'POST', url: node.url, headers: 'Authorization: Bearer secret:TOKEN', body: '{"a":1}' };
   const tab = await openDraft({ executor: 'http', executor_config: config });

@@ -37,7 +37,6 @@ test('quoted input, impossible times, and times to copy are not replaced', () =>
     `the key "order ${at}" and the schedule '${at}' are wrong`,
     `use @at ${at} or @every 1h from ${at}`,
     `allowed: a time such as 30m or ${at}`,
-    `a failure is hidden. Suggested command (skips later commands after a failure):\nset -e; cd /app; ./export ${at}\n`,
     `see: carillon job why sync ${at}`,
     'it ended at 2020-13-45T09:00:00Z',
   ];
