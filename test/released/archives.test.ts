@@ -17,6 +17,7 @@ const POINTS = [
   ['a4a1ec50', 'kiosk', 16, 1399815092],
   ['841d5fd0', 'backups', 553, 483483981],
   ['841d5fd0', 'backups', 596, 3688226735],
+  ['997759ef7', 'backups', 129, 299178565],
 ] as const;
 
 for (const [commit, archive, untilIndex, hash] of POINTS)

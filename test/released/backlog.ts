@@ -44,6 +44,8 @@ export interface Task {
   readonly run: string;
   readonly input: unknown;
   readonly attempt: number;
+  readonly type?: string;
+  readonly checkpoint?: unknown;
   readonly headers?: Item;
   readonly workflow?: Item;
   readonly parents?: readonly Item[];

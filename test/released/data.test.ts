@@ -1,21 +1,13 @@
 /** This build opens released builds' data directories without loss. README.md says where they come from. */
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { readFile, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { promisify } from 'node:util';
-import { gunzipSync } from 'node:zlib';
 import { connect, type NatsConnection } from 'nats';
-import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
-import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
-import { callWithRetry } from '../helpers/call-with-retry.ts';
-import { carillon, type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { carillon, type DevNode, until } from '../helpers/dev-node.ts';
 import { type ApiClient, assertNoGaps, type Fire } from '../helpers/fires.ts';
-import { freeJoinPort } from '../helpers/free-port.ts';
-import { bundledNatsServer, findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
-import { projectRoot } from '../helpers/project-root.ts';
+import { bundledNatsServer, startNatsServer } from '../helpers/nats-server.ts';
 import { bySize } from '../helpers/size.ts';
 import { type AdminContent, adminMismatches } from './admin-content.ts';
 import { assertBacklog, type Backlog, drainBacklog } from './backlog.ts';
@@ -50,12 +42,9 @@ import {
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 import { startReceivers } from './stored-receivers.ts';
-
-/** A sentence for people, which a later version may word differently. */
-const REWORDED = 'it was due after the backup that the cluster was restored from, or its run was waiting then';
+import { apiClientOf, type Environment, isReady, READY_MS_MAX, type ReleasedData, unpack } from './unpack.ts';
 
 const HOUR_MS = 3_600_000;
-const READY_MS_MAX = 60_000;
 /** A recording omits the kinds of data that its cluster did not have. */
 const EMPTY_CONTENT = {
   calendars: [],
@@ -310,7 +299,6 @@ function wordsOf(line: string, folder: string): readonly string[] {
 }
 
 type Format2Data = Content & AdminContent & Backlog & Format2Content;
-type Environment = Readonly<Record<string, string>>;
 
 async function startWithStreams(
   t: TestContext,
@@ -337,82 +325,6 @@ async function assertFormat2Data(content: Format2Data, moving: readonly string[]
   assert.deepEqual(await adminMismatches(content, api), []);
   await assertBacklog(content, api);
   await assertAnswers(content, api);
-}
-
-interface ReleasedData {
-  readonly folder: string;
-  readonly content: Content;
-  /** Jobs that are enabled and fall due later. */
-  readonly moving: readonly string[];
-  readonly needsNats: boolean;
-  /** The address of the built-in NATS, if the set uses it. */
-  readonly natsAddress: string;
-  /** Starts the nodes with the recorded commands, on free ports. */
-  start(natsUrl?: string, environment?: Environment, flags?: readonly string[]): Promise<readonly DevNode[]>;
-}
-
-async function unpack(name: string, script: 'start' | 'restore' = 'start'): Promise<ReleasedData> {
-  const source = join(projectRoot(), 'test', 'released', name);
-  const text = gunzipSync(await readFile(`${source}.json.gz`))
-    .toString()
-    .replaceAll(REWORDED, describeReason('restored'));
-  const manifest = JSON.parse(text) as Omit<ReleasedData, 'start'> & Record<typeof script, string[]>;
-  const folder = await temporaryDirectory();
-  await promisify(execFile)('tar', ['xzf', `${source}.tgz`, '-C', folder]);
-  const natsAddress = `127.0.0.1:${await freeJoinPort()}`;
-  const commands = manifest[script]
-    .filter((line) => line.startsWith('node '))
-    .map((line) => line.replace(/--nats-peers \S+/, `--nats-peers ${natsAddress}`));
-  return {
-    ...manifest,
-    folder,
-    natsAddress,
-    needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
-    start: (natsUrl = '', environment = {}, flags = []) =>
-      Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags))),
-  };
-}
-
-/** Runs a line such as `node dist/src/main.js dev --http-addr 127.0.0.1:22040 --data-dir single`. */
-async function startAsListed(
-  line: string,
-  folder: string,
-  natsUrl: string,
-  environment: Environment,
-  flags: readonly string[],
-): Promise<DevNode> {
-  const [kind, ...args] = line
-    .replace(/ &( +#.*)?$/, '')
-    .replace(/nats:\S+/, natsUrl)
-    .replace(/(--http-addr 127\.0\.0\.1):\d+/, '$1:0')
-    .split(' ')
-    .slice(2);
-  assert.ok(kind === 'dev' || kind === 'server' || kind === 'agent', line);
-  const index = args.indexOf('--data-dir');
-  const [, directory = ''] = args.splice(index, 2);
-  const path = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
-  const node = await startNode(kind, {
-    directory: join(folder, directory),
-    args: [...args, ...flags],
-    environment: { ...path, ...environment },
-    workingDirectory: folder,
-  });
-  if (kind !== 'agent' && FORMAT.CARILLON_TEST_FORMAT_2 !== '0')
-    await until('the state is converted', () => isConverted(node), READY_MS_MAX);
-  return node;
-}
-
-async function isConverted({ directory }: DevNode): Promise<true | undefined> {
-  return isFormat2(await readFile(join(directory, 'state-name')).catch(() => undefined)) || undefined;
-}
-
-/** Retries requests, because a busy machine may cause a leader election. */
-function apiClientOf(node: DevNode): ApiClient {
-  return { call: (method, path, options) => callWithRetry(() => [node], method, path, options) };
-}
-
-async function isReady(node: DevNode): Promise<true | undefined> {
-  return (await node.call('GET', '/readyz')).status === 200 ? true : undefined;
 }
 
 async function assertAllDataPresent({ content, moving }: ReleasedData, api: ApiClient): Promise<void> {

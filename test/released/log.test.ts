@@ -24,9 +24,15 @@ const frozen: StateMachine = await loadStateMachine();
 const CONVERSIONS: Record<string, Record<number, number>[]> = JSON.parse(
   readFileSync(join(projectRoot(), 'test/released/b9ba543a/conversions.json'), 'utf8'),
 );
-const FORMAT_2_LOGS = ['b9ba543a', 'b9ba543a-simulated', '887c6b13', 'b4f45f00', 'a4a1ec50', '841d5fd0'].flatMap(
-  readLogs,
-);
+const FORMAT_2_LOGS = [
+  'b9ba543a',
+  'b9ba543a-simulated',
+  '887c6b13',
+  'b4f45f00',
+  'a4a1ec50',
+  '841d5fd0',
+  '997759ef7',
+].flatMap(readLogs);
 
 for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa']) {
   test(`the Raft logs of ${build} produce that build's rows on the frozen server, which convert as in b9ba543a`, async () => {
