@@ -12,31 +12,39 @@ export function deriveApiToken(clusterKey: Uint8Array): string {
 
 /** Shorter secrets could be guessed. */
 const SECRET_BYTES_MIN = 16;
+const NOT_UTF_8 = 'is not UTF-8';
 
 export function readToken(bytes: Uint8Array): ParseResult<string> {
-  const token = (decodeOrUndefined(bytes) ?? '\0').trim();
+  const token = decodeOrUndefined(bytes)?.trim();
+  if (token === undefined) return NOT_UTF_8;
   if (!/^[\x21-\x7e]*$/.test(token)) return 'must contain only visible ASCII characters';
   return token.length < SECRET_BYTES_MIN ? tooShort(token.length) : { value: token };
 }
 
-/** A key may be any bytes. An ASCII key is decoded first, so that the file's text encoding does not change it. */
+/** Read as bytes, such a file would be a different key than the text that its editor shows. */
+const ASCII_AS_UTF_16 = /^(?:(?:\xff\xfe)?(?:[\t\n\r -~]\0)+|(?:\xfe\xff)?(?:\0[\t\n\r -~])+)$/;
+
+/** A key may be any bytes. An ASCII key is decoded first, so that a byte-order mark does not change it. */
 export function readKey(bytes: Uint8Array): ParseResult<Uint8Array> {
+  const characters = Buffer.from(bytes).toString('latin1');
+  if (ASCII_AS_UTF_16.test(characters)) return NOT_UTF_8;
   const text = decodeOrUndefined(bytes) ?? '';
   const isAscii = /^[\t\n\r\x20-\x7e]+$/.test(text);
-  const key = stripNewline(isAscii ? text : Buffer.from(bytes).toString('latin1'));
+  const key = stripNewline(isAscii ? text : characters);
   return key.length < SECRET_BYTES_MIN ? tooShort(key.length) : { value: new Uint8Array(Buffer.from(key, 'latin1')) };
 }
 
 export function readPassword(bytes: Uint8Array): ParseResult<string> {
   const text = decodeOrUndefined(bytes);
-  if (text === undefined) return 'is not UTF-8';
+  if (text === undefined) return NOT_UTF_8;
   const password = stripNewline(text);
   return password === '' ? 'is empty' : { value: password };
 }
 
 /** Validated up front, because the NATS client would retry with bad credentials forever. */
 export function readCredentials(bytes: Uint8Array): ParseResult<Uint8Array> {
-  const text = decodeOrUndefined(bytes) ?? '';
+  const text = decodeOrUndefined(bytes);
+  if (text === undefined) return NOT_UTF_8;
   const isComplete = text.includes('-----BEGIN NATS USER JWT-----') && text.includes('-----BEGIN USER NKEY SEED-----');
   return isComplete
     ? { value: new TextEncoder().encode(text) }
@@ -46,7 +54,7 @@ export function readCredentials(bytes: Uint8Array): ParseResult<Uint8Array> {
 export function readPem(bytes: Uint8Array): ParseResult<string> {
   const text = Buffer.from(bytes).toString('latin1');
   if (/^-----BEGIN [A-Z0-9 ]+-----/m.test(text)) return { value: text };
-  // OpenSSL reads the file itself, and cannot handle a byte-order mark or UTF-16.
+  // OpenSSL reads the file itself, and cannot handle a byte-order mark.
   const isMarked = /^-----BEGIN /m.test(decodeOrUndefined(bytes) ?? '');
   return isMarked ? 'is PEM with a byte-order mark: save it as plain ASCII' : 'is not PEM';
 }

@@ -53,12 +53,10 @@ export async function eventOverrides(
   return store(context, job, change, isListed);
 }
 
-/** Returns undefined if there is no payload. A zero in the first two bytes is data, not a sign of UTF-16. */
+/** Returns undefined if there is no payload. */
 function payloadText(job: Job, body: Uint8Array): string | undefined {
   if (body.byteLength === 0 || kindOf(job.executor)?.payload === null) return undefined;
-  if (!body.subarray(0, 2).includes(0)) return decodeText(body, 'the body');
-  if (isUtf8(body)) return Buffer.from(body).toString();
-  throw new CodedError('invalid', 'the body is not UTF-8: send binary data as text, such as base64');
+  return decodeText(body, 'the body');
 }
 
 const STRUCTURED = /^\s*[[{]/;

@@ -3,23 +3,17 @@ import { CodedError, messageOf } from '../errors.ts';
 import { describeCompression, describeFormat } from './detect-format.ts';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
-const OPENING_BRACE = 0x7b;
 
 /**
- * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Other encodings throw `invalid` with the line and column,
- * because a wrong guess would store garbled text. `what` is the subject of the error message, such as `the body`.
+ * Decodes UTF-8, with or without a byte-order mark. Anything else throws `invalid`, because a wrong guess would store
+ * garbled text. `what` is the subject of the error message, such as `the body`.
  */
 export function decodeText(bytes: Uint8Array, what: string): string {
-  const packed = bytes[0] === OPENING_BRACE ? undefined : describeCompression(bytes);
-  if (packed !== undefined) throw new CodedError('invalid', `${what} ${packed}`);
-  const encoding = encodingOf(bytes);
   try {
-    return (encoding === 'utf-8' ? UTF8 : new TextDecoder(encoding, { fatal: true })).decode(bytes);
+    return UTF8.decode(bytes);
   } catch (cause) {
-    const problem = encoding === 'utf-8' ? describeInvalidByte(bytes) : 'half of a character is missing';
-    throw new CodedError('invalid', `${what} is not ${encoding.toUpperCase()}: ${problem}; save it as UTF-8`, {
-      cause,
-    });
+    const problem = describeCompression(bytes) ?? `is not UTF-8: ${describeInvalidByte(bytes)}; save it as UTF-8`;
+    throw new CodedError('invalid', `${what} ${problem}`, { cause });
   }
 }
 
@@ -75,19 +69,12 @@ export function parseJsonTexts(text: string, what: string): readonly ParsedText[
   });
 }
 
-/** Input starts with an ASCII character, so an adjacent zero byte indicates UTF-16 without a byte-order mark. */
-function encodingOf({ 0: first, 1: second }: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
-  return 'utf-8';
-}
-
 function describeInvalidByte(bytes: Uint8Array): string {
   // Decode and re-encode: the first byte that differs is the invalid one.
   const again = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
   const index = bytes.findIndex((byte, place) => byte !== again[place]);
   const place = lineAndColumn(new TextDecoder().decode(bytes.subarray(0, index)));
-  return `${place} has the byte ${bytes[index]?.toString(16)}, as in Windows-1252`;
+  return `${place} has the byte ${bytes[index]?.toString(16)}`;
 }
 
 /** Returns the 1-based line and column that follow `text`. */

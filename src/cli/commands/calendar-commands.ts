@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { readClosures } from '../formats/calendar-file.ts';
-import { endWarnings, OBSERVANCE_CHOICES, type Observances } from '../formats/icalendar.ts';
+import { EVENT_CHOICES, type EventChoices, endWarnings } from '../formats/icalendar.ts';
 import { addSuggestions } from './common/command-group.ts';
 import { table } from './common/output.ts';
 import { putCalendar, withEnd } from './common/put-calendar.ts';
@@ -20,7 +20,7 @@ import type { Reply } from './common/typed-calls.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
-  sessionAction<ClientFlags & { readonly ends?: string; readonly observances?: Observances }>(
+  sessionAction<ClientFlags & EventChoices & { readonly ends?: string }>(
     calendar
       .command('put')
       .description(
@@ -40,14 +40,20 @@ export function calendarCommands(): Command {
         new Option(
           '--observances <choice>',
           "skip or keep the days that Google's holiday feeds mark as observances (default: keep, with a warning)",
-        ).choices(OBSERVANCE_CHOICES),
+        ).choices(EVENT_CHOICES),
+      )
+      .addOption(
+        new Option(
+          '--timed-events <choice>',
+          'skip events with times, or keep them as closed hours; required if an iCalendar file also has whole days',
+        ).choices(EVENT_CHOICES),
       )
       .addHelpText(
         'after',
-        "\nAll-day events become closed days, other events closed hours. Events are imported for the next five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExamples:\n  carillon calendar put holidays holidays.ics\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
+        "\nAll-day events become closed days, and timed events closed hours. Events are imported for the next five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExamples:\n  carillon calendar put holidays holidays.ics\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
       ),
-    async ({ ask, isJson, print, warn }, { ends, observances }, name = '', file = '-') => {
-      const { closed: read, cutAfter, warnings = [] } = await readClosures(file, observances);
+    async ({ ask, isJson, print, warn }, { ends, observances, timedEvents }, name = '', file = '-') => {
+      const { closed: read, cutAfter, warnings = [] } = await readClosures(file, { observances, timedEvents });
       for (const warning of warnings) warn(warning);
       const closed = ends === undefined ? read : withEnd(read, ends);
       if (ends !== undefined) for (const warning of endWarnings(cutAfter, ends)) warn(warning);

@@ -2,30 +2,25 @@
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { outboundFetch } from '../../base/net/system-outbound-fetch.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import { describeCompression, describeFormat } from '../../base/text/detect-format.ts';
+import { describeFormat } from '../../base/text/detect-format.ts';
 import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
-import { extractBasicAuth } from '../commands/common/server-address.ts';
 import { readBody, readText } from '../commands/common/read-input.ts';
+import { extractBasicAuth } from '../commands/common/server-address.ts';
 import { type HolidayList, readHolidayList } from './holiday-list.ts';
-import { closuresOf, type ExpandedCalendar, isICalendar, type Observances } from './icalendar.ts';
+import { closuresOf, type EventChoices, type ExpandedCalendar, isICalendar } from './icalendar.ts';
 
 const DOWNLOAD_MS_MAX = 60_000;
 
 export async function readClosures(
   file: string,
-  observances?: Observances,
+  choices: EventChoices = {},
 ): Promise<Pick<ExpandedCalendar, 'closed'> & Partial<ExpandedCalendar>> {
   const isAddress = /^(?:https?|webcals?):\/\//i.test(file);
   const what = isAddress ? `the response from ${hostOf(file)}` : file === '-' ? 'the input' : file;
-  const notes: string[] = [];
-  const decode = (bytes: Uint8Array, subject: string): string => decodeCalendar(bytes, subject, notes);
-  const text = isAddress
-    ? decode(await download(file, what), what)
-    : readText(file, 'calendar file', 'calendar', decode);
-  const { warnings: own, ...calendar } = isICalendar(text)
-    ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() }, observances)
+  const text = isAddress ? decodeText(await download(file, what), what) : readText(file, 'calendar file', 'calendar');
+  const { warnings, ...calendar } = isICalendar(text)
+    ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() }, choices)
     : readList(text, what);
-  const warnings = [...notes, ...own];
   return warnings.length === 0 ? calendar : { ...calendar, warnings };
 }
 
@@ -37,18 +32,6 @@ function readList(text: string, what: string): HolidayList {
   if (text.trim() === '')
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
   return readHolidayList(text, what);
-}
-
-/** Falls back to Windows-1252, as Excel saves CSV. A wrong guess garbles only the names, which are comments. */
-function decodeCalendar(bytes: Uint8Array, what: string, warnings: string[]): string {
-  try {
-    return decodeText(bytes, what);
-  } catch (error) {
-    if (describeCompression(bytes) !== undefined || bytes.includes(0)) throw error;
-    warnings.push(`${what} is not UTF-8, so it was read as Windows-1252`);
-    // Streaming avoids a shortcut in some Node versions that decodes this encoding as Latin-1.
-    return new TextDecoder('windows-1252').decode(bytes, { stream: true }).replace(/^ï»¿/, '');
-  }
 }
 
 /** Errors show only the host, because the URL of a private calendar is a secret. */

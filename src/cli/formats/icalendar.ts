@@ -50,19 +50,27 @@ const OBSERVANCE =
 /** How Google marks the name of a public holiday that only some regions have. */
 const REGIONAL = /\(r[eé]gional[^()]*\)\s*$/i;
 
-export const OBSERVANCE_CHOICES = ['skip', 'keep'] as const;
-export type Observances = (typeof OBSERVANCE_CHOICES)[number];
+export const EVENT_CHOICES = ['skip', 'keep'] as const;
+type EventChoice = (typeof EVENT_CHOICES)[number];
+
+/** What to do with the events that may not be holidays. */
+export interface EventChoices {
+  readonly observances?: EventChoice | undefined;
+  readonly timedEvents?: EventChoice | undefined;
+}
+
+const LISTED_EVENTS_MAX = 5;
 
 export function isICalendar(text: string): boolean {
   return /^\s*BEGIN:VCALENDAR\b/i.test(text);
 }
 
-/** Throws `invalid` if the file cannot be parsed or has no events. `what` prefixes the message. */
+/** Throws `invalid` if the file cannot be parsed, is ambiguous or has no events. `what` prefixes the message. */
 export async function closuresOf(
   text: string,
   what: string,
   { zones, nowMs }: { readonly zones: Zones; readonly nowMs: number },
-  observances?: Observances,
+  { observances, timedEvents }: EventChoices = {},
 ): Promise<ExpandedCalendar> {
   const fromMs = Math.floor(nowMs / DAY_MS - PAST_DAYS) * DAY_MS;
   // Whole years, so that the result does not change from day to day.
@@ -70,9 +78,11 @@ export async function closuresOf(
   const calendars = await parse(text, what);
   const isObservance = ({ start, event }: Occurrence): boolean => start.isDate && has(event, 'x-observance');
   const inFile = calendars.flatMap((calendar) => occurrencesIn(calendar, what, { zones, fromMs, toMs }));
-  const all = observances === 'skip' ? inFile.filter((one) => !isObservance(one)) : inFile;
+  const all = inFile.filter(
+    (one) => !(observances === 'skip' && isObservance(one)) && !(timedEvents === 'skip' && isTimed(one)),
+  );
   const current = all.filter(({ start, endMs }) => Math.max(endMs, instantOf(start)) >= fromMs && start.wallMs < toMs);
-  const isEmpty = ({ start, endMs }: Occurrence): boolean => endMs <= instantOf(start);
+  if (timedEvents === undefined && all.some((one) => !isEmpty(one) && !isTimed(one))) refuseTimedEvents(current, what);
   const empty = [...new Set(current.filter(isEmpty).map(({ event }) => event))];
   const warnings = empty.slice(0, 1).map((event) => {
     const ignored = `ignored ${pluralize(empty.length, 'event')} without an end after the start`;
@@ -113,6 +123,29 @@ export async function closuresOf(
     ...(cutAfter !== undefined && { cutAfter }),
     warnings: warnings.map((warning) => `${what}: ${warning}`),
   };
+}
+
+function isEmpty({ start, endMs }: Occurrence): boolean {
+  return endMs <= instantOf(start);
+}
+
+/** An event with times that covers whole days, as Outlook writes a holiday, does not count. */
+function isTimed(occurrence: Occurrence): boolean {
+  return !occurrence.start.isDate && !isEmpty(occurrence) && linesOf(occurrence).some((line) => line.includes(':'));
+}
+
+/** Among holidays, a timed event may be an early close, or a working day that makes up for a holiday. */
+function refuseTimedEvents(occurrences: readonly Occurrence[], what: string): void {
+  const timed = [...Map.groupBy(occurrences.filter(isTimed), ({ event }) => event)];
+  if (timed.length === 0) return;
+  const listed = timed
+    .slice(0, LISTED_EVENTS_MAX)
+    .map(([event, [first]]) => `'${summaryOf(event)}' on ${dayText(first?.start.wallMs ?? 0)}`);
+  const more = timed.length > listed.length ? ` and ${timed.length - listed.length} more` : '';
+  throw new CodedError(
+    'invalid',
+    `${what} mixes whole days with timed events, which may be working hours: ${listed.join(', ')}${more}. Pass --timed-events skip to ignore them, or --timed-events keep to close their hours; in a job file, set timed_events`,
+  );
 }
 
 /** Warns if a declared end, a date or `never`, would hide that later events were not imported. */

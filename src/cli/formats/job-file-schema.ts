@@ -16,6 +16,7 @@ const CALENDAR = object({
   closed: optional(oneOf(listOf(text(), 'closed days and hours'), text('closed days and hours, one per line'))),
   file: optional(text('instead of `closed`: a URL, or a path relative to this file')),
   observances: optional(word(['skip', 'keep'], 'what to do with the days that `file` marks as observances')),
+  timed_events: optional(word(['skip', 'keep'], 'what to do with the events in `file` that have times')),
   ends: optional(text('the last day that the calendar covers, or `never`')),
 });
 

@@ -94,7 +94,7 @@ test('a message that matches different subjects of several jobs starts each job 
   assert.deepEqual(runs.toSorted(), ['archive ann', 'archive bob', 'count ann', 'greet ann']);
 });
 
-test('a message with a NUL among its first bytes is not mistaken for UTF-16', async () => {
+test('a message with a NUL among its first bytes is passed on', async () => {
   const { backend } = await setup();
   put(backend, 'meter', ['meter']);
   await until('the server subscribes', async () => ((await hasSubscriber(nats.client, 'meter')) ? true : undefined));

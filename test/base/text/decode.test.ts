@@ -8,10 +8,6 @@ const TEXT = '{\n  "name": "Café – Nachtläufe ✅"\n}\n';
 const ENCODINGS: readonly (readonly [string, Uint8Array])[] = [
   ['UTF-8', Buffer.from(TEXT)],
   ['UTF-8 with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
-  ['UTF-16, as Windows writes it', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
-  ['big-endian UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
-  ['UTF-16 without a byte-order mark', Buffer.from(TEXT, 'utf16le')],
-  ['big-endian UTF-16 without a byte-order mark', Buffer.from(TEXT, 'utf16le').swap16()],
 ];
 
 for (const [encoding, bytes] of ENCODINGS) {
@@ -24,17 +20,17 @@ for (const [description, bytes, message] of [
   [
     'Windows-1252',
     Buffer.from('{\n  "name": "Café"\n}', 'latin1'),
-    'a file is not UTF-8: line 2, column 15 has the byte e9, as in Windows-1252; save it as UTF-8',
+    'a file is not UTF-8: line 2, column 15 has the byte e9; save it as UTF-8',
   ],
   [
     'Windows-1252 after non-ASCII characters',
     Buffer.concat([Buffer.from('\ufeff"é'), Buffer.from([0x80])]),
-    'a file is not UTF-8: line 1, column 3 has the byte 80, as in Windows-1252; save it as UTF-8',
+    'a file is not UTF-8: line 1, column 3 has the byte 80; save it as UTF-8',
   ],
   [
-    'truncated UTF-16',
-    Buffer.from('\ufeffab', 'utf16le').subarray(0, 5),
-    'a file is not UTF-16LE: half of a character is missing; save it as UTF-8',
+    'UTF-16',
+    Buffer.from('\ufeffab', 'utf16le'),
+    'a file is not UTF-8: line 1, column 1 has the byte ff; save it as UTF-8',
   ],
 ] as const) {
   test(`${description} is rejected with an explanation instead of being garbled`, () => {

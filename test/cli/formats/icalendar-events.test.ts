@@ -11,7 +11,9 @@ const NEW_YORK = 'TZID=America/New_York';
 
 function read(...events: string[]) {
   const lines = events.flatMap((event) => ['BEGIN:VEVENT', ...event.split(' | '), 'END:VEVENT']);
-  return closuresOf(['BEGIN:VCALENDAR', ...lines, 'END:VCALENDAR'].join('\r\n'), 'the file', options);
+  return closuresOf(['BEGIN:VCALENDAR', ...lines, 'END:VCALENDAR'].join('\r\n'), 'the file', options, {
+    timedEvents: 'keep',
+  });
 }
 
 async function closedEntries(...events: string[]) {

@@ -9,7 +9,7 @@ const zones = createIntlZones();
 async function closedOn(day: string, ...events: readonly string[]): Promise<readonly string[]> {
   const lines = events.flatMap((event) => ['BEGIN:VEVENT', ...event.split(' | '), 'END:VEVENT']);
   const text = ['BEGIN:VCALENDAR', ...lines, 'END:VCALENDAR'].join('\n');
-  return (await closuresOf(text, 'the file', { zones, nowMs: Date.parse(day) })).closed;
+  return (await closuresOf(text, 'the file', { zones, nowMs: Date.parse(day) }, { timedEvents: 'keep' })).closed;
 }
 
 const DAILY = 'DTSTART:20200101 | RRULE:FREQ=DAILY';

@@ -19,7 +19,7 @@ function calendarOf(...events: readonly string[]): string {
 }
 
 async function closedEntries(...events: readonly string[]): Promise<readonly string[]> {
-  return (await closuresOf(calendarOf(...events), 'the file', options)).closed;
+  return (await closuresOf(calendarOf(...events), 'the file', options, { timedEvents: 'keep' })).closed;
 }
 
 const BERLIN = 'TZID=Europe/Berlin';
@@ -162,7 +162,7 @@ test('line endings and stray whitespace are tolerated, and an unreadable file ge
 
 test('a calendar can be fetched from a URL, and errors reveal only its host', async () => {
   const responses: Readonly<Record<string, Buffer | string>> = {
-    '/feed.ics': Buffer.from(`\ufeff${calendarOf('DTSTART;VALUE=DATE:20991225')}`, 'utf16le'),
+    '/feed.ics': Buffer.from(`\ufeff${calendarOf('DTSTART;VALUE=DATE:20991225')}`),
     '/lines': 'sat-sun\r\n12-25',
     '/login': '<!doctype html><title>Sign in</title>',
     '/empty': ' \n',
@@ -207,16 +207,24 @@ test('an invalid line is reported with its line number, counting comments and bl
   );
 });
 
-test('a calendar file in another encoding is read as Windows-1252, with a warning', async (context) => {
+test('a calendar file in another encoding is refused', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'closures-'));
   context.after(() => rmSync(directory, { recursive: true }));
-  const file = join(directory, 'ansi.ics');
-  writeFileSync(file, Buffer.from('12-25 # No\u00ebl \u0080\n', 'latin1'));
+  const file = join(directory, 'shift-jis.csv');
+  writeFileSync(file, Buffer.concat([Buffer.from('2037/1/1,'), Buffer.from('8cb393fa', 'hex')]));
 
-  assert.deepEqual(await readClosures(file), {
-    closed: ['12-25 # Noël €', ''],
-    warnings: [`calendar file ${file} is not UTF-8, so it was read as Windows-1252`],
-  });
+  await assert.rejects(readClosures(file), /is not UTF-8: line 1, column 10 has the byte 8c; save it as UTF-8/);
+});
+
+test('timed events need no choice if they cover whole days, have passed, or are the only kind', async () => {
+  const [day, hours] = ['DTSTART;VALUE=DATE:20270216', 'DTSTART:20270214T090000 | DTEND:20270214T180000'];
+
+  for (const events of [
+    [day, `DTSTART;${BERLIN}:20270101T000000 | DTEND;${BERLIN}:20270102T000000`],
+    [day, hours.replaceAll('2027', '2025')],
+    [hours],
+  ])
+    assert.equal((await closuresOf(calendarOf(...events), 'the file', options)).closed.length, events.length);
 });
 
 test('an observance of some regions is an observance, however many regions it lists', async () => {
@@ -231,7 +239,9 @@ test('an observance of some regions is an observance, however many regions it li
       'DTSTART;VALUE=DATE:20271225 | SUMMARY:Christmas | DESCRIPTION:Public holiday',
     );
 
-    assert.deepEqual((await closuresOf(text, 'the file', options, 'skip')).closed, ['2027-12-25 # Christmas']);
+    assert.deepEqual((await closuresOf(text, 'the file', options, { observances: 'skip' })).closed, [
+      '2027-12-25 # Christmas',
+    ]);
     assert.match((await closuresOf(text, 'the file', options)).warnings.join(), /1 observance, such as 'Local day'/);
   }
 });
@@ -240,7 +250,7 @@ test('a public holiday of some regions is closed with a warning, unless all even
   const text = calendarOf('DTSTART;VALUE=DATE:20270319 | SUMMARY:Family Day (regional holiday)');
 
   for (const choice of [undefined, 'skip', 'keep'] as const) {
-    const { closed, warnings } = await closuresOf(text, 'the file', options, choice);
+    const { closed, warnings } = await closuresOf(text, 'the file', options, { observances: choice });
 
     assert.deepEqual(closed, ['2027-03-19 # Family Day (regional holiday)']);
     assert.equal(/1 regional holiday, such as 'Family Day/.test(warnings.join()), choice !== 'keep');
@@ -256,7 +266,7 @@ test("a company's event whose description resembles an observance is not skipped
     const text = calendarOf(`DTSTART;VALUE=DATE:20270319 | SUMMARY:Closed | DESCRIPTION:${description}`);
 
     assert.deepEqual(
-      (await closuresOf(text, 'the file', options, 'skip')).closed,
+      (await closuresOf(text, 'the file', options, { observances: 'skip' })).closed,
       ['2027-03-19 # Closed'],
       description,
     );

@@ -124,7 +124,7 @@ test('invalid manifests are skipped, and all their errors are logged', () => {
   for (const [name, manifest] of Object.entries(manifests))
     writeFileSync(join(folder, `${name}.json`), JSON.stringify(manifest));
   writeFileSync(join(folder, 'broken.json'), '{');
-  writeFileSync(join(folder, 'windows.json'), '\ufeff{"command": "true"}', 'utf16le');
+  writeFileSync(join(folder, 'windows.json'), '\ufeff{"command": "true"}');
   execFileSync('mkfifo', [join(folder, 'pipe.json')]);
   const errors: string[] = [];
 

@@ -8,7 +8,7 @@ import { calendarEnd, declaredEnd, isEnding } from '../../../jobs/schedule/calen
 import { withMonthHint } from '../../../jobs/schedule/time/months.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
-import { endWarnings, OBSERVANCE_CHOICES } from '../../formats/icalendar.ts';
+import { EVENT_CHOICES, endWarnings } from '../../formats/icalendar.ts';
 import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
 import { withEnd } from '../common/put-calendar.ts';
 import { declaresQueue } from '../job/put-documents.ts';
@@ -26,7 +26,7 @@ interface Collected {
 }
 
 const FIELDS: Readonly<Record<ResourceKind, readonly string[]>> = {
-  calendar: ['kind', 'name', 'closed', 'file', 'ends', 'observances'],
+  calendar: ['kind', 'name', 'closed', 'file', 'ends', 'observances', 'timed_events'],
   limit: ['kind', 'name', 'units', 'rate'],
 };
 /** Exported calendars and limits have these fields too. */
@@ -55,7 +55,7 @@ export async function readResource(
     );
     return undefined;
   }
-  const { name, file = null, closed = null, ends = null, observances = null } = document;
+  const { name, file = null, closed = null, ends = null } = document;
   const fail = async (field: string, message: string): Promise<void> => {
     faults.push(
       `${await locationOf(at, field)}: ${typeof name === 'string' ? `${kind} ${name}` : `a ${kind}`}: ${message}`,
@@ -65,14 +65,18 @@ export async function readResource(
   for (const field of Object.keys(document).filter((one) => !fields.includes(one) && !READ_ONLY_FIELDS.includes(one)))
     await fail(field, `unknown field ${withNearestName(field, fields)}; fields of a ${kind}: ${fields.join(', ')}`);
 
-  const choice = OBSERVANCE_CHOICES.find((one) => one === observances);
-  if (observances !== null && choice === undefined)
-    await fail('observances', `observances ${observances}: must be skip or keep`);
+  const choiceOf = async (field: string) => {
+    const given = document[field] ?? null;
+    const choice = EVENT_CHOICES.find((one) => one === given);
+    if (given !== null && choice === undefined) await fail(field, `${field} ${given}: must be skip or keep`);
+    return choice;
+  };
+  const choices = { observances: await choiceOf('observances'), timedEvents: await choiceOf('timed_events') };
   const source = kind === 'calendar' && file !== null ? sourceOf(String(file), at.file) : undefined;
   if (source !== undefined && closed !== null) await fail('file', 'closed and file cannot be used together');
   else if (source !== undefined) {
     try {
-      const read = await readClosures(source, choice);
+      const read = await readClosures(source, choices);
       document['closed'] = read.closed;
       const own = [...(read.warnings ?? []), ...(ends === null ? [] : endWarnings(read.cutAfter, String(ends)))];
       warnings.push(...own.map((warning) => `calendar ${name}: ${warning}`));

@@ -45,7 +45,7 @@ function tooLarge(subject: string, exceeded: string, { name, advice = '' }: Inpu
 
 const [LINE_FEED, CARRIAGE_RETURN, COMMA, BRACKET, BRACE] = [0x0a, 0x0d, 0x2c, 0x5b, 0x7b];
 
-/** Measures input while it arrives. Counts bytes before they are decoded, so it works for UTF-16 too. */
+/** Measures input while it arrives. */
 export class InputMeter {
   readonly #limit: InputLimit;
   readonly #countByByte = new Uint32Array(256);

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { CodedError } from '../../../base/errors.ts';
 import { decodeText } from '../../../base/text/decode.ts';
-import { InputMeter, type InputKind } from './input-limits.ts';
+import { type InputKind, InputMeter } from './input-limits.ts';
 
 const CHUNK_BYTES = 65_536;
 const EMPTY_PIPE_WAIT_MS = 5;
@@ -14,15 +14,10 @@ const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
 ]);
 
 /** `file` is `-` for standard input. `what` precedes it in errors. Files that share a meter share its limit. */
-export function readText(
-  file: string,
-  what: string,
-  limit: InputKind | InputMeter,
-  decode: typeof decodeText = decodeText,
-): string {
+export function readText(file: string, what: string, limit: InputKind | InputMeter): string {
   const subject = `${what} ${file}`;
   try {
-    return decode(readBytes(file === '-' ? 0 : file, subject, limit), subject);
+    return decodeText(readBytes(file === '-' ? 0 : file, subject, limit), subject);
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;

@@ -5,7 +5,7 @@ import { readJobDocument } from '../../../api/jobs/job-document.ts';
 import { invalid } from '../../../api/problem.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { outboundFetch } from '../../../base/net/system-outbound-fetch.ts';
-import { parseJsonText } from '../../../base/text/decode.ts';
+import { decodeText, parseJsonText } from '../../../base/text/decode.ts';
 import { EXECUTORS } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { importCrontab } from '../../../jobs/import/crontab.ts';
 import { hasUserColumn, readCrontabLines } from '../../../jobs/import/crontab-lines.ts';
@@ -175,7 +175,8 @@ async function download(source: string): Promise<string> {
   const headers = extractBasicAuth(url);
   try {
     const response = await outboundFetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
-    if (response.ok) return new TextDecoder().decode(await readBody(response, 'the answer of Dkron', 'jobs'));
+    const subject = 'the answer of Dkron';
+    if (response.ok) return decodeText(await readBody(response, subject, 'jobs'), subject);
     await response.body?.cancel();
     throw new CodedError('invalid', `${url} responded with status ${response.status}: is it a Dkron server?`);
   } catch (cause) {

@@ -70,3 +70,32 @@ test('observances in a holiday feed get a warning, until they are skipped or kep
   }
   assert.match((await cli('plan -f -', `${document}maybe`)).error, /must be skip or keep/);
 });
+
+test('a feed with whole days and timed events is refused, until those are skipped or kept', {
+  slow: true,
+}, async () => {
+  const { cli, ok } = await virtualCli();
+  const year = new Date().getFullYear() + 1;
+  const events = [
+    `DTSTART;VALUE=DATE:${year}0216\nSUMMARY:放假`,
+    `DTSTART:${year}0214T090000\nDTEND:${year}0214T180000\nSUMMARY:补班`,
+  ].map((event) => `BEGIN:VEVENT\n${event}\nEND:VEVENT\n`);
+  const file = join(await temporaryDirectory(), 'cn.ics');
+  writeFileSync(file, `BEGIN:VCALENDAR\n${events.join('')}END:VCALENDAR\n`);
+  const document = `kind: calendar\nname: cn\nfile: ${file}\n`;
+
+  for (const { code, error } of [await cli(`calendar put cn ${file}`), await cli('apply -f -', document)]) {
+    assert.notEqual(code, 0);
+    assert.match(error, /'补班' on \d{4}-02-14.*--timed-events skip/);
+  }
+  assert.match(await ok('calendar list'), /no calendars/);
+  for (const [line, input, names] of [
+    [`calendar put cn ${file} --timed-events skip`, '', '放假'],
+    [`calendar put cn ${file} --timed-events keep`, '', '补班,放假'],
+    ['apply -f -', `${document}timed_events: skip`, '放假'],
+  ] as const) {
+    await cli(line, input);
+    assert.equal((await ok('calendar show cn')).match(/补班|放假/g)?.join(), names, line);
+  }
+  assert.match((await cli('plan -f -', `${document}timed_events: maybe`)).error, /must be skip or keep/);
+});

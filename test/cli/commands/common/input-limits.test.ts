@@ -111,13 +111,12 @@ test('a large file of something else reports only its first errors, by their pos
   assert.match(error, /the remaining input was not checked\n10001 errors: nothing was stored\n$/);
 });
 
-test('input at its limit is read whole, and the largest payload fits as UTF-16', async () => {
+test('input at its limit is read whole', async () => {
   const { write } = await setup();
   const [lines, mebibyte] = ['#\r\n'.repeat(100_000), 'a'.repeat(2 ** 20)];
 
   assert.equal(readText(write('crontab', lines), 'file', 'crontab'), lines);
   assert.equal(readText(write('token', mebibyte), 'file', 'credential'), mebibyte);
-  assert.equal(readText(write('payload', Buffer.from(`\ufeff${mebibyte}`, 'utf16le')), 'file', 'payload'), mebibyte);
   assert.throws(() => readText(write('token', `${mebibyte}a`), 'file', 'credential'), { code: 'too-large' });
 });
 
