@@ -13,7 +13,7 @@ import { hasEventTriggers, triggersOf } from '../../jobs/triggers.ts';
 import { text } from '../../jobs/values/field-types.ts';
 import { shorten, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
-import { resolveLocalTimes, type StoredTimes } from './document-times.ts';
+import { type LocalTimeContext, resolveLocalTimes, type StoredTimes } from './document-times.ts';
 import { unknownFieldFaults, withFieldNames } from './unknown-fields.ts';
 
 interface ReadJob {
@@ -21,8 +21,8 @@ interface ReadJob {
   readonly warnings: readonly string[];
 }
 
-/** `stored` is the existing job of that name. It is set only if the document has times without an offset. */
-export interface DocumentContext extends JobCheckContext {
+/** `stored` is the existing job of that name. It is set only if the document has local times or a cycle. */
+export interface DocumentContext extends JobCheckContext, LocalTimeContext {
   readonly stored?: StoredTimes;
 }
 
@@ -57,7 +57,7 @@ function nameFaults(name: Json | undefined, pathName: string | undefined): reado
 
 /** Parses, without validation, a job that a server has already accepted. Its secrets may be redacted. */
 export function readCheckedJob(document: Document, context: TimingContext): Job {
-  return readFields(withFieldNames(document), context, []).job;
+  return readFields(withFieldNames(document), { ...context, keepsCycles: true }, []).job;
 }
 
 type Document = Readonly<Record<string, Json>>;
@@ -67,7 +67,7 @@ const FIELDS = Object.entries(JOB_FIELDS) as [string, Field<unknown>][];
 /** `declared` is the job before its command and schedule are normalised. */
 function readFields(
   document: Document,
-  context: TimingContext & Pick<DocumentContext, 'stored'>,
+  context: LocalTimeContext & Pick<DocumentContext, 'stored'>,
   errors: ValidationError[],
 ) {
   const given = readEach(document, errors);

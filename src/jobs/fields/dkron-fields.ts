@@ -185,6 +185,6 @@ export const DKRON_FIELDS = {
     json: 'expires_at',
     kind: time,
     standard: null,
-    meaning: 'scheduled times after this are skipped; same format as `starts_at`',
+    meaning: 'scheduled times after this are skipped; same format as `starts_at`. A date includes that day',
   }),
 } as const;

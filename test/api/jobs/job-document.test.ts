@@ -100,7 +100,7 @@ for (const [zoneSource, changes, expected] of [
 }
 
 test("a `starts_at` without an offset keeps the stored instant if it matches that instant in UTC or in the job's previous time zone", () => {
-  const stored = { startsAtMs: Date.UTC(2026, 11, 24, 17), expiresAtMs: null, zone: 'Europe/Berlin' };
+  const stored = { schedule: '', startsAtMs: Date.UTC(2026, 11, 24, 17), expiresAtMs: null, zone: 'Europe/Berlin' };
   const table = [
     ['2026-12-24T17:00', '2026-12-24T17:00:00Z'],
     ['2026-12-24T18:00', '2026-12-24T17:00:00Z'],
@@ -116,13 +116,6 @@ test("a `starts_at` without an offset keeps the stored instant if it matches tha
     const keepsStoredTime = warnings.some((warning) => warning.startsWith('starts_at stays 2026-12-24T17:00:00Z'));
     assert.equal(keepsStoredTime, expected.includes('T17'), warnings.join());
   }
-});
-
-test('a date in expires_at means the start of that day, with a warning', () => {
-  const { job, warnings } = read({ expires_at: '2026-12-24' });
-
-  assert.equal(writeInstant(Number(job.expiresAtMs)), '2026-12-24T00:00:00Z');
-  assert.match(warnings.join(), /expires_at 2026-12-24 means the start of that day/);
 });
 
 test('a job with a parent job needs no schedule', () => {

@@ -54,7 +54,7 @@ export interface DayCycle {
 }
 
 /** Monday, 1 January 2024. Changing it would move stored schedules. */
-const ORIGIN_DAY = dayNumberOf(2024, 1);
+export const ORIGIN_DAY = dayNumberOf(2024, 1);
 
 /** Returns a set of days in the month: bit n is day n + 1. */
 export type MonthDays = (year: number, month: number) => number;
