@@ -78,7 +78,7 @@ export function operationsPage(operations) {
     'NATS subjects start with `carillon.<cluster>.api.`, and the request is one JSON object with the names, IDs and query fields. The [API guide](../api.md) describes both transports, and `GET /v1/openapi.json` returns an OpenAPI document.',
     'The server ignores `Content-Type` and does not accept compressed bodies. If a response exceeds the NATS `max_payload`, the server truncates it and explains how in `Carillon-Warning`; a job or a paginated list is rejected with 413 instead.',
     'Streams send a keep-alive (a comment or a `waiting` message) at least every 10 s. At most 1,000 clients can watch one server for changes. Once half of that capacity is in use, change streams end after an hour over HTTP, and after a minute for a plain NATS request.',
-    `A *time expression* is ${past.allowed}.`,
+    `A *time expression* is ${past.allowed}. A date that ends a selection includes that day, except in a backfill and in \`missed\`, where it means 00:00.`,
     'All operations take the [common parameters](#common-parameters). Fields that several operations take are listed once, under [Shared parameters](#shared-parameters).',
     ...operations.map((operation) => operationText(operation, params)),
     `## Common parameters\n\n${table(HEAD, paramRows(COMMON_QUERY))}`,

@@ -11,7 +11,14 @@ import { isRunType, RUN_TYPE_SYNTAX } from '../jobs/runs/run-type.ts';
 import { previousInstant } from '../jobs/schedule/next.ts';
 import { parseSchedule } from '../jobs/schedule/schedule.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
-import { readInstant, readInstantIn, readRelativeDate, type WallClock } from '../jobs/schedule/time/instant.ts';
+import {
+  endOfDay,
+  isDate,
+  readInstant,
+  readInstantIn,
+  readRelativeDate,
+  type WallClock,
+} from '../jobs/schedule/time/instant.ts';
 import { parseDurationBetween, parseKeyword, parseKeywords, parseWholeNumber } from '../jobs/values/scalars.ts';
 import type { AuditCursor } from './audit/list-audit.ts';
 import { RUN_LISTS, type RunCursor } from './runs/run-cursor.ts';
@@ -79,6 +86,19 @@ export const upcoming: QueryParser<(clock: WallClock) => number> = {
     return instant.read(text) ?? (aheadMs === undefined ? undefined : ({ nowMs }) => nowMs + aheadMs);
   },
 };
+
+type TimeParser = QueryParser<(clock: WallClock) => number>;
+
+/** For the end of a selection, where a date includes that day. */
+export function endOf(parser: TimeParser): TimeParser {
+  return {
+    ...parser,
+    read(text) {
+      const at = parser.read(text);
+      return at !== undefined && isDate(text) ? (clock) => endOfDay(at(clock), clock.zone) : at;
+    },
+  };
+}
 
 const TIME_OF_DAY = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/;
 

@@ -2,7 +2,7 @@ import { listOf } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import { PUT_JOB } from '../job-schemas.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { auditCursor, numberUpTo, past, plain, wholeNumber, yesOrNo } from '../query-parsers.ts';
+import { auditCursor, endOf, numberUpTo, past, plain, wholeNumber, yesOrNo } from '../query-parsers.ts';
 import { AUDIT_PAGE, DELETED_JOB, VERSION, WHOLE_VERSION } from './schemas.ts';
 
 export const AUDIT_OPERATIONS = {
@@ -14,7 +14,7 @@ export const AUDIT_OPERATIONS = {
     nats: 'cluster.audit',
     query: {
       since: param(past, 'start time; default: the oldest retained entry'),
-      until: param(past, 'end time; default: now'),
+      until: param(endOf(past), 'end time; default: now'),
       job: param(plain, 'an exact job name'),
       by: param(plain, 'a case-insensitive substring of the caller'),
       operation: param(plain, 'comma-separated operation names'),

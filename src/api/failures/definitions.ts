@@ -3,6 +3,7 @@
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import {
   durationUpToDay,
+  endOf,
   numberUpTo,
   past,
   plain,
@@ -31,7 +32,7 @@ export function writeFailureCursor({ from, to }: FailureRange): string {
 export const FAILURE_FILTERS = {
   group: param(plain, 'the ID of an error group'),
   since: param(past, 'runs that failed since this time'),
-  until: param(past, 'runs that failed by this time'),
+  until: param(endOf(past), 'runs that failed by this time'),
   type: param(runType, 'an exact run type'),
   key: param(runKey, 'an exact deduplication key or concurrency key'),
   run: param(runId, 'one run'),

@@ -22,6 +22,7 @@ import {
 } from '../request.ts';
 import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
+import { writeResolvedEnd } from '../selection/resolved-ends.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
@@ -121,16 +122,23 @@ async function retryFailures(context: ApiContext, request: ApiRequest): Promise<
     ...repeatWarnings(`run ${run}`, tally.repeats),
     ...selection.review.warnings,
   ]);
-  return { status: 200, headers, body: { job: request.name, ...own, ...writeProgress(tally) } };
+  return { status: 200, headers, body: { job: request.name, ...own, ...writeProgress(context, selection, tally) } };
 }
 
 async function discardFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const tally = await settleAll(context, request, await readSelection(context, request, 'queue-discard'));
-  return { status: 200, headers: {}, body: { job: request.name, discarded: tally.done, ...writeProgress(tally) } };
+  const selection = await readSelection(context, request, 'queue-discard');
+  const tally = await settleAll(context, request, selection);
+  const body = { job: request.name, discarded: tally.done, ...writeProgress(context, selection, tally) };
+  return { status: 200, headers: {}, body };
 }
 
-function writeProgress({ error, remaining, next }: Tally): Readonly<Record<string, JsonOut | undefined>> {
+function writeProgress(
+  context: ApiContext,
+  { filter, view }: Selection,
+  { error, remaining, next }: Tally,
+): Readonly<Record<string, JsonOut | undefined>> {
   return {
+    resolved_until: writeResolvedEnd(filter.untilMs, wallClockIn(context, view.zone).zone),
     problem: error && { code: error.code, detail: error.message },
     remaining,
     next: next && writeFailureCursor(next),

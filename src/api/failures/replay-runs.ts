@@ -12,6 +12,7 @@ import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warni
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
+import { writeResolvedEnd } from '../selection/resolved-ends.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';
@@ -24,7 +25,8 @@ const SUPERSEDED = {};
 export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   await backend.catchUp();
-  const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
+  const clock = await jobWallClock(context, request.query['job']);
+  const filter = readRunsQuery({ state: FAILED, ...request.query }, clock);
   if (filter.states?.some((state) => !isFinished(state)) !== false)
     throw new CodedError('invalid', 'only finished runs can be retried, but state includes an unfinished state');
   const page = await backend.runs.list(filter);
@@ -76,7 +78,12 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   return {
     status: 202,
     headers: warningHeader([...skipWarnings(listed.length - items.length), ...review.warnings]),
-    body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) },
+    body: {
+      items,
+      next,
+      resolved_until: writeResolvedEnd(filter.untilMs, clock.zone),
+      ...(dropped.length === 0 ? {} : { dropped }),
+    },
   };
 }
 

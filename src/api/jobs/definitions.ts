@@ -30,6 +30,7 @@ import {
 } from '../operation-definition.ts';
 import {
   durationUpToDay,
+  endOf,
   fireCursor,
   instant,
   missedKinds,
@@ -254,7 +255,7 @@ export const JOB_OPERATIONS = {
     nats: 'job.fires',
     query: {
       from: param(past, 'start time; default: 24 hours before `to`'),
-      to: param(past, 'end time; default: now'),
+      to: param(endOf(past), 'end time; default: now'),
       limit: param(numberUpTo(FIRES_MAX), 'page size; default and maximum: 1000'),
       cursor: param(fireCursor, 'the `next` of the previous page'),
     },
@@ -269,7 +270,7 @@ export const JOB_OPERATIONS = {
     query: {
       ...JOB_FILTERS,
       from: param(past, 'start time; default: 24 hours before `to`'),
-      to: param(past, 'end time; default: now'),
+      to: param(past, 'end time; as in a backfill, a date means 00:00; default: now'),
       also: param(
         missedKinds,
         'comma-separated kinds to include: `paused` (skipped by a pause), `restored` (between a backup and its restore, so they may have run), `skipped` (skipped for any other reason)',
@@ -317,7 +318,7 @@ export const JOB_OPERATIONS = {
       ...JOB_FILTERS,
       jobs: param(plain, 'up to 100 comma-separated job names, overriding the other filters'),
       from: param(past, 'start time; default: 30 minutes ago'),
-      to: param(past, 'end time; default: 30 minutes from now'),
+      to: param(endOf(past), 'end time; default: 30 minutes from now'),
       limit: param(numberUpTo(200), 'times per job, at most 200; default: 50'),
       step: param(durationUpToDay, 'the minimum spacing between upcoming times'),
     },
@@ -350,7 +351,7 @@ export const JOB_OPERATIONS = {
     nats: 'job.starts',
     query: {
       from: param(instant, 'start time; default: an hour ago'),
-      to: param(instant, 'end time; default: an hour from now'),
+      to: param(endOf(instant), 'end time; default: an hour from now'),
       step: param(durationUpToDay, 'the length of a step; default: `1m`'),
       queues: param(yesOrNo, '`true`: also count the past starts of queues, at the resolution of their history'),
     },

@@ -3,7 +3,7 @@
 import { levelOf } from '../../base/features.ts';
 import { anything, mapOf } from '../../base/json/shape.ts';
 import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
-import { numberUpTo, oneOf, past, plain, yesOrNo } from '../query-parsers.ts';
+import { endOf, numberUpTo, oneOf, past, plain, yesOrNo } from '../query-parsers.ts';
 import { QUEUE_PERIOD, QUEUES, SAVED_QUEUE, WHOLE_QUEUE } from './schemas.ts';
 
 export const QUEUES_MAX = 1_000;
@@ -44,7 +44,7 @@ export const QUEUE_OPERATIONS = {
     nats: 'queue.history',
     query: {
       since: param(past, 'the start of the period; default: 24 hours before its end'),
-      until: param(past, 'the end of the period; default: now'),
+      until: param(endOf(past), 'the end of the period; default: now'),
       points: param(
         numberUpTo(1_000),
         'roughly the maximum number of intervals, each at most a day long; default: 400',

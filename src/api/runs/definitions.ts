@@ -13,6 +13,7 @@ import {
   WAIT_PARAMS,
 } from '../operation-definition.ts';
 import {
+  endOf,
   logOffsets,
   numberUpTo,
   oneOf,
@@ -47,7 +48,7 @@ const OUTPUT_SIZE = {
 export const RUN_FILTERS = {
   state: param(runStates, 'comma-separated run states'),
   since: param(past, 'active runs, and runs that finished since this time'),
-  until: param(past, 'runs that finished by this time'),
+  until: param(endOf(past), 'runs that finished by this time'),
   job: param(plain, 'an exact job name'),
   q: param(plain, 'a case-insensitive substring of the job name or display name'),
   group: param(oneOf('job'), '`job`: only the newest run of each job'),

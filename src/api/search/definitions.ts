@@ -1,6 +1,6 @@
 import { levelOf } from '../../base/features.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { numberUpTo, oneOf, past, runStates } from '../query-parsers.ts';
+import { endOf, numberUpTo, oneOf, past, runStates } from '../query-parsers.ts';
 import { scanCursor } from '../selection/cursor.ts';
 import { SELECTOR_PARAMS } from '../selection/selector.ts';
 import { SEARCH_PAGE } from './schemas.ts';
@@ -19,7 +19,7 @@ export const SEARCH_OPERATIONS = {
       ),
       state: param(runStates, 'comma-separated run states'),
       since: param(past, 'active runs, and runs that finished since this time'),
-      until: param(past, 'runs that were created by this time'),
+      until: param(endOf(past), 'runs that were created by this time'),
       period: param(
         oneOf('overlap', 'selector'),
         '`selector`: `since` and `until` select the same runs as in counts and bulk operations; default: `overlap`',

@@ -3,7 +3,7 @@
 import { RUN_PHASES, type RunPhase } from '../../jobs/run.ts';
 import type { Period } from '../../jobs/runs/run-matching.ts';
 import { LABELS, param } from '../operation-definition.ts';
-import { past, plain, type QueryParser, runKey, runType, upcoming } from '../query-parsers.ts';
+import { endOf, past, plain, type QueryParser, runKey, runType, upcoming } from '../query-parsers.ts';
 
 export interface RunSelector {
   readonly job?: string | undefined;
@@ -74,9 +74,9 @@ export const SELECTOR_PARAMS = {
     'comma-separated phases, `active`, `finished`, or `owed` for open failures, including cancelled repairs',
   ),
   since: param(past, 'runs that finished, and active runs that were created, since this time'),
-  until: param(past, 'runs that finished, and active runs that were created, by this time'),
+  until: param(endOf(past), 'runs that finished, and active runs that were created, by this time'),
   due_since: param(upcoming, 'runs that are or were due at or after this time'),
-  due_until: param(upcoming, 'runs that are or were due by this time'),
+  due_until: param(endOf(upcoming), 'runs that are or were due by this time'),
   type: param(runType, 'an exact run type'),
   key: param(runKey, 'an exact deduplication key'),
   concurrency_key: param(runKey, 'an exact concurrency key'),

@@ -9,7 +9,17 @@ import {
 } from '../../jobs/workflows/workflow.ts';
 import { pageOf } from '../common-schemas.ts';
 import { type OperationDefinition, PREVIEW, param, RETRY_PARAMS } from '../operation-definition.ts';
-import { numberUpTo, oneOf, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
+import {
+  endOf,
+  numberUpTo,
+  oneOf,
+  past,
+  plain,
+  type QueryParser,
+  shortWait,
+  wholeNumber,
+  yesOrNo,
+} from '../query-parsers.ts';
 import type { DateRange, WorkflowCursor } from './reads.ts';
 import { RETRIED_WORKFLOW, WHOLE_WORKFLOW_RUN, WORKFLOW_RUN } from './schemas.ts';
 import { STEPS_MAX } from './step-order.ts';
@@ -74,7 +84,7 @@ export const WORKFLOW_OPERATIONS = {
       job: param(plain, 'workflow runs that this job has started, or that have reached it'),
       state: param(workflowStates, 'comma-separated states'),
       since: param(past, 'workflow runs that started since this time'),
-      until: param(past, 'workflow runs that started by this time'),
+      until: param(endOf(past), 'workflow runs that started by this time'),
       date: param(dates, 'a logical date, or an inclusive period'),
       steps: param(yesOrNo, '`true`: include the steps. A page then ends after about 2000 steps'),
       limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),

@@ -25,6 +25,7 @@ import {
 } from '../../request.ts';
 import { writeListedRuns } from '../../runs/listed-json.ts';
 import { listedMatch } from '../handlers.ts';
+import { writeResolvedEnd } from '../resolved-ends.ts';
 import { isOwed, keptFailureOf } from '../run-fields.ts';
 import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';
@@ -121,6 +122,8 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     skipped_because: skippedBecause,
     sample: shown,
     until: isPreview ? writeInstant(Math.min(untilMs, given.nowMs)) : undefined,
+    resolved_until: writeResolvedEnd(given.selector.untilMs, given.zone),
+    resolved_due_until: writeResolvedEnd(given.selector.due?.untilMs, given.zone),
     ...(dropped.length > 0 && { dropped }),
   };
   // A job whose cancelled runs have all been dropped has no match.

@@ -1,5 +1,6 @@
 import { integer, listOf, mapOf, object, optional, text, time, type ValueOf } from '../../../base/json/shape.ts';
 import { DROPPED_FAILURES, LISTED_RUN } from '../../runs/schemas.ts';
+import { RESOLVED_DUE_UNTIL, RESOLVED_UNTIL } from '../resolved-ends.ts';
 import { STEP_FIELDS } from '../schemas.ts';
 
 export const CHANGED_RUNS = object(
@@ -13,6 +14,8 @@ export const CHANGED_RUNS = object(
     skipped_because: optional(text('the message of the first refusal')),
     sample: listOf(LISTED_RUN, 'up to 10 of the matched runs, as they were before the change'),
     until: optional(time('only in a preview: send it with the write, to spare runs that are created or finish later')),
+    ...RESOLVED_UNTIL,
+    ...RESOLVED_DUE_UNTIL,
     dropped: DROPPED_FAILURES,
     ...STEP_FIELDS,
   },

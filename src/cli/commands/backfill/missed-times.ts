@@ -5,6 +5,7 @@ import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { warningOf } from '../../../client/client.ts';
 import { isTooLarge } from '../../../client/pagination.ts';
+import { isDate } from '../../../jobs/schedule/time/instant.ts';
 import { retryQuery } from '../common/bulk-action.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { noteOpenFailures } from '../common/open-failures.ts';
@@ -162,7 +163,8 @@ async function listMissed(
 ): Promise<number> {
   const { isJson, note, print } = session;
   const most = wholeNumber('--limit', limit ?? LIMIT);
-  const to = until === undefined ? undefined : pastTime('--until', until);
+  // The operation reads its period like a backfill, for which a date means 00:00.
+  const to = until && (isDate(until) ? `${until.trim()} 23:59:59` : pastTime('--until', until));
   const query = { ...flags, name, from: pastTime('--since', since), to };
   const lines = await fetchWithSchedules(session, query, Math.min(most + 1, 1_000));
   const own = flags.key === undefined ? lines : [];

@@ -3,6 +3,7 @@ import type { FoundRuns } from '../../../api/selection/schemas.ts';
 import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { omissionsText } from '../../../jobs/runs/search-progress.ts';
+import { notingResolvedEnds } from './resolved-ends.ts';
 import type { Session } from './session.ts';
 import { printProgress } from './terminal.ts';
 import type { Ask } from './typed-calls.ts';
@@ -14,7 +15,7 @@ const NOTE_MS = 2_000;
 
 /** Runs `scan` with an `ask` that reports each step, and rides out a failover. */
 export async function withProgress<Result>(session: Session, scan: (ask: Ask) => Promise<Result>): Promise<Result> {
-  const ask: Ask = retrying(session.ask, session.retryPolicy);
+  const ask: Ask = retrying(notingResolvedEnds(session), session.retryPolicy);
   const isLive = !session.isJson && process.stderr.isTTY === true;
   const sum = { matches: 0, scanned: 0, total: 0, skipped_payloads: 0, partial_outputs: 0 };
   let noteMs = 0;

@@ -18,7 +18,10 @@ const FLAGS = {
   header: ['--header <name=value>', 'filter by header'],
   key: ['--key <key>', 'filter by deduplication key'],
   scheduleKey: ['--schedule-key <key>', 'filter by the key of a queue schedule'],
-  until: ['--until <time>', 'end of the period in which runs finished or, if active, were created'],
+  until: [
+    '--until <time>',
+    'end of the period in which runs finished or, if active, were created; a date includes that day',
+  ],
   dueSince: ['--due-since <time>', 'runs due at or after this time: 2h (from now), tomorrow or RFC 3339'],
   dueUntil: ['--due-until <time>', 'runs due by this time'],
   label: ['--label <name=value>', 'filter by job label (repeatable)'],

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { past } from '../../../api/query-parsers.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
+import { endOfDay, isDate } from '../../../jobs/schedule/time/instant.ts';
 import { UTC, type ZoneTable } from '../../../jobs/schedule/time/zone.ts';
 import { isManualOnly, triggersOf } from '../../../jobs/triggers.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
@@ -93,7 +94,8 @@ export function rehearseCommand(): Command {
 function periodOf({ last = LAST, until, without = [] }: RehearseFlags, { zones, settings, members }: Cluster) {
   const zone = zones.table(settings.defaultZone) ?? UTC;
   const nowMs = Math.floor(Date.now() / 1_000) * 1_000;
-  const untilMs = until === undefined ? nowMs : pastOf('--until', until, { nowMs, zone });
+  const givenMs = until === undefined ? nowMs : pastOf('--until', until, { nowMs, zone });
+  const untilMs = isDate(until ?? '') ? Math.min(nowMs, endOfDay(givenMs, zone) + 1) : givenMs;
   const lastMs = parseDuration(last) ?? 0;
   if (lastMs <= 0) throw new CodedError('invalid', `--last ${last}: write a duration, such as 30d or 12h`);
   const gone = without.map((text) => {
