@@ -126,13 +126,13 @@ export class Connection {
 
   /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
   async call<Name extends CallName>(operation: Name, call?: FlatCallOf<Name>): Promise<AnswerOf<Name>> {
-    const { text } = await this.#ask(serializeCall(operation, call, this.#warn));
+    const { text } = await this.#ask(serializeCall(operation, call));
     return JSON.parse(text) as AnswerOf<Name>;
   }
 
   /** Iterates over a list, fetching pages as needed, such as `each('run-list', { state: 'failed' })`. */
   async *each<Name extends ListName>(operation: Name, call?: FlatCallOf<Name>): AsyncGenerator<ItemOf<Name>> {
-    const written = serializeCall(operation, call, this.#warn);
+    const written = serializeCall(operation, call);
     const requester = { ask: this.#ask, warn: this.#note };
     const { query = {} }: OperationDefinition = OPERATIONS[operation];
     const items =

@@ -5,7 +5,7 @@ import { COMMON_QUERY, OPERATIONS, type OperationName } from '../api/operation-t
 import { rejectEmptySelectors, SELECTORS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
 import type { ValueOf } from '../base/json/shape.ts';
-import { nearestName, withNearestName } from '../base/text/nearest-name.ts';
+import { withNearestName } from '../base/text/nearest-name.ts';
 import type { ClientCall } from './client.ts';
 import { newOptionOfCall } from './level-check.ts';
 import { losslessJson } from './lossless-json.ts';
@@ -78,12 +78,8 @@ export type FlatCallOf<Name extends OperationName> =
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** Serializes a request. Throws `invalid` for an unknown member that may have been meant to limit its effect. */
-export function serializeCall<Name extends OperationName>(
-  operation: Name,
-  call: CallOf<Name> = {},
-  warn: (text: string) => void = () => {},
-): ClientCall {
+/** Serializes a request. Throws `invalid` for an unknown member, which would not be sent. */
+export function serializeCall<Name extends OperationName>(operation: Name, call: CallOf<Name> = {}): ClientCall {
   const { name, id, query, body, ifMatch, requestId, timeoutMs, signal, ...topLevel }: Parts<Members, unknown> = call;
   const row: OperationDefinition | undefined = OPERATIONS[operation];
   if (row === undefined)
@@ -102,18 +98,11 @@ export function serializeCall<Name extends OperationName>(
   };
   const known = { ...row.query, ...COMMON_QUERY };
   const names = Object.keys({ ...known, ...row.fields });
-  const isUnknown = (member: string): boolean => !names.includes(member);
-  const isMisspelt = (member: string): boolean => isUnknown(member) && nearestName(member, names) !== undefined;
-  // Only misspellings are caught in the body; the server warns of other unknown members.
-  const written: Members = row.fields === undefined || 'created_at' in Object(body) ? {} : Object(body);
-  const unknown = [
-    ...Object.keys(given).filter((member) => given[member] !== undefined && isUnknown(member)),
-    ...Object.keys(written).filter(isMisspelt),
-  ];
-  const text = unknown.map((member) => withNearestName(member, names)).join(', ');
-  if (unknown.some((member) => !isNamed || isMisspelt(member)))
+  const unknown = Object.keys(given).filter((member) => given[member] !== undefined && !names.includes(member));
+  if (unknown.length > 0) {
+    const text = unknown.map((member) => withNearestName(member, names)).join(', ');
     throw new CodedError('invalid', `${operation}: unknown members: ${text}; known: ${names.join(', ')}`);
-  if (unknown.length > 0) warn(`${operation}: unknown members were ignored: ${text}`);
+  }
   const fields = pick(others, row.fields);
   const fullBody = Object.keys(fields).length === 0 ? body : { ...fields, ...(body as object | undefined) };
   const fullQuery = { ...pick(others, known), ...query };

@@ -254,7 +254,8 @@ test('`call()` rejects an unknown or misspelt field, because ignoring it could w
     ['run-again', { id: '17' }, /^run-again: unknown members: id;/],
     ['pause', { name: 'a', untill: '2h' }, /^pause: unknown members: untill \(did you mean until\?\)/],
     ['run', { name: 'a', dely: '2d' }, /^run: unknown members: dely \(did you mean delay\?\)/],
-    ['run', { name: 'a', body: { dely: '2d' } }, /^run: unknown members: dely \(did you mean delay\?\)/],
+    ['run', { name: 'a', customer: 7 }, /^run: unknown members: customer;/],
+    ['run', { name: 'a', body: { dely: '2d' } }, /dely.*delay/],
     ['run-mayn', {}, /^there is no operation run-mayn \(did you mean run-many\?\)$/],
   ] as const;
 
@@ -262,16 +263,15 @@ test('`call()` rejects an unknown or misspelt field, because ignoring it could w
     await assert.rejects(carillon.call(operation as 'run', call as object), { code: 'invalid', message });
   assert.deepEqual(backend.submissions, []);
 
-  // Existing applications pass whole job objects and extra fields, so these must still be accepted.
+  // Applications may pass a whole job from a response.
   const [job] = await carillon.call('list');
   await carillon.call('run', job);
-  await carillon.call('run', { name: 'a', host: 'db1' } as object);
 
   assert.deepEqual(
     backend.submissions.map(({ intent }) => intent),
-    [1, 2].map(() => ({ type: 'run-job', name: 'a' })),
+    [{ type: 'run-job', name: 'a' }],
   );
-  assert.deepEqual(warnings, ['run: unknown members were ignored: host']);
+  assert.deepEqual(warnings, []);
 });
 
 test('a call whose response is lost is retried with the same request ID', async () => {
