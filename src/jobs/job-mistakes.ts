@@ -6,6 +6,7 @@ import { kindOf } from './executor-kinds/executor-kinds.ts';
 import { readByTable, readOptions } from './executor-kinds/read-options.ts';
 import type { Job } from './job.ts';
 import { processorMistakes } from './options/processor-kinds.ts';
+import { operatorMistakes } from './options/shell-options.ts';
 import { CATCH_UP_WINDOW_MS } from './schedule/catch-up.ts';
 import { parseSchedule } from './schedule/schedule.ts';
 import { scheduleMistakes } from './schedule/schedule-mistakes.ts';
@@ -22,7 +23,12 @@ export function jobMistakes(
   programs?: Programs,
   written: unknown = job.schedule,
 ): readonly ValidationError[] {
-  return [...scheduleMistakes(written), ...optionMistakes(job, programs), ...processorMistakes(job)];
+  return [
+    ...scheduleMistakes(written),
+    ...optionMistakes(job, programs),
+    ...operatorMistakes(job),
+    ...processorMistakes(job),
+  ];
 }
 
 /** An `@at` time that is too long ago to run. */

@@ -21,7 +21,7 @@ export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/url is not replaced/, 'jobs-in-git#staging-and-production'],
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
   [/executor_config:/, 'reference/executors'],
-  [/pipefail|\b(a|its|the) pipe| hides |fails the run|run fails if|was not checked/, 'defaults#pipelines'],
+  [/pipefail|errexit| hides |fails the run|script continues|was not checked/, 'jobs#failed-commands'],
   [/\bsecrets?[ :]/, 'secrets#refer-to-a-secret'],
   [/executor_config\.mem/, 'reference/job-fields#memory'],
   [/expectCode|redirect/i, 'jobs#http-jobs'],

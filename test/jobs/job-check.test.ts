@@ -344,15 +344,6 @@ test('unknown executor options are accepted with a warning', () => {
   assert.deepEqual(warnings, ['the shell executor ignores in executor_config: timout (did you mean timeout?)']);
 });
 
-test('a command without a shell gets a warning if it is truncated at a shell operator', () => {
-  const commands = ['rm -f a > /dev/null', "echo 'a > b'"];
-
-  const warnings = commands.map((command) => checkJob(job({ executorConfig: { command } }), context).warnings);
-
-  const truncationWarning = `command ends before its '>', as in Dkron, since no shell reads it: quote it, or set shell to "true"`;
-  assert.deepEqual(warnings, [[truncationWarning], []]);
-});
-
 test('the time zone comes from the TZ prefix, else the job, else the cluster', () => {
   const prefixed = checkJob(job({ schedule: 'TZ=Asia/Tokyo @daily' }), context).schedule;
   const plain = checkJob(job({ schedule: '@daily' }), context).schedule;

@@ -1,5 +1,7 @@
 /** Parses the options of the `shell` executor, which are compatible with Dkron's. */
 
+import type { ValidationError } from '../../base/errors.ts';
+import type { Job } from '../job.ts';
 import { JOB_DEFAULTS } from '../job-fields.ts';
 import { parseWholeNumber } from '../values/scalars.ts';
 import { parseSize } from '../values/size.ts';
@@ -72,6 +74,17 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
   });
 }
 
+/** Stored jobs can have this mistake. They keep running the part before the operator, as in Dkron. */
+export function operatorMistakes({ executor, executorConfig }: Job): readonly ValidationError[] {
+  const { command, shell } = executorConfig ?? {};
+  if (executor !== 'shell' || typeof command !== 'string' || command.startsWith('#!')) return [];
+  const operator = parseGoBool(String(shell).trim()) ? null : (splitWords(command)?.operator ?? null);
+  if (operator === null) return [];
+  const message = `would end before its '${operator}', since no shell reads it`;
+  const allowed = `shell: "true", or the '${operator}' in quotes`;
+  return [{ field: 'executor_config.command', value: command, allowed, message }];
+}
+
 type Command = Pick<ShellOptions, 'words' | 'interpreter'>;
 
 /** The result is discarded if there is a validation error. */
@@ -98,11 +111,6 @@ function readWords(reader: OptionReader, line: string, isPipefail: boolean): She
   const [program = '', ...rest] = split?.words ?? [];
   if (split === undefined) reader.addError('command', CLOSED, 'a quote or backslash is left open');
   else if (program === '') reader.addError('command', 'a line that begins with a program', 'names no program');
-  else if (split.operator !== null) {
-    reader.warn(
-      `command ends before its '${split.operator}', as in Dkron, since no shell reads it: quote it, or set shell to "true"`,
-    );
-  }
   if (isPipefail) reader.warn('pipefail has no effect: no shell reads the command, unless shell is "true"');
   for (const word of [program, ...rest]) checkLength(reader, 'command', word);
   return [program, ...rest];

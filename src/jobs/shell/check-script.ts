@@ -62,13 +62,21 @@ function checkStatements(steps: readonly Step[], outer: Scope): void {
     if (step.type === 'program' && step.name === 'trap' && step.args.includes('ERR'))
       scope = { ...scope, errexit: 'on' };
     const next = steps[at + 1];
-    const isLost = next !== undefined && scope.counts && !readsStatus(next, scope.source);
-    if (isLost) checkHidden(step, scope);
+    if (next !== undefined && scope.counts) (readsStatus(next, scope.source) ? checkRead : checkHidden)(step, scope);
     check(
       step,
       next === undefined ? scope : { ...scope, counts: scope.counts && scope.errexit === 'on', isLast: false },
     );
   }
+}
+
+/** Checks a statement whose status the next one reads. */
+function checkRead(step: Step, { errexit, report }: Scope): void {
+  if (errexit === 'on' && (step.type === 'program' || step.type === 'pipeline'))
+    report(
+      'status',
+      'a failure ends the script before it reads $?: write COMMAND || status=$?, or set errexit to false',
+    );
 }
 
 /** Checks a statement whose status the next one overwrites. */

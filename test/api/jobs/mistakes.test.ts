@@ -13,6 +13,12 @@ const options = (more: JsonMap) => ({ executor_config: { command: 'date', ...mor
 const STORABLE: readonly (readonly [JsonMap, RegExp, JsonMap])[] = [
   [options({ cdw: '/tmp' }), /cdw: is not an option of the shell executor; allowed: cwd$/, options({ cwd: '/tmp' })],
   [options({ timeout: '3M' }), /timeout "3M": has a capital M/, options({ timeout: '3m' })],
+  [
+    options({ command: 'a && b' }),
+    /before its '&'.*allowed: shell: "true"/,
+    options({ command: 'a && b', shell: 'true' }),
+  ],
+  [options({ command: 'echo a > b' }), /before its '>'.*in quotes$/, options({ command: "echo a '>' b" })],
   [{ processors: { file: {} } }, /file: is not a processor; allowed: files$/, { processors: { files: {} } }],
   [{ processors: { files: { logdir: '/a' } } }, /allowed: log_dir$/, { processors: { files: { log_dir: '/a' } } }],
   [{ processors: { http: {} } }, /processors.http.url/, { processors: { http: { url: 'http://127.0.0.1/' } } }],
@@ -62,7 +68,7 @@ test('a stored job with a mistake can be read, edited and saved back, with a war
     const saved = await call('POST', '/v1/jobs', { ...read, owner: 'ada' });
 
     assert.equal(saved.status, 201, saved.text);
-    assert.match(String(saved.headers['carillon-warning']), /is not a|needs it|capital M|AWS|has passed/);
+    assert.match(String(saved.headers['carillon-warning']), /is not a|needs it|capital M|AWS|has passed|would end/);
   }
 });
 

@@ -193,6 +193,13 @@ test('a job that Dkron cannot run is skipped with the reason, and a plugin job g
   );
 });
 
+test('a job whose command ends at a shell operator is reported, and no shell is switched on for it', () => {
+  const { jobs, notes } = read([dkronJob({ executor_config: { command: 'dump && prune' } })], ['UTC']);
+
+  assert.deepEqual([jobs.length, notes.at(-1)?.isLeftOut], [0, true]);
+  assert.match(notes.at(-1)?.text ?? '', /would end before its '&'.*shell: "true"/);
+});
+
 test('a job whose name has no letter is omitted', () => {
   for (const name of ['', '!!']) {
     const { jobs, notes } = read([dkronJob({ name })], ['UTC']);

@@ -45,6 +45,13 @@ test("a shell that the job's fields do not reach gets a warning, unless it sets 
     assert.equal(advise(command), undefined, command);
 });
 
+test('a script that errexit stops before it reads a status gets a warning', () => {
+  const command = 'dump; if [ $? != 0 ]; then alert; fi';
+
+  assert.match(advise(command) ?? '', /^a failure ends the script before it reads \$\?/);
+  assert.equal(advise(command, { errexit: 'false' }), undefined);
+});
+
 test('a grep that fails the run without a match gets a warning', () => {
   for (const command of ['grep a log | sort', 'n=$(report | grep -c a); echo $n', 'grep a log > hits; upload'])
     assert.match(advise(command) ?? '', /^grep fails the run if nothing matches/, command);

@@ -62,6 +62,7 @@ test(
       ['grep DENIED app.log || exit 1', 'app.log', { failsIfIdle: true }],
       ["systemctl stop app; trap 'systemctl start app' EXIT; tar cf - site", 'tar', { keeps: 'systemctl start' }],
       ['report & wait $!', 'report'],
+      ['status=0; report || status=$?; uptime; exit $status', 'report', { keeps: 'uptime' }],
       ['report > log 2>&1', 'report'],
     ];
 
