@@ -18,7 +18,7 @@ export function echoJob(name: string, schedule = '@manually'): BenchJob {
   return { name, schedule, tags: TAGS, executor: 'shell', executor_config: { command: 'echo hello', shell: 'true' } };
 }
 
-/** A distinct command for each number. Half have a pipeline, and three in eight get a warning. */
+/** A distinct command for each number. Half have a pipeline, and one in eight gets a warning. */
 export function cronJob(number: number): BenchJob & { readonly defaults: number } {
   const app = `/nonexistent/app-${number}`;
   const commands = [

@@ -17,7 +17,7 @@ import { jobMistakes, passedTime } from '../../../jobs/job-mistakes.ts';
 import { createIntlZones } from '../../../jobs/schedule/time/intl-zones.ts';
 import type { Zones } from '../../../jobs/schedule/time/zone.ts';
 import { unknownZone, ZONE_SYNTAX } from '../../../jobs/schedule/time/zone-names.ts';
-import { adviseOnCommand } from '../../../jobs/shell/advice.ts';
+import { commandWarning } from '../../../jobs/shell/advice.ts';
 import { parseJsonJobs } from '../../formats/parse-jobs.ts';
 import { importDkron } from '../../import/dkron.ts';
 import { importCronJobs } from '../../import/kubernetes.ts';
@@ -206,7 +206,7 @@ export function checkJobs(
   for (const job of jobs) {
     try {
       const read = readJobDocument(job.document as unknown as Json, context);
-      const warnings = read.warnings.concat(adviseOnCommand(read.job)?.warning ?? []);
+      const warnings = read.warnings.concat(commandWarning(read.job) ?? []);
       const mistakes = jobMistakes(read.job, undefined, job.document['schedule']);
       if (mistakes.length > 0) throw invalid('', mistakes);
       // The cluster refuses a new job that would never run, unless it is disabled.
