@@ -25,7 +25,6 @@ const { RECEIVERS } = await load('messages/receivers/receivers');
 const { PROCESSORS: PROCESSOR_KINDS } = await load('jobs/options/processor-kinds');
 const { VARIABLES } = await load('jobs/options/templates');
 const { effectOn, FIELD_SOURCES, RUN_SOURCES, SOURCE_NAMES } = await load('jobs/field-sources');
-const { DEFAULTS } = await load('jobs/defaults');
 const { DOCUMENT_FIELDS, JOB_FIELDS } = await load('jobs/job-fields');
 const { REQUIRED } = await load('startup/settings/definition');
 const { DATA_DIRECTORY, PROCESSORS, HOST_NAME, SETTINGS, variableOf } = await load('startup/settings/table');
@@ -49,18 +48,12 @@ export function referencePages(operations = API) {
       'A job is a JSON object with these fields. [Jobs](../jobs.md) explains how they work together.',
       table(
         ['Field', 'Type', 'Default', 'Meaning'],
-        DOCUMENT_FIELDS.map(({ json, kind, standard, standardText, meaning }) => [
+        DOCUMENT_FIELDS.filter(({ isHidden }) => !isHidden).map(({ json, kind, standard, standardText, meaning }) => [
           code(json),
           kind.type,
           standardText ?? formatDefault(standard, kind),
           meaning,
         ]),
-      ),
-      '## Sets of defaults',
-      '[Defaults](../defaults.md) explains how to select a set.',
-      table(
-        ['Overridden by', '2026', '2027'],
-        Object.values(DEFAULTS).map(({ option, released, latest }) => [code(option), released, latest]),
       ),
       ...sourceTexts(),
     ),

@@ -1,10 +1,11 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
 import { formatCaller } from '../jobs/caller.ts';
-import { hasPipefailOff, LATEST_DEFAULTS } from '../jobs/defaults.ts';
+import { OLD_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
 import { FIRST_RELEASE_FIELDS, fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
+import { keptValuesOf } from '../jobs/kept-values.ts';
 import { hasPauseEnded } from '../jobs/pause.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
@@ -101,7 +102,7 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
       shown[field.json] = field.kind.write(value);
   }
   if (job.executorConfig !== null) shown['executor_config'] = writeOptions(job.executorConfig);
-  if (hasPipefailOff(job)) shown['pipefail'] = false;
+  if (job.defaults !== OLD_DEFAULTS) Object.assign(shown, keptValuesOf(job));
   shown['processors'] = job.processors ?? {};
   shown['success_count'] = view.successCount;
   shown['error_count'] = view.errorCount;
@@ -131,15 +132,6 @@ export function writeJobWithSchedules(view: JobView, nowMs: number): JobJson {
   if (view.queueSchedules === undefined) return writeJob(view, nowMs);
   const { count, nextMs } = view.queueSchedules;
   return { ...writeJob(view, nowMs), queue_schedules: { count, next: writeInstantOrNull(nextMs) } };
-}
-
-/** Saving a job with this warning selects the defaults. Exported files contain the text, so it must not change. */
-export const DEFAULTS_MARKER = 'this job has the 2027 defaults; upgrade the CLI to change them';
-
-/** For a CLI that refuses the field `defaults`. It sends `warnings` back, so that a copy keeps the defaults too. */
-export function writeJobWithMarker(view: JobView, nowMs: number): JobJson {
-  const { defaults, ...known } = writeJob(view, nowMs);
-  return defaults === LATEST_DEFAULTS ? { ...known, warnings: [DEFAULTS_MARKER] } : known;
 }
 
 export function writeAcknowledgement({ sinceMs, untilMs, isMaintenance, by }: Acknowledgement): JobJson {

@@ -45,11 +45,14 @@ export interface FieldScope extends Scope {
 
 const EVENTS = ['nats', 'stream', 'webhook'] as const;
 const PERIOD_NOTE = "selects the times of a backfill's period, but not listed `times`";
-const OWN_NOTE = 'a queue schedule has its own, or takes it with `inherit`';
+const OWN_NOTE = 'a queue schedule can have its own';
 
 const ALL: FieldScope = { appliesTo: SOURCE_NAMES };
-const FIRING: FieldScope = { appliesTo: ['schedule'], note: OWN_NOTE };
-const TIMES: FieldScope = { appliesTo: ['schedule', 'backfill'], note: `${PERIOD_NOTE}; ${OWN_NOTE}` };
+const FIRING: FieldScope = { appliesTo: ['schedule', 'queue-schedule'], note: OWN_NOTE };
+const TIMES: FieldScope = {
+  appliesTo: ['schedule', 'queue-schedule', 'backfill'],
+  note: `${PERIOD_NOTE}; ${OWN_NOTE}`,
+};
 const SCHEDULE_AND_PARENT: FieldScope = { appliesTo: ['schedule', 'parent'] };
 const ENQUEUE_OPTIONS: FieldScope = { appliesTo: ['queue-schedule', 'enqueue'] };
 const FAILURES: FieldScope = {
@@ -86,7 +89,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   processors: ALL,
   concurrency: {
     appliesTo: ['schedule', 'parent', ...EVENTS],
-    note: '`forbid` also applies to each queue schedule with `inherit`',
+    note: '`forbid` also applies to each queue schedule',
     advice: 'to run them one at a time, set concurrency to queue-all',
     variant: { ...ALL, label: 'as `queue-all`, or as `queue` with a webhook or NATS trigger', matches: queuesAllRuns },
   },

@@ -34,14 +34,10 @@ export function queueScheduleWarnings(
   const ignored = KEYS.flatMap((key) => {
     const { appliesTo } = scopeOf(queue, key);
     if (!appliesTo.includes('schedule') && !appliesTo.includes('enqueue')) return [];
+    if (isInheritable(queue, key)) return [];
     const own = key === 'concurrency' ? 'concurrency_key' : ownFields.find((name) => name === JOB_FIELDS[key].json);
-    const canInherit = isInheritable(queue, key);
-    if (
-      own !== undefined &&
-      schedules.every((one) => one[own] !== undefined || (canInherit && one['inherit'] === true))
-    )
-      return [];
-    const advice = own && `set ${canInherit ? 'inherit or ' : ''}${own} in each schedule`;
+    if (own !== undefined && schedules.every((one) => one[own] !== undefined)) return [];
+    const advice = own && `set ${own} in each schedule`;
     return warningIfIgnored(queue, key, ['queue-schedule'], advice).map((warning) => `the queue's ${warning}`);
   });
   return skipsOverdue ? [...ignored, SKIPS_OVERDUE] : ignored;

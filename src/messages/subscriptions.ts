@@ -3,7 +3,7 @@
  * machine calls this code, so all servers must get the same results: any change needs a new feature level.
  */
 
-import { LATEST_DEFAULTS } from '../jobs/fields/defaults-field.ts';
+import { OLD_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
 import { type Happening, PROBLEM_EVENTS, withIncludedEvents } from '../jobs/happening.ts';
 import { matchesSelector } from '../jobs/placement/placement.ts';
@@ -17,7 +17,7 @@ export interface NotificationSubscription {
   readonly readers: Audience;
   /** A receiver name, an email address, or `owner`. The replicated state keeps this field only if it is `owner`. */
   readonly to?: string;
-  /** Applies only to jobs without a `notify` field. With the 2027 defaults, it covers problems instead of `happenings`. */
+  /** Applies only to jobs without a `notify` field. It covers problems; `happenings` are for jobs that await migration. */
   readonly isDefault?: true;
   /** Applies only to jobs whose `notify` field lists this receiver. */
   readonly receiver?: string;
@@ -67,7 +67,7 @@ export function matchingSubscriptions(
       hasLabels(labels, subscription.labels),
   );
   const fromRules =
-    job.defaults === LATEST_DEFAULTS
+    (job.defaults ?? OLD_DEFAULTS) !== OLD_DEFAULTS
       ? applicable.map((one) =>
           one.isDefault && !one.happenings.includes('problem') && !one.happenings.includes('incident')
             ? { ...one, ...EMAIL_DEFAULTS }

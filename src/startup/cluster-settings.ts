@@ -1,7 +1,7 @@
 /** How a server's own configuration relates to the cluster's stored settings. */
-import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../jobs/fields/defaults-field.ts';
+import { PUBLIC_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { formatDuration } from '../jobs/schedule/time/duration.ts';
-import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
+import { type ClusterSettings, hasDefaultTargets } from '../scheduler/state/model/settings.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
 type SharedSettings = Pick<
@@ -11,18 +11,12 @@ type SharedSettings = Pick<
 type OwnSettings = SharedSettings & Pick<ServerSettings, 'given'>;
 
 /** The settings that a new cluster stores. */
-export function firstSettings({
-  defaultZone,
-  defaultTargets,
-  keepFiresMs,
-  defaults,
-  given,
-}: OwnSettings): SharedSettings {
-  const released = { defaultZone, defaultTargets, keepFiresMs };
-  if (defaults !== LATEST_DEFAULTS) return released;
+export function firstSettings({ defaultZone, defaultTargets, keepFiresMs, given }: OwnSettings): SharedSettings {
   return {
-    ...released,
-    defaults,
+    defaultZone,
+    defaultTargets,
+    keepFiresMs,
+    defaults: PUBLIC_DEFAULTS,
     ...(defaultTargets === 'all' && given.has('default-targets') && { isAllExplicit: true }),
   };
 }
@@ -33,22 +27,25 @@ export function hasLiteralPayloads(
   storedDefaults: number | undefined,
 ): boolean {
   if (given.has('literal-payloads')) return literalPayloads;
-  return defaults === LATEST_DEFAULTS || storedDefaults === LATEST_DEFAULTS;
+  return defaults === PUBLIC_DEFAULTS || storedDefaults === PUBLIC_DEFAULTS;
 }
 
 /** `tz` is the environment variable `TZ`. */
 export function clusterSettingWarnings(settings: OwnSettings, stored: SharedSettings, tz = ''): readonly string[] {
   const rows = [
-    ['defaults', String(settings.defaults), String(stored.defaults ?? RELEASED_DEFAULTS)],
     ['default-zone', settings.defaultZone, stored.defaultZone],
-    ['default-targets', String(settings.defaultTargets), String(stored.defaultTargets)],
+    [
+      'default-targets',
+      String(settings.defaultTargets),
+      hasDefaultTargets(stored) ? String(stored.defaultTargets) : '1',
+    ],
     ['keep-fires', formatDuration(settings.keepFiresMs), formatDuration(stored.keepFiresMs)],
   ] as const;
   const warnings = rows
     .filter(([name, own, cluster]) => settings.given.has(name) && own !== cluster)
     .map(
       ([name, own, cluster]) =>
-        `--${name} ${own} differs from the cluster's ${cluster} and changes ${name === 'defaults' ? 'no job' : 'nothing'}: carillon cluster set --${name} ${own} changes it`,
+        `--${name} ${own} differs from the cluster's ${cluster} and changes nothing: carillon cluster set --${name} ${own} changes it`,
     );
   const zone = zoneOf(tz);
   if (settings.given.has('default-zone') || ['', 'UTC', zoneOf(stored.defaultZone)].includes(zone)) return warnings;

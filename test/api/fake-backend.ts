@@ -241,7 +241,6 @@ export class FakeBackend implements Backend {
       return (await this.jobs.get(name))?.job;
     },
     cached: () => undefined,
-    defaultRisks: async () => new Map(),
     lookup: () => async (name) => ({
       job: this.stored.get(name)?.job ?? null,
       cluster: { settings: await this.cluster.settings(), featureLevel: this.cluster.facts().level },

@@ -4,19 +4,22 @@
  * type.
  */
 
-import { WRITES_MAX } from '../../src/monitoring/incidents/report-intents.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
-import { NOTES_MAX } from '../../src/monitoring/problems/attention-watch.ts';
-import { TEXT_MAX } from '../../src/monitoring/problems/find-problems.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
-import { planStep } from '../../src/scheduler/leader/planning/schedule-steps.ts';
+import { WRITES_MAX } from '../../src/monitoring/incidents/report-intents.ts';
+import { NOTES_MAX } from '../../src/monitoring/problems/attention-watch.ts';
+import { TEXT_MAX } from '../../src/monitoring/problems/find-problems.ts';
+import { MIGRATED_ROWS_MAX } from '../../src/scheduler/leader/migrator.ts';
+import { closeChain, reopenChain } from '../../src/scheduler/leader/planning/chain.ts';
+import { planStep, planTiming } from '../../src/scheduler/leader/planning/schedule-steps.ts';
 import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
 import { JOIN_TOKENS_MAX } from '../../src/scheduler/state/model/agent-rows.ts';
+import type { Closing } from '../../src/scheduler/state/model/command.ts';
 import {
   COMMAND_ITEMS_MAX,
   type Command,
@@ -26,7 +29,7 @@ import {
 } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { RESTORED_RUNS_MAX } from '../../src/scheduler/state/model/job-restore.ts';
-import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
+import { SCHEDULES_PER_ENTRY, type ScheduleStep } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { openingIntent } from '../helpers/incidents.ts';
 import { restoredRun, restoreStep } from '../helpers/job-restore.ts';
@@ -240,6 +243,39 @@ export const LARGEST: Entries = {
     const rows = [...machine.rows().values()].filter((row) => row.type === 'schedule');
     const steps = rows.map((row) => planStep({ state, schedules, nowMs, queue: machine.job(uid) }, row));
     return { type: 'replan-schedules', nowMs, uid, steps: steps.slice(SCHEDULES_PER_ENTRY / 2) };
+  },
+  'migrate-jobs': (machine) => {
+    const { state, schedules, nowMs } = machine;
+    const changes = { clockChange: { missing: 'next', repeated: 'once' } } as const;
+    const jobs = generate(MIGRATED_ROWS_MAX, (at) => machine.put({ name: `job-${at}`, schedule: '@daily' })).map(
+      (uid) => {
+        const row = machine.job(uid);
+        const closing = closeChain(schedules, state, row, nowMs) as Closing;
+        const opening = reopenChain(
+          schedules,
+          state,
+          row,
+          { ...row.job, ...changes },
+          { nowMs, defaultZone: row.zone },
+        );
+        return { uid, modifiedIndex: row.modifiedIndex, changes, replan: { closing, opening } };
+      },
+    );
+    return { type: 'migrate-jobs', nowMs, jobs };
+  },
+  'migrate-schedules': (machine) => {
+    const uid = machine.put({ name: 'job' });
+    machine.submit(schedulesAt('@daily'));
+    const { state, schedules, nowMs } = machine;
+    const rows = [...machine.rows().values()].filter((row) => row.type === 'schedule').slice(0, MIGRATED_ROWS_MAX);
+    const puts = rows.map((row) => {
+      const wanted = { key: row.key, timing: { ...row.timing, inherit: true } } as const;
+      return {
+        ...wanted,
+        step: planTiming({ state, schedules, nowMs, queue: machine.job(uid) }, wanted, row) as ScheduleStep,
+      };
+    });
+    return { type: 'migrate-schedules', nowMs, uid, puts };
   },
   'purge-queue': (machine) => {
     keyedBacklog(machine);

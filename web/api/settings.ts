@@ -9,7 +9,7 @@ export function useSettings(): Settings | undefined {
   return useApi<Settings>('/v1/settings').data?.body;
 }
 
-/** Whether `default-targets` takes precedence over the 2027 defaults. */
+/** Whether `default-targets` replaces the default of one node. */
 export function hasDefaultTargets(settings: Settings): boolean {
-  return settings.default_targets !== 'all' || settings.default_targets_explicit === true;
+  return settings.default_targets !== 1;
 }

@@ -139,13 +139,12 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
   );
 }
 
-function useFormState({ document, base, change }: JobDraft, check: JobCheck, faults: readonly FieldError[]): FormState {
+function useFormState({ document, change }: JobDraft, check: JobCheck, faults: readonly FieldError[]): FormState {
   const settings = useSettings();
-  const defaults = document['defaults'] ?? (isNewJob(document, base) ? settings?.defaults : base.document['defaults']);
   const implied = (path: string): unknown =>
     path === 'timeout'
       ? (valueAt(document, 'executor_config.timeout') ?? defaultTimeout(document))
-      : impliedValue({ ...document, defaults }, path, settings !== undefined && hasDefaultTargets(settings));
+      : impliedValue(document, path, settings !== undefined && hasDefaultTargets(settings));
   const inSchedule = /TZ=/.test(String(document['schedule'])) ? check.timing?.zone : undefined;
   const zone = knownZone(inSchedule ?? (document['timezone'] || settings?.default_zone));
   return { document, faults, change, implied, zone, receivers: check.receivers };

@@ -11,7 +11,7 @@ export interface FormState {
   /** The job's time zone, if it is known. */
   readonly zone?: string | undefined;
   readonly receivers?: readonly string[] | undefined;
-  /** Returns the value that the job's `defaults` give to an empty field, if any. */
+  /** Returns the default of an empty field, if that depends on the job's other fields. */
   readonly implied?: (path: string) => unknown;
   /** Undefined removes the field. */
   readonly change: (path: string, value: unknown) => void;

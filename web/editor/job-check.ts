@@ -57,7 +57,7 @@ async function checkDraft(text: string, isScoped: boolean, signal: AbortSignal):
   // A made-up name is outside a token's scope, and the server would record a denial.
   if (result.faults.length === 0 || (isScoped && name === undefined)) return { document, refusal: result };
   const [timing, recipients] = [validPart(...TIMING_FIELDS), validPart(...RECIPIENT_FIELDS)];
-  const minimalJob = { name: 'new', schedule: '@daily', command: 'true', ...name, ...validPart('tags', 'defaults') };
+  const minimalJob = { name: 'new', schedule: '@daily', command: 'true', ...name, ...validPart('tags') };
   const partial = await requestCheck(JSON.stringify({ ...minimalJob, ...timing, ...recipients }), signal);
   if (partial instanceof ApiError) return { document, refusal: result };
   return {

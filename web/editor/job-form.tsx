@@ -35,7 +35,7 @@ export function JobForm({ isNew, isDisabled, onExecutor }: JobFormProps): ReactN
         <OptionField
           key={`${executor} ${option.path}`}
           option={option}
-          onRemove={option.isCommon || option.path === 'defaults' ? undefined : () => remove(option.path)}
+          onRemove={option.isCommon ? undefined : () => remove(option.path)}
         />
       ));
   return (

@@ -59,11 +59,9 @@ function normalised(document: Document): Document {
     const read = value === null ? undefined : kind.read(value as Parameters<typeof kind.read>[0], json, faults);
     return [json, read === undefined || faults.length > 0 ? value : kind.write(read)];
   });
-  // These stay as written: what an omitted value or part means depends on the job's defaults.
-  return ['defaults', 'clock_change'].reduce(
-    (rest, json) => withValue(rest, json, document[names.get(json) ?? json] ?? undefined),
-    definitionOf(Object.fromEntries(entries)),
-  );
+  // It stays as written, because what an omitted part means depends on the schedule.
+  const rule = document[names.get('clock_change') ?? 'clock_change'] ?? undefined;
+  return withValue(definitionOf(Object.fromEntries(entries)), 'clock_change', rule);
 }
 
 /** Objects are compared key by key. */

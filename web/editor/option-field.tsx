@@ -1,7 +1,5 @@
 /** Shows one option, with the control for its type. */
 import { type ComponentType, type ReactNode, useContext } from 'react';
-import { DEFAULTS, LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../src/jobs/defaults.ts';
-import type { JsonMap } from '../../src/jobs/values/field-types.ts';
 import { ManualLink } from '../components/manual-link.tsx';
 import { type Format, JSON_TEXT, LINE, NUMBER, TEXT } from '../format/field-formats.ts';
 import { valueAt } from '../format/job-document.ts';
@@ -64,13 +62,8 @@ export function OptionField({ option, onRemove }: OptionFieldProps): ReactNode {
   );
 }
 
-function hintOf({ path, type, description }: Option, { document, zone, implied }: FormState): string {
-  if (type === 'RFC 3339') return `${description}; time zone: ${zone ?? 'same as the job'}`;
-  if (path !== 'defaults') return description;
-  const rules = Object.values(DEFAULTS)
-    .filter(({ appliesTo }) => appliesTo?.(document as JsonMap))
-    .map(({ latest, released }) => (Number(implied?.(path)) === LATEST_DEFAULTS ? latest : released));
-  return rules.length === 0 ? description : `where the job and the cluster set nothing else: ${rules.join('; ')}`;
+function hintOf({ type, description }: Option, { zone }: FormState): string {
+  return type === 'RFC 3339' ? `${description}; time zone: ${zone ?? 'same as the job'}` : description;
 }
 
 const PICKERS: Readonly<Record<string, ComponentType<PickerProps>>> = {
@@ -91,8 +84,6 @@ const USUAL_HEADERS: readonly Pair[] = [
   ['Accept', 'application/json'],
 ];
 
-const YEARS = [LATEST_DEFAULTS, RELEASED_DEFAULTS].map(String);
-
 function Control({ option, ...control }: ControlProps & { readonly option: Option }): ReactNode {
   const { path, type, label, values, takesSecrets } = option;
   const implied = useContext(FormContext).implied?.(path);
@@ -106,8 +97,6 @@ function Control({ option, ...control }: ControlProps & { readonly option: Optio
         <PickerLink path={path} />
       </>
     );
-  if (path === 'defaults')
-    return <Select {...props} values={YEARS} value={implied} onChange={(year) => control.onChange(Number(year))} />;
   if (type === 'boolean') return <Switch {...props} defaultValue={defaultValue} />;
   if (type === 'duration') return <QuantityInput {...props} scale={DURATIONS} />;
   if (type === 'size') return <QuantityInput {...props} scale={SIZES} />;

@@ -1,5 +1,4 @@
 /** Derives the editor's options from the tables of job fields and executor options, so that it offers all of them. */
-import { RELEASED_DEFAULTS } from '../../src/jobs/defaults.ts';
 import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { text } from '../../src/jobs/options/option.ts';
@@ -82,7 +81,9 @@ const PART_DEFAULTS: Document = {
   notify: { after: 1 },
 };
 
-const FIELD_OPTIONS = DOCUMENT_FIELDS.filter(({ json }) => !FIXED_FIELDS.includes(json)).flatMap(fieldOptions);
+const FIELD_OPTIONS = DOCUMENT_FIELDS.filter(({ json, isHidden }) => !isHidden && !FIXED_FIELDS.includes(json)).flatMap(
+  fieldOptions,
+);
 
 /** Returns the options that apply to the job's executor, and all that the job sets. */
 export function optionsOf(document: Document): readonly Option[] {
@@ -96,8 +97,7 @@ export function isSet({ path }: Option, document: Document): boolean {
   if (path === 'after' && document['parent_job']) return true;
   // The server fills in the parts of a retry policy.
   if (path.startsWith('retry.') && isSame(value, valueAt(PART_DEFAULTS, path))) return false;
-  // Every job has `defaults`, and most have the latest.
-  return path === 'defaults' ? value === RELEASED_DEFAULTS : !isEmpty(value);
+  return !isEmpty(value);
 }
 
 function fieldOptions(field: JobField): readonly Option[] {

@@ -1,6 +1,7 @@
 /** Parses and edits the JSON document of a job, which the form and the JSON editor share. */
-import { LATEST_DEFAULTS } from '../../src/jobs/fields/defaults-field.ts';
+
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { KEPT_VALUES } from '../../src/jobs/kept-values.ts';
 import { parseExactly } from './exact-json.ts';
 
 export type Document = Readonly<Record<string, unknown>>;
@@ -70,18 +71,19 @@ export function patchOf(before: unknown, after: unknown): unknown {
   return { ...Object.fromEntries(Object.keys(before).map((name) => [name, null])), ...after };
 }
 
+/** A kept value overrides a default, so it is never omitted. */
 const DEFAULTS: Document = Object.fromEntries(
-  DOCUMENT_FIELDS.map(({ json, kind, standard }) => [json, standard === null ? null : kind.write(standard)]),
+  DOCUMENT_FIELDS.filter(({ isHidden }) => !isHidden).map(({ json, kind, standard }) => [
+    json,
+    standard === null || json in KEPT_VALUES ? null : kind.write(standard),
+  ]),
 );
 
 /** Returns the job's definition without default values and server-generated fields. */
 export function definitionOf(job: object): Document {
   const document = job as Document;
-  // With the 2027 defaults, omitting `pipefail: false` would turn it on.
-  const defaults: Document =
-    Number(document['defaults']) === LATEST_DEFAULTS ? { ...DEFAULTS, pipefail: null } : DEFAULTS;
   const explicit = Object.keys(DEFAULTS)
-    .filter((name) => Object.hasOwn(document, name) && !isDefault(document[name], defaults[name]))
+    .filter((name) => Object.hasOwn(document, name) && !isDefault(document[name], DEFAULTS[name]))
     .map((name) => [name, document[name]]);
   return toShorthand(Object.fromEntries(explicit));
 }

@@ -3,7 +3,6 @@ import '../styles/editor-controls.css';
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { useSearchParams } from 'wouter';
-import { LATEST_DEFAULTS } from '../../src/jobs/defaults.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import type { BaseVersion } from '../editor/definition.ts';
@@ -52,7 +51,6 @@ function NewJob(): ReactNode {
     command: '',
     schedule: '0 9 * * *',
     timezone: LOCAL_ZONE,
-    defaults: LATEST_DEFAULTS,
     ...(caller.labels && { metadata: caller.labels }),
     ...(caller.nodes && { tags: caller.nodes }),
   };

@@ -20,7 +20,6 @@ import { count, endOfPause, pairsOf, skippedTimes, triggersText, withLocalTimes 
 import { formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { BackfillsCard } from '../jobs/backfills-card.tsx';
 import { CommandWarning } from '../jobs/command-warning.tsx';
-import { DefaultWarnings } from '../jobs/default-warnings.tsx';
 import { DeliveriesCard } from '../jobs/deliveries-card.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
 import { JobDescription } from '../jobs/job-description.tsx';
@@ -96,7 +95,6 @@ export function JobPage({ name }: { readonly name: string }) {
           </p>
         )}
         <CommandWarning job={job} />
-        <DefaultWarnings job={job} runs={runs} executions={executions} />
         <Backlog job={job} />
         <Labels job={job} />
       </PageHeader>

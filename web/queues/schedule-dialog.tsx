@@ -3,7 +3,7 @@
 import { type ReactNode, useState } from 'react';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { QueueSchedule, QueueSchedules } from '../../src/api/queue-schedules/schemas.ts';
-import { LATEST_DEFAULTS, withoutImplied } from '../../src/jobs/defaults.ts';
+import { withoutDstRule } from '../../src/jobs/defaults.ts';
 import type { JsonMap } from '../../src/jobs/values/field-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
@@ -27,7 +27,7 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const [text, setText] = useState(JSON.stringify(stored?.payload, null, 2) ?? '');
   const [inherit, setInherit] = useState(stored?.inherit);
   const queue = useApi<Job>(`/v1/jobs/${encodeSegment(name)}`, false).data?.body;
-  const isInheriting = inherit ?? queue?.defaults === LATEST_DEFAULTS;
+  const isInheriting = inherit ?? (queue === undefined || queue.defaults !== undefined);
   const writes = useWrites();
   const path = schedulesPath(name);
   const newKey = useDebounced(stored === undefined ? key : '');
@@ -36,11 +36,8 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const payload = readPayload(text);
   const save = (): void => {
     // The server works out an implied DST rule again for the new schedule.
-    const implies = isInheriting && !queue?.clock_change;
-    const { defaults: _defaults, ...own } = withoutImplied({
-      ...stored,
-      defaults: implies ? queue?.defaults : null,
-    } as JsonMap);
+    const isImplied = queue?.defaults !== undefined && !(isInheriting && queue.clock_change);
+    const own = isImplied ? withoutDstRule({ ...stored } as JsonMap) : stored;
     const body = {
       schedules: [
         { ...own, key, schedule, timezone: timezone.trim(), type: type.trim() || undefined, inherit, ...payload },

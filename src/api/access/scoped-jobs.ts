@@ -28,7 +28,6 @@ export function scopedJobs(guard: ScopeGuard): Backend['jobs'] {
       const page = await unscoped.jobs.list({ ...filter, ...own });
       return { ...page, items: await Promise.all(page.items.map(view)) };
     },
-    defaultRisks: (jobs) => unscoped.jobs.defaultRisks(jobs.filter((one) => own.fits(one.job))),
     failures: (filter) => unscoped.jobs.failures({ ...filter, ...own }),
     subjectsIndex: () => 0,
     restoredMs: () => 0,

@@ -3,6 +3,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { type Attributed, formatCaller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
+import { migratedJob } from '../../jobs/migration.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuditedFields } from '../../scheduler/state/model/audit-rows.ts';
@@ -166,7 +167,7 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   const version = find(versions, request.id, request.name);
   const { job, deleted } = version;
   const live = (await context.backend.jobs.get(request.name))?.job;
-  const document = { ...writeDocument(job), defaults: job.defaults };
+  const document = writeDocument(migratedJob(job, context.backend.cluster.facts()));
   const startedMs = context.clock.now();
   const response = await putWithRemains(
     context,

@@ -2,12 +2,16 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
-import { RELEASED_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
+import { OLD_DEFAULTS, OLD_DEFAULTS_REMEDY, PUBLIC_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { LimitChange, SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { writeRate } from '../../jobs/placement/rate-limit.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { ZONE_SYNTAX, zoneError } from '../../jobs/schedule/time/zone-names.ts';
-import { type ClusterSettings, DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
+import {
+  type ClusterSettings,
+  DEFAULT_KEEP_AUDIT_MS,
+  hasDefaultTargets,
+} from '../../scheduler/state/model/settings.ts';
 import { checkText, restoreChecks, warningsOf } from '../health-checks.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
@@ -20,7 +24,6 @@ import {
   indexHeader,
   pageHeaders,
   requireFeatureLevel,
-  warningHeader,
 } from '../request.ts';
 import { tailOf } from '../runs/read-output.ts';
 import { expectResult, submit } from '../submit.ts';
@@ -59,9 +62,10 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
   } = given;
   const zoneProblem = defaultZone === undefined ? undefined : zoneError(context.zones, defaultZone);
   if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
+  if (defaults === OLD_DEFAULTS)
+    throw invalidField('defaults', defaults, 'none', `is no longer supported: ${OLD_DEFAULTS_REMEDY}`);
   if (defaults !== undefined) await requireFeatureLevel(context, 'defaults', levelOf('job-defaults'));
   const isAllExplicit = defaultTargets === 'all' && context.backend.cluster.facts().level >= levelOf('job-defaults');
-  const wasLiteral = context.payloads.isLiteral;
   const settings = {
     ...(defaultZone === undefined ? {} : { defaultZone }),
     ...(defaultTargets === undefined ? {} : { defaultTargets }),
@@ -77,26 +81,21 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
   const response = settingsResponse(context, expectResult(result, 'settings').settings);
   // The next request to this server must see the change. If this read fails, the periodic refresh makes up for it.
   await context.backend.cluster.settings().catch(() => {});
-  if (context.payloads.isLiteral === wasLiteral) return response;
-  return { ...response, headers: warningHeader([wasLiteral ? NO_LONGER_LITERAL : NOW_LITERAL]) };
+  return response;
 }
-
-const NOW_LITERAL =
-  'payloads are now literal, also for existing jobs: secret:NAME in a new payload or input stays text';
-const NO_LONGER_LITERAL =
-  'text in a payload can now read secrets: to prevent that, set literal-payloads on all servers';
 
 function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): ApiResponse {
   const { defaultZone, defaultTargets, keepFiresMs, keepAuditMs = DEFAULT_KEEP_AUDIT_MS } = settings;
-  const { cluster } = backend.cluster.facts();
+  const { cluster, level } = backend.cluster.facts();
+  const defaults = level >= levelOf('corrected-defaults') ? PUBLIC_DEFAULTS : (settings.defaults ?? OLD_DEFAULTS);
   const body: JsonOut = {
     cluster,
     default_zone: defaultZone,
-    default_targets: defaultTargets,
+    default_targets: defaults === OLD_DEFAULTS || hasDefaultTargets(settings) ? defaultTargets : 1,
     keep_fires: formatDuration(keepFiresMs),
     keep_audit: formatDuration(keepAuditMs),
     ...(defaultTargets === 'all' && settings.isAllExplicit && { default_targets_explicit: true }),
-    defaults: settings.defaults ?? RELEASED_DEFAULTS,
+    defaults,
   };
   return { status: 200, headers: {}, body };
 }

@@ -93,8 +93,8 @@ export const SETTINGS = object(
     keep_audit: text('retention period for the audit log'),
     default_zone: text('the default time zone of jobs'),
     default_targets: oneOf(word(['all']), integer('the default number of nodes that a job runs on')),
-    default_targets_explicit: optional(bool('`true`: an operator chose `all`, which overrides the 2027 defaults')),
-    defaults: optional(integer('the set of defaults for new jobs and for payloads')),
+    default_targets_explicit: optional(bool('`true` if `default_targets` is `all`')),
+    defaults: optional(integer('only for older clients')),
   },
   'Settings',
 );

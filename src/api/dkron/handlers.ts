@@ -3,16 +3,16 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
-import { RELEASED_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { Json } from '../../jobs/job.ts';
+import { withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { choice, count, time } from '../../jobs/values/field-types.ts';
 import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';
-import { ownDefaults } from '../jobs/choose-defaults.ts';
+import { hasNumberOfTargets } from '../jobs/choose-defaults.ts';
 import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
 import { putList } from '../jobs/put-list.ts';
-import { hasForeignDefaults, unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
+import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
 import { checkJson, parseBody, shorten } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite } from '../partial-write.ts';
@@ -43,21 +43,14 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
     earlier: readImportedResults(document),
   }));
   const requestId = shorten(requestIdOf(context, request), 200);
+  const hasTargets = hasNumberOfTargets(context.backend.cluster.facts());
   const results: string[] = [];
   const dropped = new Set<string>();
   let saved = 0;
   try {
     for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
       const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
-      const body = Buffer.from(
-        JSON.stringify(
-          some.map(({ document }) => ({
-            defaults: ownDefaults(document) ?? RELEASED_DEFAULTS,
-            ...document,
-            ...(hasForeignDefaults(document) && { defaults: RELEASED_DEFAULTS }),
-          })),
-        ),
-      );
+      const body = Buffer.from(JSON.stringify(some.map(({ document }) => asRestored(document, hasTargets))));
       const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
       const outcomes = list.body as readonly {
         readonly problem?: { readonly detail: string };
@@ -80,6 +73,11 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
   const headers = warningHeader([...unknown, ...dropped]);
   // Dkron also returns the list encoded as a string.
   return { status: 200, headers, body: JSON.stringify(results) };
+}
+
+/** The file may come from Dkron or from any release, so its own `defaults` say nothing that the fields do not. */
+function asRestored({ defaults: _defaults, ...document }: Document, hasTargets: boolean): Document {
+  return withPreviousMeaning(document, hasTargets);
 }
 
 function outcomeText(name: string, reason: string | undefined): string {

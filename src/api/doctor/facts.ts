@@ -1,6 +1,5 @@
 /** Everything that the rules of `carillon doctor` know about a cluster. `gather-facts.ts` collects it. */
 
-import type { DefaultRisk } from '../../jobs/default-risks.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { NodeView } from '../../scheduler/state/model/views.ts';
 import type { ServerLevel } from '../cluster/level-issues.ts';
@@ -68,7 +67,6 @@ export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
   readonly hasQueueSchedules?: boolean;
   /** It has a schedule, and a pause without an end time. */
   readonly skipsIndefinitely?: boolean;
-  readonly defaultRisks?: readonly DefaultRisk[];
   readonly hasTimeLimit: boolean;
   /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */
   readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';

@@ -10,11 +10,11 @@ import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import { hasExpired } from '../access/authenticate.ts';
 import { clusterStatus } from '../cluster/membership-handlers.ts';
 import type { Cluster } from '../cluster/schemas.ts';
+import { ALL_JOBS } from '../jobs/list-jobs.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { listReceivers } from '../notifications/receiver-handlers.ts';
 import { undismissed } from '../notifications/undelivered.ts';
 import { OPERATIONS } from '../operation-table.ts';
-import { ALL_JOBS } from '../jobs/list-jobs.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import type { Facts, JobFacts, NodeFacts } from './facts.ts';
 import { readNodeReport } from './node-report.ts';
@@ -99,7 +99,6 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
     const page = await context.backend.jobs.list({ ...ALL_JOBS, start, end: start + PAGE });
     total = page.total;
     const enabled = page.items.filter(({ job }) => !job.disabled && job.name !== EXEC_JOB_NAME);
-    const risks = await context.backend.jobs.defaultRisks(enabled);
     for (const { job, queueSchedules, paused } of enabled) {
       const { name, tags, executor } = job;
       const onFailure =
@@ -112,7 +111,6 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
         hasTimeLimit: hasTimeLimit(job),
         onFailure,
         unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions, hasIncidents) : [],
-        defaultRisks: risks.get(name) ?? [],
         hasQueueSchedules: queueSchedules !== undefined,
         skipsIndefinitely: paused?.untilMs === null && (isScheduledJob(job) || queueSchedules !== undefined),
       });

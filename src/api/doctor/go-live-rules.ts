@@ -6,7 +6,6 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
 import { damageFindings } from './damage-rule.ts';
-import { checkDefaults } from './defaults-rule.ts';
 import {
   type Facts,
   type Reply,
@@ -35,7 +34,6 @@ export const GO_LIVE_RULES = {
   space: checkSpace,
   expiry: checkExpiry,
   schedules: checkSchedules,
-  defaults: checkDefaults,
   problems: checkProblems,
 };
 

@@ -25,7 +25,6 @@ export const CHECKS = {
   space: 'go-live',
   expiry: 'go-live',
   schedules: 'go-live',
-  defaults: 'go-live',
   problems: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 

@@ -21,7 +21,6 @@ import {
   jobResponse,
   writeBriefJob,
   writeJob,
-  writeJobWithMarker,
   writeJobWithSchedules,
   writePause,
   zoneWarning,
@@ -258,7 +257,6 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
 
 function writerFor(request: ApiRequest): typeof writeJob {
   if (readFields(OPERATIONS.get.query, request.query).queue_schedules === 'true') return writeJobWithSchedules;
-  if (request.refusesDefaults === true) return writeJobWithMarker;
   return request.isCommandLine === true ? writeBriefJob : writeJob;
 }
 

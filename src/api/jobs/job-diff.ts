@@ -1,11 +1,12 @@
 /** Compares two versions of a job field by field, for the audit log and `plan`. Secret values are redacted. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { hasPipefailOff } from '../../jobs/defaults.ts';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
+import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { type Job, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
+import { keptValuesOf } from '../../jobs/kept-values.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { DEFAULT_RETRY } from '../../jobs/runs/retry.ts';
 import { parseSchedule } from '../../jobs/schedule/schedule.ts';
@@ -45,7 +46,8 @@ export function withoutSecret({ field, before, after }: ChangeJson): ChangeJson 
 
 /** Maps stored field names to those shown: the internal copy of the input's JSON text is reported as `input`. */
 export function shownFields(fields: readonly string[]): readonly string[] {
-  return [...new Set(fields.map((field) => (field === `${OPTIONS}${WRITTEN_INPUT}` ? `${OPTIONS}input` : field)))];
+  const shown = fields.filter((field) => field !== 'defaults');
+  return [...new Set(shown.map((field) => (field === `${OPTIONS}${WRITTEN_INPUT}` ? `${OPTIONS}input` : field)))];
 }
 
 export function nameOfField(field: string): string {
@@ -55,8 +57,8 @@ export function nameOfField(field: string): string {
 
 /** The job as a document that can be put again, without default values. */
 export function writeDocument(job: Job): Readonly<Record<string, JsonOut>> {
-  const fields = [...Object.keys(shortJob(job)), ...(hasPipefailOff(job) ? ['pipefail'] : [])];
-  return Object.fromEntries(fields.map((field) => [nameOfField(field), writeField(job, field)]));
+  const fields = Object.keys(shortJob(job)).map((field) => [nameOfField(field), writeField(job, field)]);
+  return { ...Object.fromEntries(fields), ...(job.defaults !== OLD_DEFAULTS && keptValuesOf(job)) };
 }
 
 const OPTIONS = 'executorConfig.';
@@ -71,7 +73,7 @@ function writeField(job: Job, field: string): JsonOut {
   return value === null || value === undefined || value === '' ? null : (FIELDS[field]?.kind.write(value) as JsonOut);
 }
 
-const { name: _name, ...OTHERS } = JOB_FIELDS;
+const { name: _name, defaults: _defaults, ...OTHERS } = JOB_FIELDS;
 const COMPARED_FIELDS = Object.entries(OTHERS) as [keyof Job, Field<unknown>][];
 
 /**

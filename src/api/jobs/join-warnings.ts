@@ -1,7 +1,7 @@
-/** Warns about a join that would pair runs of different nights. This needs the ancestors of the job. */
+/** Makes a join of independent daily jobs pair runs by date, and warns about other mismatches. This needs its ancestors. */
 
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
-import { fullJob, type Job } from '../../jobs/job.ts';
+import { fullJob, type Job, type ShortJob, shortJob } from '../../jobs/job.ts';
 import { previewTimes } from '../../jobs/schedule/preview.ts';
 import { isJoin, triggersOf } from '../../jobs/triggers.ts';
 import type { ApiContext } from '../request.ts';
@@ -22,6 +22,15 @@ interface Root {
   readonly times: readonly { readonly atMs: number; readonly local: string }[];
 }
 
+type Pair = readonly [Root, Root];
+
+interface PreparedJoin {
+  readonly job: ShortJob;
+  readonly full: Job;
+  readonly warnings: readonly string[];
+  readonly choosesMatch: boolean;
+}
+
 /** Checks the jobs of one request in order, so that earlier ones count as parents before they are stored. */
 export class JoinChecker {
   readonly #context: ApiContext;
@@ -33,30 +42,34 @@ export class JoinChecker {
     this.#context = context;
   }
 
-  async withWarnings<Prepared extends { readonly full: Job; readonly warnings: readonly string[] }>(
-    prepared: Prepared,
-  ): Promise<Prepared> {
-    const { full: job, warnings } = prepared;
-    this.#jobs.set(job.name, job);
-    const warning = isJoin(job) ? await this.#warning(job) : undefined;
-    return warning === undefined ? prepared : { ...prepared, warnings: [...warnings, warning] };
+  async check<Prepared extends PreparedJoin>(prepared: Prepared): Promise<Prepared> {
+    const { full: given, warnings, choosesMatch } = prepared;
+    this.#jobs.set(given.name, given);
+    if (!isJoin(given)) return prepared;
+    const pairs = await this.#independentRoots(given);
+    const full = choosesMatch ? withDateMatch(given, pairs) : given;
+    const warning = pairs.map(([left, right]) => pairingWarning(full, left, right)).find((text) => text !== undefined);
+    return {
+      ...prepared,
+      full,
+      job: shortJob(full),
+      warnings: warning === undefined ? warnings : [...warnings, warning],
+    };
   }
 
-  async #warning(job: Job): Promise<string | undefined> {
+  /** Returns the pairs of roots that are scheduled equally often, and reach the job through different parents. */
+  async #independentRoots(job: Job): Promise<readonly Pair[]> {
+    const pairs: Pair[] = [];
     const earlier: { readonly ancestors: ReadonlySet<string>; readonly roots: readonly Root[] }[] = [];
     for (const parent of triggersOf(job).parents) {
       const own = await this.#ancestry(parent);
-      for (const other of earlier) {
-        if ([...own.ancestors].some((name) => other.ancestors.has(name))) continue;
+      for (const other of earlier.filter(({ ancestors }) => ancestors.isDisjointFrom(own.ancestors)))
         for (const left of other.roots)
-          for (const right of own.roots) {
-            const warning = pairingWarning(job, left, right);
-            if (warning !== undefined) return warning;
-          }
-      }
+          for (const right of own.roots)
+            if (Math.abs(left.periodMs - right.periodMs) <= PERIOD_TOLERANCE * left.periodMs) pairs.push([left, right]);
       earlier.push(own);
     }
-    return undefined;
+    return pairs;
   }
 
   /** Returns the job with its ancestors, and those of them whose schedules start workflow runs. */
@@ -98,20 +111,28 @@ export class JoinChecker {
   }
 }
 
+function withDateMatch(job: Job, pairs: readonly Pair[]): Job {
+  const daily = pairs.filter(([left]) => isDaily(left));
+  if (daily.length === 0) return job;
+  const hours = Math.ceil(daily.reduce((most, pair) => Math.max(most, windowFor(...pair)), 0) / HOUR_MS);
+  return { ...job, afterMatch: 'date', afterWindowMs: job.afterWindowMs ?? (hours === 0 ? null : hours * HOUR_MS) };
+}
+
 function pairingWarning({ afterMatch, afterWindowMs }: Job, left: Root, right: Root): string | undefined {
-  if (Math.abs(left.periodMs - right.periodMs) > PERIOD_TOLERANCE * left.periodMs) return undefined;
   const roots = `${left.name} and ${right.name}`;
-  const isDaily = left.periodMs >= (1 - PERIOD_TOLERANCE) * DAY_MS;
-  const windowMs = isDaily ? windowFor(left, right) : 0;
-  const window = windowMs > (afterWindowMs ?? 0) ? `after_window: ${Math.ceil(windowMs / HOUR_MS)}h` : '';
-  if (afterMatch === 'date')
-    return window === ''
+  if (afterMatch === 'newest')
+    return isDaily(left)
       ? undefined
-      : `${roots} are scheduled on either side of midnight, so after_match: date pairs runs of different nights; set ${window}`;
-  const risk = `${roots} are scheduled equally often but independently, so once one of them fails or is late, after_match: newest pairs`;
-  return isDaily
-    ? `${risk} runs of different days; set after_match: date${window && ` and ${window}`}`
-    : `${risk} runs of different periods; to keep them together, give them a common parent`;
+      : `${roots} are scheduled equally often but independently, so once one of them fails or is late, after_match: newest pairs runs of different periods; to keep them together, give them a common parent`;
+  const windowMs = isDaily(left) ? windowFor(left, right) : 0;
+  return windowMs > (afterWindowMs ?? 0)
+    ? `${roots} are scheduled on either side of midnight, so after_match: date pairs runs of different nights; set after_window: ${Math.ceil(windowMs / HOUR_MS)}h`
+    : undefined;
+}
+
+/** Whether it is scheduled at most once a day. */
+function isDaily({ periodMs }: Root): boolean {
+  return periodMs >= (1 - PERIOD_TOLERANCE) * DAY_MS;
 }
 
 /** Returns how long before midnight the earlier of two times in one night is, or 0 if midnight is not between them. */

@@ -5,6 +5,7 @@
 
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
 import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
+import { describeKept } from '../../jobs/kept-values.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { previewTimes } from '../../jobs/schedule/preview.ts';
@@ -48,14 +49,12 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const name = fields['name'];
   const stored = typeof name === 'string' ? (await backend.jobs.get(name))?.job : undefined;
   const staysDisabled = stored?.job.disabled === true && !setsDisabled(fields);
-  const prepared = await prepareJob(
-    context,
-    request,
-    staysDisabled ? { ...fields, disabled: true } : document,
-    planning,
+  const prepared = await planning.joins.check(
+    await prepareJob(context, request, staysDisabled ? { ...fields, disabled: true } : document, planning),
   );
   const { full: job } = prepared;
-  const warnings = await plannedWarnings(context, await planning.joins.withWarnings(prepared), stored);
+  const keptNotes = prepared.keptFields.map(describeKept);
+  const warnings = [...(await plannedWarnings(context, prepared, stored)), ...keptNotes];
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);
   if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });
@@ -70,11 +69,7 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const kept = staysDisabled ? { disabled: true } : {};
   const parents = triggersOf(job).parents.length === 0 ? {} : { parents: await storedAncestors(context, job) };
   if (stored !== undefined && changes.length === 0) {
-    const ignored = [
-      ...unknownFieldWarnings(fields),
-      ...prepared.unsetDefaults,
-      ...documentMonthWarnings(fields, context.programs),
-    ];
+    const ignored = [...unknownFieldWarnings(fields), ...keptNotes, ...documentMonthWarnings(fields, context.programs)];
     return {
       ...version,
       outcome: 'unchanged',

@@ -46,21 +46,23 @@ import { withFieldNames } from './unknown-fields.ts';
 export interface PreparedJob extends DesiredJob {
   readonly full: Job;
   readonly warnings: readonly string[];
-  /** The warnings about defaults that the cluster cannot provide. */
-  readonly unsetDefaults: readonly string[];
+  /** The omitted fields whose stored values are kept. */
+  readonly keptFields: readonly string[];
+  /** If the job is a join, `JoinChecker` chooses its `after_match`. */
+  readonly choosesMatch: boolean;
   readonly advice: CommandAdvice | undefined;
   /** The document has an explicit `on_pause: run`. */
   readonly runsWhilePaused: boolean;
 }
 
 export function desiredJob(prepared: PreparedJob): DesiredJob {
-  const { job, runOnCreate, expectedIndex, assumesDefaults, anchorMs, remains } = prepared;
-  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults, anchorMs, remains }) };
+  const { job, runOnCreate, expectedIndex, assumesDefaults, assumesKept, anchorMs, remains } = prepared;
+  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults, assumesKept, anchorMs, remains }) };
 }
 
 export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
   const document = withRawOptions(parseJson(request.body), () => decodeText(request.body, 'the body'));
-  return new JoinChecker(context).withWarnings(await prepareJob(context, request, document));
+  return new JoinChecker(context).check(await prepareJob(context, request, document));
 }
 
 export async function prepareJob(
@@ -83,7 +85,7 @@ export async function prepareJob(
     request.name === '' ? undefined : request.name,
   );
   const executorConfig = given.executorConfig && withShortReferences(given.executor, given.executorConfig);
-  const job = executorConfig === given.executorConfig ? given : { ...given, executorConfig };
+  const job = { ...given, executorConfig, ...resolved.stamp };
   const mistakes = await refuseMistakes(context, request, fields, job);
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
@@ -125,8 +127,9 @@ export async function prepareJob(
     job: shortJob(job),
     full: job,
     advice,
-    unsetDefaults: resolved.warnings,
-    ...(resolved.assumesDefaults && { assumesDefaults: true }),
+    keptFields: resolved.keptFields ?? [],
+    choosesMatch: resolved.choosesMatch === true,
+    ...resolved.assumed,
     runsWhilePaused: fields['on_pause'] === 'run',
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
@@ -141,7 +144,7 @@ export async function prepareJob(
       ...secretWarnings(context, job),
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
       ...(await retentionWarnings(context, (assumed ?? backend).schedules, job)),
-      ...resolved.warnings,
+      ...(resolved.warnings ?? []),
       ...notRun,
       ...notKept,
       ...(advice === undefined ? [] : [advice.warning]),

@@ -7,7 +7,6 @@ import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Json } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
-import type { JsonMap } from '../../jobs/values/field-types.ts';
 import type { JobChange, JobResult, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob } from '../job-json.ts';
@@ -49,23 +48,18 @@ async function storeList(
   const answers: JsonOut[] = documents.map(() => null);
   const preparedJobs = new Map<number, PreparedJob>();
   const joins = new JoinChecker(context);
-  /** The defaults that the list has specified for each job. They apply if it lists the job again without any. */
-  const specified = new Map<string, number>();
-  const prepare = async (index: number, isFirstTime = false): Promise<PreparedJob | undefined> => {
+  const prepare = async (index: number): Promise<PreparedJob | undefined> => {
     const document = documents[index] as Json;
     try {
-      let prepared = await prepareJob(context, request, checkJson(document));
-      const defaults = isFirstTime && prepared.assumesDefaults ? specified.get(prepared.full.name) : undefined;
-      if (defaults !== undefined) prepared = await prepareJob(context, request, { ...(document as JsonMap), defaults });
-      preparedJobs.set(index, { ...(await joins.withWarnings(prepared)), ...expecting(document) });
-      if (!prepared.assumesDefaults) specified.set(prepared.full.name, prepared.full.defaults);
+      const prepared = await prepareJob(context, request, checkJson(document));
+      preparedJobs.set(index, { ...(await joins.check(prepared)), ...expecting(document) });
     } catch (error) {
       preparedJobs.delete(index);
       answers[index] = writeRejectedJob(document, error);
     }
     return preparedJobs.get(index);
   };
-  for (const index of documents.keys()) await prepare(index, true);
+  for (const index of documents.keys()) await prepare(index);
   const requestId = requestIdOf(context, request);
   try {
     // Submit batches in order, since parents precede their children.
@@ -74,7 +68,7 @@ async function storeList(
         new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
       const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
       const left = await retryOnStaleDefaults(context, async (isRetry) => {
-        if (isRetry) for (const [index, { assumesDefaults }] of part()) if (assumesDefaults) await prepare(index);
+        if (isRetry) for (const index of part().keys()) await prepare(index);
         return putBatch(context, list, part(), answers);
       }).catch((error: unknown) => {
         // Another client may be creating the same jobs one by one, which makes each try of the whole batch fail.
@@ -134,7 +128,8 @@ async function putBatch(
   let results: readonly JobResult[];
   try {
     // Hash the parsed jobs rather than the body, since a retry gets the remembered results in the order of these jobs.
-    const body = JSON.stringify(jobs.map(({ assumesDefaults: _varies, anchorMs: _anchor, ...desired }) => desired));
+    const hashed = jobs.map(({ assumesDefaults: _set, assumesKept: _kept, anchorMs: _anchor, ...desired }) => desired);
+    const body = JSON.stringify(hashed);
     results = expectResult(await submit(context, request, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
   } catch (error) {
     // The batch is too large, but individual jobs may fit.

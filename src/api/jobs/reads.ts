@@ -14,7 +14,6 @@ import type { StoredState } from '../state/stored-state.ts';
 import { jobLookup, type LookupOptions } from './job-lookup.ts';
 import { type FailureFilter, listFailures } from './list-failures.ts';
 import { type JobFilter, listJobs, SparseNameIndex } from './list-jobs.ts';
-import { readDefaultRisks } from './read-default-risks.ts';
 
 const CACHED_JOBS_MAX = 1_000;
 
@@ -59,8 +58,6 @@ export function jobReads(
           items: await waiting.withJobs(meta()?.scheduledQueues ? page.items.map(withSchedules) : page.items),
         };
       }),
-    /** For jobs that have just been read. */
-    defaultRisks: (jobs: readonly JobView[]) => readDefaultRisks(reader, jobs),
     failures: (filter: FailureFilter) =>
       indexed(async (index) => listFailures(reader, await jobIndex.entries(index), filter)),
     /**

@@ -2,10 +2,9 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { equivalentOf, withEquivalent } from '../../base/text/foreign-names.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
-import { DEFAULTS_SYNTAX } from '../../jobs/fields/defaults-field.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { READ_ONLY_FIELDS } from '../job-json.ts';
-import { shorten, shortenValue } from '../json.ts';
+import { shorten } from '../json.ts';
 import { VALIDATION_ERRORS_MAX } from '../problem.ts';
 
 type Document = Readonly<Record<string, unknown>>;
@@ -32,8 +31,6 @@ export function unknownFieldFaults(document: Document): ValidationError[] {
   const names = unknownFields(document).slice(0, VALIDATION_ERRORS_MAX);
   const missing = names.length === 0 ? [] : missingFields(document);
   return names.map((field) => {
-    if (field === 'defaults')
-      return { field, value: shortenValue(document[field]), allowed: DEFAULTS_SYNTAX, message: 'is not allowed' };
     const allowed =
       equivalentOf('job', field) ?? nearestName(field, missing) ?? 'job fields; put your own data in metadata';
     return { field, value: null, allowed, message: 'is not a field of a job' };
@@ -46,7 +43,6 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
   if (names.length === 0) return undefined;
   if (Array.isArray(document['jobs']))
     return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
-  if (names.includes('defaults')) return new CodedError('invalid', `${subject}: defaults must be ${DEFAULTS_SYNTAX}`);
   const fields = names.length === 1 ? 'field' : 'fields';
   const missing = missingFields(document);
   const hasHints = names.every((name) => equivalentOf('job', name) ?? nearestName(name, missing));
@@ -55,13 +51,7 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
 }
 
 export function unknownFields(document: Document): string[] {
-  return Object.keys(document).filter((key) => !KNOWN.has(key) || (key === 'defaults' && hasForeignDefaults(document)));
-}
-
-/** Up to 0.13.0, clients could send a `defaults` field of their own. What resembles a year is validated instead. */
-export function hasForeignDefaults({ defaults }: Document): boolean {
-  if (typeof defaults !== 'string' && typeof defaults !== 'number') return defaults !== undefined && defaults !== null;
-  return ![defaults, Number(defaults)].some((value) => /^(?:2\w{2,4}|\d{4})$/.test(String(value)));
+  return Object.keys(document).filter((key) => !KNOWN.has(key));
 }
 
 function shownNames(names: readonly string[], document: Document): string {

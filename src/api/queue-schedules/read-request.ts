@@ -4,8 +4,9 @@ import { CodedError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { equivalentOf } from '../../base/text/foreign-names.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
-import { LATEST_DEFAULTS, withDstRule } from '../../jobs/defaults.ts';
+import { withDstRule } from '../../jobs/defaults.ts';
 import { queueScheduleWarnings } from '../../jobs/field-warnings.ts';
+import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import { fullJob, type Job, shortJob } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
@@ -135,8 +136,9 @@ function rejectMaskedSecrets(item: JsonMap): void {
     throw invalidField(field, null, 'the real value, which operators can read', 'contains a masked secret');
 }
 
+/** The schedules of a queue that awaits its migration start to inherit with that migration. */
 function withInherit({ job }: JobView, item: JsonMap): JsonMap {
-  return job.defaults === LATEST_DEFAULTS ? { ...item, inherit: item['inherit'] ?? true } : item;
+  return job.defaults === OLD_DEFAULTS ? item : { ...item, inherit: item['inherit'] ?? true };
 }
 
 function readTiming(
@@ -146,7 +148,7 @@ function readTiming(
 ): { readonly timing: Timing; readonly warnings: readonly string[]; readonly notes: readonly string[] } {
   if (inherit !== null && typeof inherit !== 'boolean')
     throw invalidField('inherit', inherit, 'true or false', 'is not a boolean');
-  const needsDstRule = inherit === true && queue.job.defaults === LATEST_DEFAULTS && queue.job.clockChange === null;
+  const needsDstRule = queue.job.defaults !== OLD_DEFAULTS && (inherit !== true || queue.job.clockChange === null);
   const fields = needsDstRule ? withDstRule(given) : given;
   const schedule = fields['schedule'] ?? '';
   if (typeof schedule === 'string' && /^\s*$|@(?:manually|reboot)/i.test(toExpression(schedule, zones)))

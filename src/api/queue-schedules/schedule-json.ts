@@ -1,4 +1,4 @@
-import { LATEST_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
+import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import { type JsonOut, RawJson } from '../json.ts';
@@ -9,7 +9,7 @@ export function writeSchedule(row: ScheduleRow, queue: Pick<Job, 'defaults'>): J
   const { key, change, terms = {}, nextMs } = row;
   return {
     key,
-    ...(queue.defaults === LATEST_DEFAULTS && { inherit: false }),
+    ...(queue.defaults !== OLD_DEFAULTS && { inherit: false }),
     ...writeTiming(row),
     ...(change?.payload !== undefined && { payload: new RawJson(change.payload) }),
     priority: terms.priority,

@@ -6,6 +6,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { withoutImplied } from '../../jobs/defaults.ts';
+import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
@@ -88,17 +89,18 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   }
   // Repeating this operation is harmless. Under the caller's request ID, a second try would get the first one's refusal.
   const own = { ...request, requestId: undefined };
-  // The expected version covers the defaults too, and its refusal makes `putQueue` start over.
-  const { assumesDefaults: _covered, ...wanted } = prepared;
+  // The expected version covers the kept values too, and its refusal makes `putQueue` start over.
+  const { assumesDefaults: _set, assumesKept: _kept, ...wanted } = prepared;
   const { job } = await putSingle(context, own, { ...wanted, expectedIndex: stored?.modifiedIndex ?? null }, body);
   // Workers connect only after this request.
   const warnings = warningsOf(context, prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
   return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);
 }
 
-/** A queue has one target whatever its defaults. */
+/** A queue keeps its one target whatever the cluster's `default-targets`. */
 function ownFields(queue: Job): Fields {
-  return { ...withoutImplied(writeDocument(queue) as JsonMap), targets: queue.targets };
+  const document = writeDocument(queue) as JsonMap;
+  return { ...(queue.defaults === OLD_DEFAULTS ? document : withoutImplied(document)), targets: queue.targets };
 }
 
 function denial(context: ApiContext, { by, name }: ApiRequest, rights: CallerPermissions, what: string): CodedError {

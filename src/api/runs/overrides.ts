@@ -3,11 +3,12 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
-import { optionsForCommand, yieldsToCount } from '../../jobs/defaults.ts';
+import { yieldsToCount } from '../../jobs/defaults.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
 import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
+import { optionsForOwnCommand } from '../../jobs/options/shell-defaults.ts';
 import { parseTags, validateSelector } from '../../jobs/placement/placement.ts';
 import {
   hasOwnInput,
@@ -100,7 +101,7 @@ export function parseOverrides(
   if (command !== undefined) {
     if (executor !== 'shell') fail('command', command, 'none', `is for shell jobs; this one is a ${executor} job`);
     else if (typeof command !== 'string') fail('command', command, 'a string', 'is not a string');
-    else config = { ...config, command, shell: 'true', ...optionsForCommand(job, command) };
+    else config = { ...config, command, shell: 'true', ...optionsForOwnCommand(job, command) };
   }
   if (env !== undefined) {
     if (executor !== 'shell') fail('env', env, 'none', `is for shell jobs; this one is a ${executor} job`);

@@ -1,6 +1,5 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
-import { hasUnusedRetry, OptionGate } from './check-options.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -31,6 +30,7 @@ import {
 } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
+import { hasUnusedRetry, OptionGate } from './check-options.ts';
 import { hasForeignBody } from './foreign-body.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
@@ -289,8 +289,7 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     throw invalid('exec', [fault]);
   }
   const run = { fields: { command, ...rest }, payload: payloadText(request) };
-  const { defaults = EXEC_JOB.defaults } = backend.cluster.facts();
-  const { parsed, change } = prepareRun(context, request, { ...EXEC_JOB, defaults }, run);
+  const { parsed, change } = prepareRun(context, request, EXEC_JOB, run);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };

@@ -184,7 +184,6 @@ export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, r
     traceparent: headers['traceparent']?.toString(),
     tracestate: headers['tracestate']?.toString(),
     isCommandLine: isEarlierCommandLine(headers),
-    refusesDefaults: headers['user-agent'] === 'carillon',
     dropsDescription: headers['user-agent'] === 'carillon-cli',
     ...(operation.isOpen === true ? { hook: readHookHeaders(headers) } : {}),
   };

@@ -169,10 +169,6 @@ function readNatsRequest(operation: Operation, { headers, data: body }: NatsRequ
     tracestate: header('tracestate'),
     authorization: header('Authorization'),
     isCommandLine: header('Nats-Msg-Id') !== undefined,
-    refusesDefaults:
-      header(CALLER_HEADER)?.includes('@') === true &&
-      header(UNTIL_HEADER) !== undefined &&
-      (header('User-Agent') ?? header('Nats-Msg-Id')) === undefined,
     dropsDescription:
       header(CALLER_HEADER)?.includes('@') === true &&
       header(UNTIL_HEADER) !== undefined &&

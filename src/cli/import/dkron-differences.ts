@@ -1,7 +1,10 @@
 /** The Dkron behaviours that imported jobs do not reproduce. Many jobs share them, so each gets one note. */
 
+import { hasFixedHours } from '../../jobs/defaults.ts';
 import type { Note } from '../../jobs/import/import.ts';
+import { withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { parseGoBool } from '../../jobs/options/option-reader.ts';
+import type { JsonMap } from '../../jobs/values/field-types.ts';
 import { type Fields, fieldsIn } from './manifests.ts';
 
 interface Difference {
@@ -11,6 +14,18 @@ interface Difference {
 }
 
 const DIFFERENCES: readonly Difference[] = [
+  {
+    affects: ({ executor }, { expectCode }) => executor === 'http' && !expectCode,
+    text: 'only a 2xx status is a success, but Dkron accepts any: list other good statuses in expectCode',
+  },
+  {
+    affects: (job) => withPreviousMeaning(job as JsonMap, false)['pipefail'] === true,
+    text: 'a failure inside a pipeline fails the run, but Dkron checks only the last command: set pipefail: false for that',
+  },
+  {
+    affects: (job) => !/^(?:UTC)?$/.test(String(job['timezone'] ?? '')) && hasFixedHours(job as JsonMap),
+    text: 'a local time runs once when daylight saving time starts or ends, but Dkron skips or repeats it',
+  },
   {
     affects: ({ schedule, parent_job: parent, catch_up: catchUp }) =>
       !parent && !catchUp && /^(?!@manually|@after)./i.test(String(schedule ?? '')),

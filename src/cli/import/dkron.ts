@@ -2,8 +2,7 @@
 import { unknownFields, withFieldNames } from '../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
-import { documentOf, type Imported, type ImportedJob, type Note } from '../../jobs/import/import.ts';
-import { namesFor } from './valid-names.ts';
+import { faithfulDocumentOf, type Imported, type ImportedJob, type Note } from '../../jobs/import/import.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { nextInstant } from '../../jobs/schedule/next.ts';
 import { dependsOnName, parseSchedule, readDkronAfter } from '../../jobs/schedule/schedule.ts';
@@ -11,6 +10,7 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { parseInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { differenceNotes } from './dkron-differences.ts';
+import { namesFor } from './valid-names.ts';
 
 export interface DkronOptions {
   readonly zones: Zones;
@@ -105,7 +105,7 @@ function jobOf(written: Fields, { zone: serverZone, tags, names }: Context): Imp
     notes.push(`${executor} is a plugin of Dkron: write a program of that name for --executors-dir`);
   return {
     place: name,
-    document: documentOf({
+    document: faithfulDocumentOf({
       displayname: renamed === name ? undefined : name,
       ...own,
       name: renamed,

@@ -1,13 +1,21 @@
-/** The job field `defaults`, which selects a column of the table in `defaults.ts`. */
+/** The job field `defaults`, which records the rules by which a job was saved. `migration.ts` updates older jobs. */
 import { count, type FieldType, orNumericString } from '../values/field-types.ts';
 import { field } from './field.ts';
 
-export const RELEASED_DEFAULTS = 2026;
-export const LATEST_DEFAULTS = 2027;
-export const DEFAULTS_SYNTAX = `${RELEASED_DEFAULTS} or ${LATEST_DEFAULTS}`;
+/** The set that followed Dkron. */
+export const OLD_DEFAULTS = 2026;
+/** The only value that clients can request, and the one that they see. */
+export const PUBLIC_DEFAULTS = 2027;
+/** Stored in a job that was saved or migrated at feature level 18 or later. */
+export const CURRENT_DEFAULTS = 2028;
+
+export const DEFAULTS_SYNTAX = String(PUBLIC_DEFAULTS);
+export const OLD_DEFAULTS_REMEDY =
+  'remove it, and set targets: all on the jobs that must run on every matching node, or the cluster setting default-targets all';
 
 const year: FieldType<number, number> = {
-  ...orNumericString(count(RELEASED_DEFAULTS, LATEST_DEFAULTS)),
+  ...orNumericString(count(OLD_DEFAULTS, PUBLIC_DEFAULTS)),
+  write: (value) => Math.min(value, PUBLIC_DEFAULTS),
   type: DEFAULTS_SYNTAX,
   placeholder: '<year>',
 };
@@ -15,12 +23,16 @@ const year: FieldType<number, number> = {
 export const DEFAULTS_FIELD = field({
   json: 'defaults',
   kind: year,
-  standard: RELEASED_DEFAULTS,
-  standardText: "those of the existing job, or else the cluster's",
-  meaning: 'the [set of defaults](../defaults.md) for the fields that the job omits; 2027 is recommended',
+  standard: OLD_DEFAULTS,
+  standardText: DEFAULTS_SYNTAX,
+  meaning: 'has no effect',
   level: 14,
+  isHidden: true,
 });
 
+/** Reads the server setting, or the cluster setting. Their callers refuse the old set with the remedy. */
 export function parseDefaults(text: string): number | undefined {
   return year.read(text, '', []);
 }
+
+export const LATEST_DEFAULTS = PUBLIC_DEFAULTS;

@@ -14,6 +14,8 @@ export interface Field<Value, Default = Value, Name extends string = string, Wri
   readonly level?: number;
   /** The flag name without `--`, or null for no flag. Default: the JSON name with hyphens. */
   readonly option?: string | null;
+  /** Still accepted, but omitted from the manual, the help and the web UI. */
+  readonly isHidden?: true;
 }
 
 /** An identity function that infers the narrowest types for the definition. */

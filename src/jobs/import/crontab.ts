@@ -10,7 +10,7 @@ import {
 } from './crontab-command.ts';
 import { type CrontabEntry, mayBeWeekday, readCrontabLines } from './crontab-lines.ts';
 import { hasFixedTime, readCrontabSchedule } from './crontab-schedule.ts';
-import { documentOf, type Imported, type ImportedJob, type Note, withoutEmpty } from './import.ts';
+import { faithfulDocumentOf, type Imported, type ImportedJob, type Note, withoutEmpty } from './import.ts';
 import { NameAllocator, nameOfCommand, slug } from './job-names.ts';
 import { LABEL } from './previous-jobs.ts';
 
@@ -84,7 +84,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   if (command === undefined)
     return `${value('SHELL')} is not a shell, so the job cannot change to the home directory as cron does`;
   const isTimeless = schedule === '@reboot';
-  const document = documentOf({
+  const document = faithfulDocumentOf({
     name: names.take(
       `${options.host ? `${slug(options.host)}-` : ''}${nameOfCommand(own) || slug(entry.comment) || 'job'}`,
     ),

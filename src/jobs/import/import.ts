@@ -3,8 +3,9 @@
  * returns the jobs, plus notes on what could not be converted exactly. This folder does no I/O: the `carillon import`
  * command reads the sources and writes the files. `docs/reference/imports.md` lists each source's behaviours.
  */
-import { RELEASED_DEFAULTS } from '../defaults.ts';
 import { DOCUMENT_FIELDS } from '../job-fields.ts';
+import { withPreviousMeaning } from '../kept-values.ts';
+import type { JsonMap } from '../values/field-types.ts';
 
 /** A difference between the source and the imported job, or a manual step for the user. */
 export interface Note {
@@ -33,10 +34,14 @@ export interface Imported {
   readonly crontab?: string | undefined;
 }
 
-/** Orders the fields as in the manual and drops empty ones. Later defaults would change the source's meaning. */
-export function documentOf(own: JobFields): JobFields {
-  const fields: JobFields = { defaults: RELEASED_DEFAULTS, ...own };
+/** Orders the fields as in the manual and drops empty ones. */
+export function documentOf(fields: JobFields): JobFields {
   return withoutEmpty(Object.fromEntries(DOCUMENT_FIELDS.map(({ json }) => [json, fields[json]]))) as JobFields;
+}
+
+/** For a job from cron or Dkron, which must run the same commands on the same nodes as it did there. */
+export function faithfulDocumentOf(fields: JobFields): JobFields {
+  return documentOf(withPreviousMeaning(documentOf(fields) as JsonMap, false) as JobFields);
 }
 
 export function withoutEmpty(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {

@@ -154,7 +154,6 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
       );
     warnings.push(legacyZoneWarning(context.zones, zoneName) ?? misleadingZoneWarning(zoneName));
     warnings.push(dayFieldsWarning(job.schedule, schedule.lines[0]));
-    if (job.clockChange === null) warnings.push(dstWarning(schedule.lines, timing.zone, fromMs, toMs));
   }
   return [...warnings.filter((warning) => warning !== undefined), ...scheduleWarnings(job.schedule, schedule)];
 }
@@ -217,23 +216,6 @@ export function dstTransitions(
     const count = countWallSeconds(lines, first, limit);
     return [{ atMs, isForward: before < after, localMs: second * 1_000, count }];
   });
-}
-
-/**
- * Cron runs a daily job once on the day of a DST transition. By default, Carillon skips missing times and fires
- * repeated times twice, as Dkron does. There is no warning if the schedule also has unaffected times on that day.
- */
-function dstWarning(lines: CronList, zone: ZoneTable, fromMs: number, toMs: number): string | undefined {
-  const changes = dstTransitions(lines, zone, fromMs, toMs).filter(({ localMs, count }) => {
-    const day = Math.floor(localMs / DAY_MS) * (DAY_MS / 1_000);
-    return countWallSeconds(lines, day, day + DAY_MS / 1_000) === count;
-  });
-  if (changes.length === 0) return undefined;
-  const days = changes.map(({ isForward, localMs }) => {
-    const date = writeInstant(localMs).slice(0, 10);
-    return isForward ? `does not fire on ${date}` : `fires twice on ${date}`;
-  });
-  return `the schedule ${days.join(' and ')}, when the clock of ${zone.zone} changes; to fire once, as cron does, set clock_change to missing=next and repeated=once`;
 }
 
 const YEAR_MS = 366 * DAY_MS;

@@ -8,6 +8,7 @@ import { noSuch, unreachable } from '../../base/errors.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { describeRequirements } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
+import { keptFieldsOf } from '../../jobs/migration.ts';
 import { RUN_TARGETS_MAX } from '../../jobs/placement/placement.ts';
 import { describeTypes } from '../../jobs/placement/worker-types.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
@@ -116,9 +117,10 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
   }
 }
 
-function hasStaleDefaults({ state }: CompletionContext, { job, assumesDefaults }: DesiredJob): boolean {
-  const stored = assumesDefaults && jobNamed(state, job.name);
-  return stored !== undefined && stored.job.defaults !== fullJob(job).defaults;
+function hasStaleDefaults({ state }: CompletionContext, { job, assumesDefaults, assumesKept }: DesiredJob): boolean {
+  const stored = assumesDefaults || assumesKept !== undefined ? jobNamed(state, job.name)?.job : undefined;
+  if (assumesKept !== undefined) return assumesKept !== keptFieldsOf(stored, state.meta.settings);
+  return stored !== undefined && stored.defaults !== fullJob(job).defaults;
 }
 
 /** Not logged, so that a retry with the same request ID can succeed. */

@@ -37,6 +37,8 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'continue-purge',
   'renew-zones',
   'replan-schedules',
+  'migrate-jobs',
+  'migrate-schedules',
   'note-wishes',
   'settle-messages',
   'check-times',

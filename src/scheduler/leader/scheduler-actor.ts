@@ -33,6 +33,7 @@ import { Firing } from './firing.ts';
 import { type Genesis, proposeGenesis } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { LeaderQuarantine } from './leader-quarantine.ts';
+import { Migrator } from './migrator.ts';
 import { NotificationDispatcher } from './notification-dispatcher.ts';
 import { Placing } from './placing.ts';
 import type { Schedules } from './planning/schedules.ts';
@@ -109,6 +110,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   readonly #proposals: Proposals;
   readonly #calls: ClientRequests;
   readonly #report: Report;
+  readonly #migrator: Migrator;
   readonly #replanner: Replanner;
   readonly #scheduleReplanner: ScheduleReplanner;
   readonly #notifications: NotificationDispatcher;
@@ -171,6 +173,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       jobName: (uid) => jobRow(options.state, uid)?.job.name ?? uid,
       nodeName: (node) => options.state.get(keys.node(node))?.name ?? node,
     });
+    this.#migrator = new Migrator({ state, schedules, leader: this, log });
     this.#replanner = new Replanner({ state, schedules, leader: this, log });
     this.#scheduleReplanner = new ScheduleReplanner(state, schedules, this);
     this.#restoring = new RestoreFinisher(state, this);
@@ -226,6 +229,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#firing.restart();
     this.#proposals.restart();
     this.#calls.restart();
+    this.#migrator.restart();
     this.#replanner.restart();
     this.#scheduleReplanner.restart();
     this.#notifications.restart();
@@ -439,6 +443,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.cache.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
     for (const uid of found.purges) if (!this.cache.reservations.has(keys.purge(uid))) this.#purge(uid);
     this.#dispatcher.review(isFirst);
+    this.#migrator.poll();
     this.#replanner.poll();
     this.#scheduleReplanner.poll();
     this.#notifications.poll();

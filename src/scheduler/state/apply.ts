@@ -38,12 +38,13 @@ import { discardUpload, stagePayload } from './events/stored-payloads.ts';
 import { recordActivity } from './history/activity.ts';
 import { beginStatistics } from './history/count-statistics.ts';
 import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
+import { migrateJobs, migrateSchedules } from './jobs/apply-migration.ts';
 import { forgetRuns, importResults } from './jobs/job-results.ts';
 import { setPayloadShortage, setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
-import { checkLevel, hasFeature, isAtLevel } from './model/feature-level.ts';
+import { checkLevel, hasFeature, isAtLevel, migrationAt } from './model/feature-level.ts';
 import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
@@ -315,7 +316,7 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       if (isAtLevel(state, command.level)) return;
       const raised = { featureLevel: command.level, featureVersion: command.version };
       checkLevel(raised, state.knownLevel);
-      state.meta = { ...state.meta, ...raised };
+      state.meta = { ...state.meta, ...raised, ...migrationAt(state.meta, command.level) };
       return;
     }
     case 'note-shortage':
@@ -332,6 +333,10 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return replanJobs(applying, command);
     case 'replan-schedules':
       return void containUnlessSuspended(applying, command.uid, () => replanSchedules(applying, command));
+    case 'migrate-jobs':
+      return migrateJobs(applying, command);
+    case 'migrate-schedules':
+      return void containUnlessSuspended(applying, command.uid, () => migrateSchedules(applying, command));
     case 'continue-purge':
       return continuePurge(applying, command.uid);
     case 'purge':

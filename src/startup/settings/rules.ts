@@ -6,9 +6,8 @@
 import { isLoopbackHost } from '../../api/transports/http-guard.ts';
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import type { ValidationError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
-import { LATEST_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
+import { OLD_DEFAULTS, OLD_DEFAULTS_REMEDY } from '../../jobs/fields/defaults-field.ts';
 import type { NodeCommand } from './definition.ts';
 import { type NodeSettings, SETTINGS } from './table.ts';
 
@@ -29,11 +28,10 @@ export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): 
   ];
 }
 
-function checkDefaults({ defaults, heldLevel }: Partial<NodeSettings>): ValidationError[] {
-  const level = levelOf('job-defaults');
-  if (defaults !== LATEST_DEFAULTS || (heldLevel ?? level) >= level) return [];
-  const message = `needs feature level ${level}, which hold-feature-level prevents`;
-  return [{ field: 'defaults', value: defaults, allowed: 'literal-payloads instead, until the hold ends', message }];
+function checkDefaults({ defaults, given }: Partial<NodeSettings>): ValidationError[] {
+  if (defaults !== OLD_DEFAULTS || given?.has('defaults') !== true) return [];
+  const message = `is no longer supported: ${OLD_DEFAULTS_REMEDY}`;
+  return [{ field: 'defaults', value: defaults, allowed: 'none', message }];
 }
 
 function checkOtherKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSettings>): ValidationError[] {

@@ -1,4 +1,4 @@
-/** A save that omits `defaults` keeps those of the job, even if its server has read an outdated version. */
+/** A save that omits `targets: all` keeps it, even if its server has read an outdated version. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Submission } from '../../../src/scheduler/state/model/intent.ts';
@@ -6,15 +6,15 @@ import { at, setup } from '../http-transport.ts';
 import { type ApiRequest, VirtualCluster } from '../virtual-cluster.ts';
 
 const JOB = { name: 'report', schedule: '@manually', command: 'true' };
-const CREATE = { method: 'POST', url: '/v1/jobs', body: { ...JOB, defaults: 2027 } };
+const CREATE = { method: 'POST', url: '/v1/jobs', body: { ...JOB, targets: 'all' } };
 const SAVE = { method: 'POST', url: '/v1/jobs', body: { ...JOB, displayname: 'saved again' } };
 
-const KEPT = ['saved again', 2027, 1];
+const KEPT = ['saved again', 'all'];
 
 /** Returns the stored fields that the save must set or keep. */
 async function savedFields(cluster: VirtualCluster): Promise<readonly unknown[]> {
   const [job] = await cluster.send([{ method: 'GET', url: '/v1/jobs/report?consistent=true' }]);
-  return ['displayname', 'defaults', 'targets'].map((field) => at(job?.json, field));
+  return ['displayname', 'targets'].map((field) => at(job?.json, field));
 }
 
 function otherJobs(count: number): readonly object[] {
@@ -30,7 +30,7 @@ function outcomesOf(list: unknown): readonly unknown[] {
   return list.map((item) => at(item, 'outcome'));
 }
 
-test('a leader that was replaced during a stall keeps the defaults of a job that it has not seen', async () => {
+test('a leader that was replaced during a stall keeps the targets of a job that it has not seen', async () => {
   const cluster = new VirtualCluster(1, { moreServers: 2 });
   await cluster.start();
   const { backend, system } = cluster.servers.find((node) => node !== cluster.server)?.running ?? assert.fail();
@@ -47,7 +47,7 @@ test('a leader that was replaced during a stall keeps the defaults of a job that
   assert.deepEqual(await savedFields(cluster), KEPT);
 });
 
-test('a save keeps the defaults that a concurrent request has just set', async () => {
+test('a save keeps the targets that a concurrent request has just set', async () => {
   const cluster = new VirtualCluster(1);
   await cluster.start();
 
@@ -63,24 +63,10 @@ test('a save with If-None-Match fails its precondition if a concurrent request c
 
   const [, saved] = await cluster.send([CREATE, { ...SAVE, headers: { 'If-None-Match': '*' } }]);
 
-  assert.deepEqual([saved?.status, at(saved?.json, 'job.defaults')], [412, 2027]);
+  assert.deepEqual([saved?.status, at(saved?.json, 'job.targets')], [412, 'all']);
 });
 
-for (const between of [0, 49])
-  test(`a list keeps the defaults that it has set itself, with ${between} other jobs between, and can be repeated`, async () => {
-    const cluster = new VirtualCluster(1);
-    await cluster.start();
-    const list = putList([CREATE.body, ...otherJobs(between), SAVE.body]);
-
-    for (const _time of ['first', 'repeated']) {
-      const [saved] = await cluster.send([list]);
-
-      assert.deepEqual(outcomesOf(saved?.json), [...Array(between + 1).fill('created'), 'changed']);
-      assert.deepEqual(await savedFields(cluster), KEPT);
-    }
-  });
-
-test('a list keeps the defaults that a concurrent request sets while the list is in the log', async () => {
+test('a list keeps the targets that a concurrent request sets while the list is in the log', async () => {
   const cluster = new VirtualCluster(1);
   await cluster.start();
   // The list is prepared and checked before the creation is applied, and is applied after it.
@@ -91,7 +77,7 @@ test('a list keeps the defaults that a concurrent request sets while the list is
 });
 
 for (const rivals of [1, 8])
-  test(`a list keeps the defaults of ${rivals} of its jobs that another client creates one by one`, async (t) => {
+  test(`a list keeps the targets of ${rivals} of its jobs that another client creates one by one`, async (t) => {
     const cluster = new VirtualCluster(1);
     await cluster.start();
     const { backend, system } = cluster.server.running ?? assert.fail();
@@ -102,7 +88,7 @@ for (const rivals of [1, 8])
     const submit = backend.submit.bind(backend);
     t.mock.method(backend, 'submit', async (submission: Submission) => {
       const job = submission.intent.type === 'put-jobs' ? toCreate.shift() : undefined;
-      if (job !== undefined) await other.call('POST', '/v1/jobs', { ...job, defaults: 2027, retries: 1 });
+      if (job !== undefined) await other.call('POST', '/v1/jobs', { ...job, targets: 'all', retries: 1 });
       return submit(submission);
     });
 
@@ -111,16 +97,16 @@ for (const rivals of [1, 8])
     // The first batch is tried at most five times, and its jobs are then saved individually.
     const raced = Math.min(rivals, 5);
     assert.deepEqual(outcomesOf(saved?.json), [...Array(raced).fill('changed'), ...Array(51 - raced).fill('created')]);
-    assert.equal(at(saved?.json, `${raced - 1}.job.defaults`), 2027);
+    assert.equal(at(saved?.json, `${raced - 1}.job.targets`), 'all');
     assert.deepEqual(await savedFields(cluster), KEPT);
   });
 
-test('concurrent requests for one queue both succeed, although only one specifies defaults', async () => {
+test('concurrent requests for one queue both succeed, although only one specifies targets', async () => {
   const cluster = new VirtualCluster(1);
   await cluster.start();
   const put = (body: object): ApiRequest => ({ method: 'PUT', url: '/v1/queues/mail', body });
 
-  const replies = await cluster.send([put({ defaults: 2027 }), put({ retries: 7 })]);
+  const replies = await cluster.send([put({ targets: 'all' }), put({ retries: 7 })]);
 
   assert.deepEqual(
     replies.map(({ json }) => at(json, 'outcome')),

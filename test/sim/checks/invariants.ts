@@ -231,6 +231,7 @@ export class Invariants {
     this.#policies.checkUsage(state);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones') for (const { closing } of command.jobs) this.ledger.replan(state, closing.uid);
+    if (command?.type === 'migrate-jobs') for (const { uid } of command.jobs) this.ledger.replan(state, uid);
     return hash;
   }
 

@@ -2,7 +2,7 @@
 import { type ReactNode, useContext } from 'react';
 import type { CalendarAnswer } from '../../../src/api/calendars/schemas.ts';
 import type { Limit, Member } from '../../../src/api/cluster/schemas.ts';
-import { DEFAULTS } from '../../../src/jobs/defaults.ts';
+import { hasTagCount } from '../../../src/jobs/defaults.ts';
 import { parseRecipients } from '../../../src/jobs/fields/notify.ts';
 import type { JsonMap } from '../../../src/jobs/values/field-types.ts';
 import { useApi } from '../../api/queries.ts';
@@ -75,7 +75,7 @@ export function TargetsPicker({ attributes, value, onChange }: PickerProps): Rea
     <Combobox
       attributes={attributes}
       text={text}
-      placeholder={DEFAULTS.targets.appliesTo?.(document as JsonMap) ? String(fallback) : 'the count in the tags'}
+      placeholder={hasTagCount(document as JsonMap) ? 'the count in the tags' : String(fallback)}
       suggestions={suggest(['1', 'all'], text)}
       onText={(next) => onChange(NUMBER.read(next))}
     />

@@ -10,7 +10,7 @@ import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { collect, type Document, type Session, sessionAction } from '../common/session.ts';
-import { definitionOf, forServer, readJobs, readServerDefaults } from '../job/definitions.ts';
+import { definitionOf, readJobs } from '../job/definitions.ts';
 import {
   addEditOptions,
   applyEdit,
@@ -49,7 +49,7 @@ export function addUpdate(job: Command): void {
 Examples:
   carillon job update report --schedule '0 4 * * *' --retries 3
   carillon job update --with-label team=billing --timeout 30m
-  carillon job update --all --defaults 2027 --dry-run
+  carillon job update --all --retries 2 --dry-run
   carillon job update report backup --reset timeout --no-pipefail --tag zone-`,
     );
   sessionAction<UpdateFlags>(update, async (session, flags, ...names) => {
@@ -110,14 +110,13 @@ async function readLabelledJobs(session: Session, labels: readonly string[]): Pr
 
 /** Reports and omits each job that is refused, so that one job cannot block an update of all. */
 async function planUpdates(session: Session, jobs: readonly JsonMap[], edit: Edit): Promise<readonly PlannedPut[]> {
-  const server = await readServerDefaults(session);
-  const edited = new Map<Document, { readonly version: number; readonly warnings: readonly string[] }>();
+  const edited = new Map<Document, number>();
   const errors: unknown[] = [];
   for (const job of jobs) {
     try {
-      const { document, warnings } = forServer(applyEdit(definitionOf(job, edit.fields), edit), server);
+      const document = applyEdit(definitionOf(job), edit);
       // A plan leaves a job disabled unless the field is set.
-      edited.set({ disabled: false, ...document }, { version: Number(job['modified_index']), warnings });
+      edited.set({ disabled: false, ...document }, Number(job['modified_index']));
     } catch (error) {
       errors.push(error);
     }
@@ -126,9 +125,8 @@ async function planUpdates(session: Session, jobs: readonly JsonMap[], edit: Edi
   for (const batch of batchesOf([...edited.keys()])) {
     for (const [place, answer] of (await planBatch(session, batch, [])).entries()) {
       const document = batch[place] ?? {};
-      const { version = null, warnings = [] } = edited.get(document) ?? {};
       // The edit is based on the version that was read, which may be older than the plan's.
-      const planned = { ...answer, modified_index: version, warnings: [...(answer.warnings ?? []), ...warnings] };
+      const planned = { ...answer, modified_index: edited.get(document) ?? null };
       const refusal = refusalOf(document, answer, session.where);
       if (refusal === undefined) accepted.push({ found: { document, file: '-' }, planned });
       else errors.push(refusal);

@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Version } from '../../../api/audit/schemas.ts';
 import type { Job } from '../../../api/job-schemas.ts';
 import type { BackupState } from '../../../backup/job-runs.ts';
-import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { JOB_FIELDS } from '../../../jobs/job-fields.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
@@ -33,7 +32,7 @@ export function putCall({ state, row }: LostJob, changes: object = {}): Call<'pu
   return {
     operation: 'put',
     query: first ? { keep_next: 'true' } : {},
-    body: JSON.stringify({ defaults: RELEASED_DEFAULTS, ...documentOf(state, row), ...first, ...changes }),
+    body: JSON.stringify({ ...documentOf(state, row), ...first, ...changes }),
   };
 }
 

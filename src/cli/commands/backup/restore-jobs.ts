@@ -7,7 +7,7 @@ import type { Backup } from '../../../backup/backup-file.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
-import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
+import { migratedJob } from '../../../jobs/migration.ts';
 import { reasonSuffix } from '../../../jobs/pause.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
 import { isManualOnly } from '../../../jobs/triggers.ts';
@@ -17,6 +17,7 @@ import type { RecordRow } from '../../../scheduler/state/model/record-rows.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../../../scheduler/state/model/rows.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/settings.ts';
 import type { RowAt, StateRow } from '../../../scheduler/state/model/state-row.ts';
 import { fetchList } from '../common/pages.ts';
 import { type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
@@ -57,7 +58,6 @@ export async function restoreJobs(
   const streams = new Map(stored.map((job) => [job.name, job.nats_stream]));
   const createdMs = new Map(stored.map((job) => [job.name, Date.parse(job.created_at)]));
   const unpaused = new Set(stored.filter((job) => job.paused === null).map((job) => job.name));
-  const withDefaults = new Set(stored.filter((job) => job.defaults !== undefined).map((job) => job.name));
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   const omitted = { runs: 0, failures: 0 };
@@ -92,12 +92,7 @@ export async function restoreJobs(
     hasGap ||= createdMs.get(job) !== row.createdMs && !isManualOnly(row.job);
     const first = firstTime(row.job.schedule, row.anchorMs);
     keepsNext ||= first !== undefined;
-    // Without the field, a replaced job would keep its current defaults.
-    documents.push({
-      ...(withDefaults.has(job) && { defaults: RELEASED_DEFAULTS }),
-      ...document,
-      ...first,
-    });
+    documents.push({ ...document, ...first });
     for (const name of calendarsOf(row.job)) calendars.add(name);
   }
   if (omitted.runs + omitted.failures > 0)
@@ -135,7 +130,8 @@ async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>
 }
 
 export function documentOf(source: RowSource, row: JobRow): Document {
-  return JSON.parse(writeJson(writeJob(jobView(source, row), Date.now()))) as Document;
+  const job = migratedJob(row.job, source.get(keys.meta)?.settings ?? DEFAULT_CLUSTER_SETTINGS);
+  return JSON.parse(writeJson(writeJob(jobView(source, { ...row, job }), Date.now()))) as Document;
 }
 
 export async function restoreLimits(

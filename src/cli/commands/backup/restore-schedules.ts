@@ -8,6 +8,8 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { ItemOf } from '../../../client/typed-call.ts';
+import { OLD_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
+import { isMigrated, migratedTiming } from '../../../jobs/migration.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
@@ -99,7 +101,9 @@ class QueueRestore {
     if (this.#isRefused) return;
     const first = firstTime(row.timing.schedule, row.anchorMs);
     this.#keepsNext ||= first !== undefined;
-    const json = writeJson({ ...(writeSchedule(row, this.queue.job) as object), ...first });
+    const { job } = this.queue;
+    const timing = isMigrated(job) ? row.timing : migratedTiming(row, this.queue, job.defaults === OLD_DEFAULTS);
+    const json = writeJson({ ...(writeSchedule({ ...row, timing }, job) as object), ...first });
     this.#bytes += Buffer.byteLength(json);
     if (this.#batch.push({ key: row.key, json }) === SCHEDULES_MAX || this.#bytes >= BATCH_BYTES) await this.flush();
   }

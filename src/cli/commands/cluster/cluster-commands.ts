@@ -1,7 +1,6 @@
 /** The `carillon cluster`, `node` and `limit` command groups. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Member } from '../../../api/cluster/schemas.ts';
-import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { relativeTime, table } from '../common/output.ts';
 import {
   answerOf,
@@ -228,14 +227,14 @@ function addSetCommand(cluster: Command): void {
   const set = cluster
     .command('set')
     .description('change cluster settings, or show them if no flag is given')
-    .option('--defaults <year>', 'set of defaults for new jobs and for payloads: 2026, or 2027 (recommended)')
+    .addOption(new Option('--defaults <year>').hideHelp())
     .option('--default-zone <zone>', 'default time zone for jobs; existing jobs keep theirs until they are saved again')
     .option('--default-targets <n>', 'default number of nodes that a job runs on, or all')
     .option('--keep-fires <duration>', 'retention of schedule outcomes, such as 400d')
     .option('--keep-audit <duration>', 'retention of the audit log, such as 90d')
     .addHelpText(
       'after',
-      '\nExamples:\n  carillon cluster set --default-zone Europe/Berlin\n  carillon cluster set --defaults 2027',
+      '\nExamples:\n  carillon cluster set --default-zone Europe/Berlin\n  carillon cluster set --default-targets all',
     );
   requestAction(
     set,
@@ -254,13 +253,7 @@ function addSetCommand(cluster: Command): void {
 }
 
 function settingsText(reply: Reply<'settings' | 'settings-set'>): string {
-  const settings = answerOf(reply);
-  const { defaults, default_targets: targets, default_targets_explicit: isExplicit } = settings;
-  const isImplied = defaults === LATEST_DEFAULTS && targets === 'all' && isExplicit !== true;
-  const shown = {
-    ...settings,
-    ...(isImplied && { default_targets: `1 (all for jobs with the ${RELEASED_DEFAULTS} defaults)` }),
-  };
+  const { defaults: _defaults, default_targets_explicit: _isExplicit, ...shown } = answerOf(reply);
   const rows = Object.entries(shown).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
   return table(['SETTING', 'VALUE'], rows, '');
 }

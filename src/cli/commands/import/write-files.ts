@@ -61,9 +61,6 @@ function textOf(jobs: readonly ImportedJob[], { json }: OutFlags): string {
   return jobs.map(yamlOf).join('---\n');
 }
 
-/** Files from older versions lack this line, in YAML or JSON, and do not count as edited. */
-const DEFAULTS_LINE = /(?:\ndefaults|,\n {2}"defaults"): \d+/;
-
 /** Writes nothing if any file exists with different content, because it may have been edited by hand. */
 function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite }: OutFlags): void {
   try {
@@ -72,9 +69,7 @@ function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite
       path: join(out, `${job.document.name}.${json === true ? 'json' : 'yaml'}`),
       text: json === true ? `${JSON.stringify(job.document, null, 2)}\n` : yamlOf(job),
     }));
-    const changed = files.filter(
-      ({ path, text }) => ![undefined, text, text.replace(DEFAULTS_LINE, '')].includes(contentOf(path)),
-    );
+    const changed = files.filter(({ path, text }) => ![undefined, text].includes(contentOf(path)));
     if (changed.length > 0 && overwrite !== true) {
       const names = changed.map(({ path }) => path).join(', ');
       throw new CodedError(

@@ -1,10 +1,10 @@
 /** `carillon job add` and `job copy`, which never overwrite a job. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
-import { LATEST_DEFAULTS } from '../../../jobs/defaults.ts';
+import { PUBLIC_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { answerOf, type Session, sessionAction } from '../common/session.ts';
-import { definitionOf, forServer, readJobs, readServerDefaults, type ServerDefaults } from './definitions.ts';
+import { portableDefinitionOf, readJobs } from './definitions.ts';
 import { addEditOptions, applyEdit, checkRemovals, type EditFlags, RESET_OPTION, readEdit } from './edit-options.ts';
 import { lacksUrl, refuseOtherSite, URL_ADVICE } from './misplaced-url.ts';
 import { reportStored } from './put.ts';
@@ -12,7 +12,7 @@ import { reportStored } from './put.ts';
 export function addAdd(job: Command): void {
   const add = job
     .command('add')
-    .description(`create a job with the ${LATEST_DEFAULTS} defaults; without a trigger, it runs only on request`)
+    .description('create a job; without a trigger, it runs only on request')
     .argument('<name>', 'job name');
   addEditOptions(add)
     .option('--run-on-create', 'also run the job once immediately')
@@ -30,7 +30,7 @@ Examples:
   sessionAction<EditFlags>(add, async (session, flags, name = '') => {
     const edit = readEdit(flags);
     checkRemovals([{ name }], edit);
-    const document = applyEdit({ name, defaults: LATEST_DEFAULTS }, edit);
+    const document = applyEdit({ name }, edit);
     const advice = flags.url === undefined ? '' : `; ${URL_ADVICE}`;
     if (document['executor'] === undefined) {
       const file = /\.(?:ya?ml|json)$|^-$/.test(name) ? `; to save a job file: carillon apply -f ${name}` : '';
@@ -41,7 +41,7 @@ Examples:
       throw new CodedError('invalid', `job ${name} needs ${flag}${advice}`);
     }
     await refuseOtherSite(flags);
-    await create(session, document, await readServerDefaults(session), flags);
+    await create(session, document, flags);
     return 0;
   });
 }
@@ -59,9 +59,8 @@ export function addCopy(job: Command): void {
     await refuseOtherSite(flags);
     const [stored = {}] = await readJobs(session, [source]);
     checkRemovals([stored], edit);
-    const server = await readServerDefaults(session);
-    const document = applyEdit({ ...definitionOf(stored, edit.fields), name }, edit);
-    const { paused } = await create(session, document, server, flags);
+    const document = applyEdit({ ...portableDefinitionOf(stored), name }, edit);
+    const { paused } = await create(session, document, flags);
     for (const warning of copyWarnings(stored, document, Boolean(paused), session.where))
       session.warn(`job ${name}: ${warning}`);
     return 0;
@@ -83,13 +82,9 @@ function copyWarnings(source: JsonMap, copy: JsonMap, isPaused: boolean, where: 
   return warnings;
 }
 
-async function create(
-  session: Session,
-  wanted: JsonMap,
-  server: ServerDefaults,
-  flags: EditFlags,
-): Promise<{ readonly paused?: unknown }> {
-  const { document, warnings } = forServer(wanted, server);
+async function create(session: Session, wanted: JsonMap, flags: EditFlags): Promise<{ readonly paused?: unknown }> {
+  // Without the field, a cluster below feature level 18 may use the old defaults.
+  const document: JsonMap = { defaults: PUBLIC_DEFAULTS, ...wanted };
   const { name } = document;
   const query = flags['runOnCreate'] === true ? { runoncreate: 'true' } : {};
   const reply = await session
@@ -99,7 +94,6 @@ async function create(
       const advice = `to change it: carillon job update ${name}${session.where}`;
       throw new CodedError('conflict', `job ${name} already exists, so nothing was stored; ${advice}`, { cause });
     });
-  for (const warning of warnings) session.warn(`job ${name}: ${warning}`);
   reportStored(session, { job: answerOf(reply), text: reply.text, isReplaced: false });
   return answerOf(reply);
 }

@@ -1,8 +1,8 @@
 /** Reads stored jobs as documents that can be edited and saved again, for `job update`, `copy` and `export`. */
 import { withRawTexts } from '../../../api/raw-options.ts';
-import { CodedError } from '../../../base/errors.ts';
-import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults, withoutImplied } from '../../../jobs/defaults.ts';
+import { withoutImplied } from '../../../jobs/defaults.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
+import { KEPT_VALUES, withPreviousMeaning } from '../../../jobs/kept-values.ts';
 import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { fetchList } from '../common/pages.ts';
@@ -21,54 +21,26 @@ export async function readJobs(
   return jobs as readonly JsonMap[];
 }
 
-export interface ServerDefaults {
-  /** Whether the server knows the job field `defaults`. */
-  readonly knowsDefaults: boolean;
-  readonly hasDefaultTargets: boolean;
-}
-
-export async function readServerDefaults({ ask }: Session): Promise<ServerDefaults> {
-  const settings: Document = answerOf(await ask({ operation: 'settings' }));
-  return { knowsDefaults: 'defaults' in settings, hasDefaultTargets: (settings['default_targets'] ?? 'all') !== 'all' };
-}
-
-/** The job without its state, and without the values that it would get anyway. It always has `defaults`. */
-export function definitionOf(stored: JsonMap, edited: JsonMap = {}): JsonMap {
-  // A return to the released defaults keeps all values, since some may have been the user's own.
-  const job =
-    Number(edited['defaults']) === RELEASED_DEFAULTS ? ({ ...stored, defaults: RELEASED_DEFAULTS } as JsonMap) : stored;
+/** The job without its state, and without the values that it would get anyway. */
+export function definitionOf(stored: JsonMap): JsonMap {
   const fields = DOCUMENT_FIELDS.flatMap(({ json, kind, standard }) => {
-    const value = job[json] ?? '';
+    const value = stored[json] ?? '';
     // An empty `notify` still selects the owner.
     const isEmpty = value === '' || (isJsonMap(value) && Object.keys(value).length === 0 && json !== 'notify');
-    // Servers write `pipefail: false` only where it overrides the job's defaults.
-    const isDefault = standard !== null && value === kind.write(standard) && json !== 'pipefail';
+    // Servers write a kept value only where it overrides a default.
+    const isDefault = standard !== null && value === kind.write(standard) && !(json in KEPT_VALUES);
     return isEmpty || isDefault ? [] : [[json, value] as const];
   });
-  const { targets = null, defaults = RELEASED_DEFAULTS } = job;
+  const document: JsonMap = Object.fromEntries(fields);
+  // A job that awaits its migration has no implied values.
+  if (document['defaults'] === undefined) return document;
+  const { targets } = document;
   // The cluster setting `default-targets` would replace an implied value.
-  const placement = targets === null ? {} : { targets };
-  return { ...withoutImplied(Object.fromEntries(fields)), ...placement, defaults };
+  return { ...withoutImplied(document), ...(targets !== undefined && { targets }) };
 }
 
-/** Resolves `defaults` for a server that would ignore the field. */
-export function forServer(
-  document: JsonMap,
-  { knowsDefaults, hasDefaultTargets }: ServerDefaults,
-): { readonly document: JsonMap; readonly warnings: readonly string[] } {
-  if (knowsDefaults) return { document, warnings: [] };
-  const { defaults = RELEASED_DEFAULTS, ...fields } = document;
-  if (Number(defaults) === RELEASED_DEFAULTS) return { document: fields, warnings: [] };
-  if (Number(defaults) !== LATEST_DEFAULTS)
-    throw new CodedError('invalid', `--defaults ${defaults}: allowed: ${RELEASED_DEFAULTS}, ${LATEST_DEFAULTS}`);
-  const { document: resolved, unset } = resolveDefaults(
-    { ...fields, defaults: LATEST_DEFAULTS },
-    { isSupported: false, hasDefaultTargets },
-  );
-  const { defaults: _defaults, ...known } = resolved;
-  const warnings = [
-    'defaults is not stored until the servers are upgraded',
-    ...unset.map((what) => `cannot set the default "${what}"`),
-  ];
-  return { document: known, warnings: [warnings.join('; ')] };
+/** The definition for a file or a copy, which must not depend on the stored job. */
+export function portableDefinitionOf(stored: JsonMap): JsonMap {
+  const { defaults, ...definition } = definitionOf(stored);
+  return defaults === undefined ? withPreviousMeaning(definition, false) : definition;
 }

@@ -1,10 +1,12 @@
 /** The flags that `job add`, `update` and `copy` share, and how they change a job's definition. */
+
 import { type Command, Option } from 'commander';
 import { mergeFields } from '../../../api/queues/queue-document.ts';
 import { definedFields } from '../../../base/defined-fields.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { withoutImplied } from '../../../jobs/defaults.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
+import { KEPT_VALUES } from '../../../jobs/kept-values.ts';
 import { parseHeaders } from '../../../jobs/options/http-options.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
@@ -109,8 +111,8 @@ export function applyEdit(before: JsonMap, { fields, headers, executor: needed }
     throw new CodedError('invalid', `job ${before['name']} has the executor ${executor}: ${advice}`);
   }
   const merged = Object.entries(mergeFields(before, { ...fields, executor }));
-  // A server keeps an implied `targets` unless it is null.
-  const job = Object.fromEntries(merged.filter(([name, value]) => value !== null || name === 'targets')) as Record<
+  // A server keeps these fields unless they are null.
+  const job = Object.fromEntries(merged.filter(([name, value]) => value !== null || name in KEPT_VALUES)) as Record<
     string,
     JsonMap[string]
   >;

@@ -1,10 +1,8 @@
 /** The flags of `carillon job put`, generated from the table of job fields. */
 import { type Command, Option } from 'commander';
-import { hasForeignDefaults } from '../../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { isJson } from '../../../base/text/decode.ts';
 import { withNearestName } from '../../../base/text/nearest-name.ts';
-import { DEFAULTS_SYNTAX } from '../../../jobs/fields/defaults-field.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { pairs } from '../common/name-values.ts';
@@ -13,19 +11,20 @@ import { collect, wholeNumber } from '../common/session.ts';
 /** Keyed by commander's attribute names: `startWithin` for `--start-within`. */
 export type JobFlags = Readonly<Record<string, unknown>>;
 
-const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind: { placeholder }, meaning, option }) => {
+const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind: { placeholder }, meaning, option, isHidden }) => {
   const name = option === undefined ? json.replaceAll('_', '-') : option;
-  return name === null ? [] : [{ json, placeholder, meaning, name }];
+  return name === null ? [] : [{ json, placeholder, meaning, name, isHidden }];
 });
 
 /** `only` lists the fields to add flags for; default: all. */
 export function addJobOptions(command: Command, only?: readonly string[]): void {
-  for (const { json, placeholder, meaning, name } of OPTIONS) {
+  for (const { json, placeholder, meaning, name, isHidden } of OPTIONS) {
     if (only?.includes(json) === false) continue;
     const isLong = placeholder.length > PLACEHOLDER_MAX;
     const words = `--${name} ${isLong ? '<word>' : placeholder}`.trim();
     const help = `${isLong ? `${placeholder.slice(1, -1).replaceAll('|', ', ')}: ` : ''}${plainText(meaning)}`;
-    if (placeholder === '<name=value>')
+    if (isHidden) command.addOption(new Option(words).hideHelp());
+    else if (placeholder === '<name=value>')
       command.option(words, `${help} (repeatable; <name>- removes an entry)`, collect);
     else if (LISTS.has(placeholder)) command.option(words, help, joined);
     else command.option(words, help);
@@ -84,9 +83,6 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
       const remedy = 'use a UTF-8 terminal, or read the job from a file';
       throw new CodedError('invalid', `--${name} ${JSON.stringify(given)}: its text is not UTF-8; ${remedy}`);
     }
-    // A server would ignore a word, as a client's own field.
-    if (json === 'defaults' && hasForeignDefaults({ defaults: given }))
-      throw new CodedError('invalid', `--defaults ${given}: allowed: ${DEFAULTS_SYNTAX}`);
     fields[json] = fieldValue(`--${name}`, placeholder, given);
   }
   return fields;

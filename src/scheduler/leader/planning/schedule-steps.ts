@@ -92,7 +92,12 @@ function hasTiming({ schedules, queue }: Planning, row: ScheduleRow | undefined,
   return row.zone === zoneOf(schedules.of(job), job.timezone, queue.zone);
 }
 
-function planTiming(planning: Planning, wanted: QueueSchedule, row: ScheduleRow | undefined): ScheduleStep | undefined {
+/** Returns undefined if the schedule must fire its overdue times first. */
+export function planTiming(
+  planning: Planning,
+  wanted: QueueSchedule,
+  row: ScheduleRow | undefined,
+): ScheduleStep | undefined {
   const { queue, nowMs } = planning;
   if (row === undefined) return openAfter(planning, wanted, row, []);
   const job = jobOfSchedule(queue.job.name, row);

@@ -18,7 +18,7 @@ import { convertMeta } from '../format-1/convert-rows.ts';
 import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../format-1/old-rows.ts';
 import { restoreOldRow } from '../format-1/restore-rows.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
-import { FORMAT_2_LEVEL, hasFeature, type WrittenRow } from '../model/feature-level.ts';
+import { FORMAT_2_LEVEL, hasFeature, migrationAt, type WrittenRow } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
@@ -81,6 +81,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   messages: 'own',
   records: 'own',
   agents: 'own',
+  isMigrating: 'backup',
   calendarsChanged: 'own',
   calendarsPlanned: 'own',
   calendarJobs: 'backup',
@@ -252,7 +253,7 @@ function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
   const loggedMs = Math.max(meta.loggedMs, backup.loggedMs);
   const own = offsetForNow(meta, loggedMs);
   const indexOffset = Math.max(own, idIndex(backup) + INDEX_GAP - meta.appliedIndex);
-  state.meta = { ...meta, ...taken, loggedMs, indexOffset };
+  state.meta = { ...meta, ...taken, ...migrationAt(backup, meta.featureLevel), loggedMs, indexOffset };
 }
 
 /** A record never replaces an existing one, since an admin may be using that token. */
@@ -323,6 +324,7 @@ export function beginRecovery(
     ...meta,
     // Joining servers run this build or a newer one.
     ...(level > meta.featureLevel ? { featureLevel: level, featureVersion: version } : {}),
+    ...migrationAt(meta, level),
     appliedIndex: meta.appliedIndex + 1,
     appliedTerm: term,
     indexOffset: offsetForNow({ ...meta, indexOffset: (meta.indexOffset ?? 0) + INDEX_GAP }, nowMs),

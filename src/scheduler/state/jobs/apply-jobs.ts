@@ -388,7 +388,7 @@ export function replanJobs(
   if (calendars !== undefined) state.meta = { ...state.meta, calendarsPlanned: calendars };
 }
 
-function replanJob(applying: ApplyContext, { closing, opening }: Replan): void {
+export function replanJob(applying: ApplyContext, { closing, opening }: Replan): void {
   const { state } = applying;
   const { uid } = closing;
   const before = jobRow(state, uid);

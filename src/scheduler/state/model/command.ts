@@ -317,10 +317,30 @@ type InternalChange =
       readonly steps: readonly KeyedStep[];
       readonly planned?: PlannedWith;
     }
+  /** Converts jobs to feature level 18. `isLast`: no job or queue schedule is left to convert. */
+  | { readonly type: 'migrate-jobs'; readonly jobs: readonly JobMigration[]; readonly isLast?: true }
+  /** Converts queue schedules to feature level 18. `isLast`: none of this queue's is left to convert. */
+  | {
+      readonly type: 'migrate-schedules';
+      readonly uid: string;
+      readonly puts: readonly TimingMigration[];
+      readonly isLast?: true;
+    }
   /** Cancels more runs of a purged backlog, or deletes a spent ephemeral job. */
   | { readonly type: 'continue-purge'; readonly uid: string }
   /** Removes more rows of a deleted job. */
   | { readonly type: 'purge'; readonly uid: string };
+
+export interface JobMigration {
+  readonly uid: string;
+  /** The version of the job for which the leader has planned the changes. */
+  readonly modifiedIndex: number;
+  readonly changes: Omit<ShortJob, 'name'>;
+  /** Present if the changes can move a scheduled time. */
+  readonly replan?: Replan;
+}
+
+export type TimingMigration = Required<Pick<SchedulePut, 'key' | 'timing' | 'step'>>;
 
 /** Maximum items, targets and results per command, so that none overflows a log entry or stalls a server. */
 export const COMMAND_ITEMS_MAX = 200;

@@ -32,6 +32,15 @@ export function isAtLevel({ meta }: { readonly meta: ClusterLevel }, level: numb
   return meta.featureLevel >= level;
 }
 
+/** Starts the migration if the jobs of `before` are now at a level with the corrected defaults. */
+export function migrationAt(
+  before: ClusterLevel & { readonly jobs: number },
+  level: number,
+): { readonly isMigrating?: true } {
+  const switchLevel = levelOf('corrected-defaults');
+  return before.jobs > 0 && before.featureLevel < switchLevel && level >= switchLevel ? { isMigrating: true } : {};
+}
+
 /** Throws `newer-directory` if the level is unsupported, since this build would diverge from the other servers. */
 export function checkLevel(level: ClusterLevel, knownLevel: number): void {
   if (level.featureLevel <= knownLevel) return;

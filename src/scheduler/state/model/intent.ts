@@ -19,8 +19,8 @@ import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
 import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote, WithRemains } from './audit-rows.ts';
 import type { Acted, ActOnRuns } from './bulk-action.ts';
-import type { ReportIncidents } from './incident-rows.ts';
 import type { SaveCheckpoint } from './checkpoint-rows.ts';
+import type { ReportIncidents } from './incident-rows.ts';
 import type { RestoreRuns } from './job-restore.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { AttentionNote, ProblemNote } from './notification-rows.ts';
@@ -47,14 +47,16 @@ export interface CheckedVersion {
   readonly isLookup?: true;
 }
 
-/** The leader's refusal of a wrong `assumesDefaults`. Servers recognise it by this text, which 0.16 sends too. */
+/** The leader's refusal of a wrong assumption about a job. Servers recognise it by this text, which 0.17 sends too. */
 export const STALE_DEFAULTS_MESSAGE = "this server has not seen the job's latest version yet: try again";
 
 export interface DesiredJob extends VersionCondition, WithRemains {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
-  /** The request omits `defaults`, so the job must keep them. The server has chosen them from a read that may be outdated. */
+  /** Below feature level 18: the job must keep its `defaults`, which the server has from a read that may be outdated. */
   readonly assumesDefaults?: true;
+  /** From feature level 18: `keptFieldsOf` the stored job, from such a read. */
+  readonly assumesKept?: string;
   /** Replaces the origin of `@every`. From feature level 14. */
   readonly anchorMs?: number;
 }

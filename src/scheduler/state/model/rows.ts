@@ -61,6 +61,8 @@ export interface MetaRow extends ClusterLevel {
   /** Numbers of the last calendar change, and of the last one applied to all jobs. */
   readonly calendarsChanged?: number;
   readonly calendarsPlanned?: number;
+  /** Some jobs or queue schedules may still have to be converted to feature level 18 (`leader/migrator.ts`). */
+  readonly isMigrating?: true;
   /** Number of jobs using each calendar. A calendar in use cannot be deleted. */
   readonly calendarJobs?: Readonly<Record<string, number>>;
   /** Number of timers; absent until first used. */

@@ -112,6 +112,8 @@ export interface SchedulesRow extends PlannedWith {
   readonly count: number;
   /** How many schedules have `inherit`. Absent if none. */
   readonly inheriting?: number;
+  /** The schedules are being converted to feature level 18: they get the DST rule, and with `inherit` also that flag. */
+  readonly migration?: 'inherit' | 'dst';
   /** The edits of settings that schedules inherit. */
   readonly edits?: { readonly count: number; readonly lastMs: number };
   /** How many schedules use each calendar. */

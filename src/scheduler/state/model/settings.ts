@@ -2,7 +2,7 @@
 export interface ClusterSettings {
   /** Time zone of jobs that specify none. Default `UTC`. */
   readonly defaultZone: string;
-  /** Number of matching nodes for a job without `targets` or tag counts. Default `all`, as in Dkron. */
+  /** Number of matching nodes for a job without `targets` or tag counts. `all` counts only with `isAllExplicit`. */
   readonly defaultTargets: 'all' | number;
   /** How long the outcomes of scheduled times are kept. Default 400 days. */
   readonly keepFiresMs: number;
@@ -10,13 +10,13 @@ export interface ClusterSettings {
   readonly pendingRunsMax: number;
   /** Audit log retention in ms. Default 90 days. */
   readonly keepAuditMs?: number;
-  /** The set of defaults for new jobs and for payloads (`jobs/defaults.ts`). Default 2026. */
+  /** Below feature level 18: the set of defaults for new jobs. Default 2026. */
   readonly defaults?: number;
-  /** An operator set `defaultTargets` to `all`, which overrides the 2027 defaults. */
+  /** An operator set `defaultTargets` to `all`. */
   readonly isAllExplicit?: true;
 }
 
-/** Whether `default-targets` takes precedence over the 2027 defaults. */
+/** Whether `default-targets` was set, which replaces the default of one node. */
 export function hasDefaultTargets(settings: Pick<ClusterSettings, 'defaultTargets' | 'isAllExplicit'>): boolean {
   return settings.defaultTargets !== 'all' || settings.isAllExplicit === true;
 }

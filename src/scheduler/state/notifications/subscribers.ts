@@ -6,7 +6,7 @@
 
 import { HOUR_MS } from '../../../base/time-units.ts';
 import type { AttentionKind } from '../../../jobs/attention.ts';
-import { LATEST_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
+import { OLD_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { matchingSubscriptions, type NotificationSubscription, type Subject } from '../../../messages/subscriptions.ts';
@@ -121,7 +121,7 @@ export function summarizeJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): Notif
     labels: metadata ?? {},
     zone,
     notify,
-    ...(defaults === LATEST_DEFAULTS && { defaults }),
+    ...(defaults !== OLD_DEFAULTS && { defaults }),
   };
 }
 

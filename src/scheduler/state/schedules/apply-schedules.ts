@@ -72,7 +72,7 @@ function refusalOf(state: State, queue: JobRow, { name, uid, puts, checkedIndex 
 }
 
 /** Adds the closed generation's last fires to `recorded`. Returns undefined, without a change, if the put is stale. */
-function putSchedule(
+export function putSchedule(
   applying: ApplyContext,
   queue: JobRow,
   { step, ...wanted }: SchedulePut,
