@@ -46,7 +46,6 @@ RUN ln -s /opt/carillon/bin/carillon /opt/carillon/node/node /usr/local/bin/ && 
 WORKDIR /opt/carillon
 ENV NODE_ENV=production \
     CARILLON_DATA_DIR=/data
-USER node
 EXPOSE 8080
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s --retries=3 CMD ["bash", "-c", \

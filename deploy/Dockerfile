@@ -25,8 +25,7 @@ RUN ln -s "carillon-${VERSION}-linux-${ARCHITECTURE}" /opt/carillon && \
 WORKDIR /opt/carillon
 ENV NODE_ENV=production \
     CARILLON_DATA_DIR=/data
-# To run jobs as the user `job`, start with `--user root --env CARILLON_JOB_USER=job`. The node still runs as `node`.
-USER node
+# There is no USER: the entry point needs root to start the node as `node`, with the right to run jobs as `job`.
 EXPOSE 8080
 STOPSIGNAL SIGTERM
 # Not ready counts as unhealthy. The first look comes after one interval. While all is well the shell asks, which costs a

@@ -35,6 +35,8 @@ x-environment: &environment
   CARILLON_JOB_USER: ${CARILLON_JOB_USER:-}
   # All three, since a container that is recreated may have another address.
   CARILLON_JOIN: s1,s2,s3
+  # The traffic stays on this machine, and the balancer and Prometheus use plain HTTP. The root compose.yaml encrypts it.
+  CARILLON_ENCRYPTION: "off"
   CARILLON_CLUSTER_KEY_FILE: /run/secrets/cluster-key
   # Prometheus, Grafana and clients on this machine read the same file.
   CARILLON_API_TOKEN_FILE: /run/secrets/api-token

@@ -20,8 +20,9 @@ nats:
   user: node
 
 # "off", optional or required: TLS between all nodes, and HTTPS, with certificates that the servers issue themselves.
-# Recommended: required, with agents.identities. A running cluster must pass through `optional`: see docs/production.md.
-encryption: "off"
+# Null: required for a new installation without nats.url, and unchanged by an upgrade. With `helm template` or Argo CD, set it
+# yourself. A running cluster must pass through `optional`: see docs/production.md.
+encryption: null
 # Further names and addresses for the servers' certificates. The Service's names are always included.
 tlsNames: []
 
@@ -77,14 +78,15 @@ servers:
 agents:
   replicas: 2
   # Whether agents get ephemeral identities instead of the cluster key and the admin token. Requires `encryption`.
-  # Their tags then come only from `tags`.
-  identities: false
+  # Their tags then come only from `tags`. Null: true for a new, encrypted installation, unless kubernetesJobs may use the
+  # release's namespace, and unchanged by an upgrade.
+  identities: null
   # As in `my_role=web,zone=a`.
   tags: ""
   # How long running work may go on when a pod stops.
   drainSeconds: 60
-  # Whether a rollout starts a new agent before it stops an old one. A job without `targets` can then run on both.
-  # With false, the cluster has one agent fewer meanwhile. Null: true, with a warning.
+  # Whether a rollout starts a new agent before it stops an old one. A job with `targets: all` can then run on both.
+  # With false, the cluster has one agent fewer meanwhile. Null: true only if there is a single agent.
   surge: null
   # With cgroup v2 a job that exceeds the pod's memory limit ends the agent and all its runs: give jobs a `memory` of their own.
   resources:

@@ -53,13 +53,11 @@ describe('docker compose', { skip: skipReason !== undefined }, () => {
     }
   });
 
-  test('the image prints its version and does not run as root', async () => {
+  test('the image prints its version', async () => {
     const run = ['run', '--rm', '--network', 'none'];
     const version = await daemon.run('docker', [...run, 'carillon:local', '--version']);
-    const user = await daemon.run('docker', [...run, '--entrypoint', 'id', 'carillon:local', '--user']);
 
     assert.match(version, /^\d+\.\d+\.\d+\n$/);
-    assert.equal(user, '1000\n');
   });
 
   test('the image is smaller than 250 MB, and runs with a read-only file system', async (t) => {
@@ -79,7 +77,7 @@ describe('docker compose', { skip: skipReason !== undefined }, () => {
     assert.match(found, /^v\d+\.\d+\.\d+\nnone\n$/);
   });
 
-  for (const runtime of ['Compose', 'Kubernetes'] as const)
+  for (const runtime of ['Docker', 'Compose', 'Kubernetes'] as const)
     test(`jobs cannot read the cluster key when the container is started the way ${runtime} starts it`, () =>
       checkIsolation(daemon, runtime));
 

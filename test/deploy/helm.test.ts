@@ -71,36 +71,26 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(errors, []);
   });
 
-  test('the chart replaces one server at a time, and stops an agent only after its replacement is ready', async () => {
+  test('the chart replaces one server at a time', async () => {
     const objects = await render({ 'agents.replicas': 8 });
 
     const [servers, agents] = ['StatefulSet', 'Deployment'].map((kind) => objects.find((o) => o.kind === kind)?.spec);
     assert.deepEqual(servers?.['updateStrategy'], { type: 'RollingUpdate' });
-    assert.deepEqual(agents?.['strategy'], {
-      type: 'RollingUpdate',
-      rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' },
-    });
     for (const spec of [servers, agents]) assert.match(JSON.stringify(spec), /"readinessProbe":[^}]*"\/readyz"/);
   });
 
-  test('with agents.surge=false, a rollout never has more agents than replicas', async () => {
+  test('a rollout never has more agents than replicas, unless there is only one or agents.surge is set', async () => {
     const rollout = async (agents: object) =>
       Object((await render({ agents })).find(({ kind }) => kind === 'Deployment')?.spec?.['strategy']).rollingUpdate;
     const stopFirst = { maxUnavailable: 1, maxSurge: 0 };
     const startFirst = { maxUnavailable: 0, maxSurge: '25%' };
 
-    assert.deepEqual(await rollout({ surge: false }), stopFirst);
+    assert.deepEqual(await rollout({ replicas: 2 }), stopFirst);
+    assert.deepEqual(await rollout({ replicas: 1, autoscaling: { enabled: true } }), stopFirst);
+    assert.deepEqual(await rollout({ replicas: 1 }), startFirst);
+    assert.deepEqual(await rollout({ replicas: 1, surge: false }), stopFirst);
     assert.deepEqual(await rollout({ surge: true }), startFirst);
     await assert.rejects(rollout({ surge: 'flase' }), /agents.surge must be true, false or null/);
-  });
-
-  test('helm warns if a rollout can run a job on both an agent and its replacement', async () => {
-    const notes = async (value: string) =>
-      (await run(helm, ['install', 'carillon', CHART, '--dry-run=client', '--set', value])).stdout.split('NOTES:')[1] ??
-      '';
-
-    assert.match(await notes('agents.replicas=1'), /Warning: .*without targets.*agents.surge=false/s);
-    for (const value of ['agents.surge=false', 'agents.surge=true']) assert.doesNotMatch(await notes(value), /Warning/);
   });
 
   test('the chart passes environment variables through, including those from secrets, and mounts volumes', async () => {
@@ -176,7 +166,7 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(await startUsers({}), isolated);
     assert.deepEqual(await startUsers({ isolateJobs: true }, '--is-upgrade'), isolated);
     assert.deepEqual(await startUsers({}, '--is-upgrade'), notIsolated);
-    assert.deepEqual(await startUsers({ existingSecret: 'keys' }), notIsolated);
+    assert.deepEqual(await startUsers({ existingSecret: 'keys', encryption: 'required' }), notIsolated);
     assert.deepEqual(await startUsers({ isolateJobs: false }), notIsolated);
     assert.deepEqual(await startUsers({ 'kubernetesJobs.enabled': true }), notIsolated);
     await assert.rejects(render({ isolateJobs: true, 'kubernetesJobs.enabled': true }), /cannot be combined/);
@@ -187,9 +177,28 @@ describe('the Helm chart', { skip }, () => {
     assert.doesNotMatch(JSON.stringify(await render({ literalPayloads: true })), /LITERAL/);
   });
 
-  test('the chart leaves encryption and agent identities off by default, also with the values of an earlier release', async () => {
-    for (const values of [{}, { encryption: false }, { encryption: null, tlsNames: null, 'agents.identities': null }])
-      assert.doesNotMatch(JSON.stringify(await render({ ...EXPOSED, ...values })), /ENCRYPTION|TLS_NAMES|setup|https/i);
+  test('a new release has encryption and agent identities', async () => {
+    const text = JSON.stringify(await render(EXPOSED));
+
+    assert.equal(text.match(/"CARILLON_ENCRYPTION","value":"required"/g)?.length, 2);
+    assert.match(text, /CARILLON_JOIN_TOKEN_FILE/);
+    assert.doesNotMatch(JSON.stringify(await render({ 'kubernetesJobs.enabled': true })), /JOIN_TOKEN/);
+  });
+
+  test('a release without encryption stays so in an upgrade, also for its new agents', async () => {
+    for (const objects of [
+      await render(EXPOSED, ['--is-upgrade']),
+      await render({ ...EXPOSED, encryption: false }),
+      await render({ ...EXPOSED, encryption: 'off', existingSecret: 'keys' }),
+      await render({ ...EXPOSED, 'nats.url': 'nats://nats' }),
+    ]) {
+      assert.equal(JSON.stringify(objects).match(/"CARILLON_ENCRYPTION","value":"off"/g)?.length, 2);
+      assert.doesNotMatch(JSON.stringify(objects), /JOIN_TOKEN|TLS_NAMES|setup|https/i);
+    }
+  });
+
+  test('the chart asks for `encryption` if it cannot tell an installation from an upgrade', async () => {
+    await assert.rejects(render({ existingSecret: 'keys' }), /set encryption to required for a new release/);
   });
 
   test('An agent pod with an identity cannot read the cluster key or the admin token', async () => {
@@ -215,10 +224,10 @@ describe('the Helm chart', { skip }, () => {
     const withJobs = { ...SECURE, 'kubernetesJobs.enabled': true };
 
     await assert.rejects(render({ encryption: true }), /must be off, optional or required/);
-    await assert.rejects(render({ 'agents.identities': true }), /needs encryption/);
+    await assert.rejects(render({ ...SECURE, encryption: 'off' }), /needs encryption/);
     await assert.rejects(render({ ...SECURE, 'nats.url': 'nats://nats' }), /needs the built-in NATS/);
     await assert.rejects(render({ ...SECURE, 'agents.env.CARILLON_TAG': 'a=b' }), /use agents.tags/);
-    await assert.rejects(render({ encryption: 'required', ...EXPOSED }), /needs agents.identities/);
+    await assert.rejects(render({ 'agents.identities': false, ...EXPOSED }), /needs agents.identities/);
     await assert.rejects(render(withJobs), /only other namespaces/);
     await render({ ...withJobs, 'kubernetesJobs.namespaces': ['batch'] });
   });
@@ -245,7 +254,8 @@ interface PodSpec {
 }
 
 function podsOf(objects: readonly Manifest[]): readonly PodSpec[] {
-  const templates = objects.map(({ spec }) => spec?.['template'] as { readonly spec: PodSpec } | undefined);
+  const nodes = objects.filter(({ kind }) => kind !== 'Job');
+  const templates = nodes.map(({ spec }) => spec?.['template'] as { readonly spec: PodSpec } | undefined);
   return templates.flatMap((template) => template?.spec ?? []);
 }
 

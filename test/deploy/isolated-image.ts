@@ -1,4 +1,4 @@
-/** Checks that the image isolates jobs when it is started as Compose and the Helm chart start it. */
+/** Checks that the image isolates jobs when it is started as `docker run`, Compose and the Helm chart start it. */
 import assert from 'node:assert/strict';
 import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,13 +10,14 @@ const PROBE = `id -un; grep CapPrm /proc/self/status; cat ${KEY}; ls /data; kill
 
 /** The arguments of `docker run`, and the mode of the key file, whose group is 1000. */
 const RUNTIMES = {
-  Compose: { keyMode: 0o444, args: ['--init', '--user=root'] },
+  Docker: { keyMode: 0o440, args: [] },
+  Compose: { keyMode: 0o444, args: ['--init', '--user=root', '--env=CARILLON_JOB_USER=job'] },
   Kubernetes: {
     keyMode: 0o440,
     args: [
       ...['--user=0:1000', '--read-only', '--security-opt=no-new-privileges'],
       ...['--cap-drop=ALL', '--cap-add=SETUID', '--cap-add=SETGID', '--cap-add=KILL'],
-      '--tmpfs=/tmp',
+      ...['--tmpfs=/tmp', '--env=CARILLON_JOB_USER=job'],
     ],
   },
 };
@@ -36,7 +37,7 @@ export async function checkIsolation(daemon: DockerDaemon, runtime: keyof typeof
   }
   const docker = async (...args: readonly string[]) => (await daemon.run('docker', args)).trim();
   const id = await docker(
-    ...['run', '--detach', '--network=none', '--env=CARILLON_JOB_USER=job', ...volumes, ...args],
+    ...['run', '--detach', '--network=none', ...volumes, ...args],
     ...['carillon:local', 'server', '--join=127.0.0.1', '--bootstrap-expect=1', `--cluster-key-file=${KEY}`],
   );
   try {

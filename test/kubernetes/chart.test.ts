@@ -29,6 +29,7 @@ test("a Helm release starts, reads environment variables from secrets, and runs 
   const tags = { valueFrom: { secretKeyRef: { name: 'agents', key: 'tags' } } };
 
   await installChart(cluster, 'shop', {
+    encryption: 'off',
     servers: { replicas: 1, env: { PATH: path } },
     // Both pods have the address of this machine.
     agents: { replicas: 1, env: { CARILLON_TAG: tags, CARILLON_HTTP_ADDR: '127.0.0.1:8081' } },

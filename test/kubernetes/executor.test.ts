@@ -13,6 +13,8 @@ let node: DevNode;
 before(async () => {
   cluster = await startKubernetes();
   await installChart(cluster, 'shop', {
+    // Without servers, the setup Job would never finish.
+    encryption: 'off',
     kubernetesJobs: { enabled: true },
     servers: { replicas: 0 },
     agents: { replicas: 0 },

@@ -53,9 +53,26 @@ cannot be looked up.
 {{- end }}
 {{- end }}
 
-{{- /* "optional", "required" or empty. YAML reads an unquoted `off` as false. */ -}}
+{{- /* The value of a variable in a workload that is already deployed, or empty. Takes the root, the kind, and both names. */ -}}
+{{- define "carillon.deployedVariable" -}}
+{{- $workload := lookup "apps/v1" (index . 1) (first .).Release.Namespace (index . 2) }}
+{{- $variable := index . 3 }}
+{{- range dig "spec" "template" "spec" "containers" list $workload }}
+{{- range .env }}{{ if eq .name $variable }}{{ .value | default "" }}{{ end }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{- /* "optional", "required" or empty. An upgrade keeps what is deployed. YAML reads an unquoted `off` as false. */ -}}
 {{- define "carillon.encryption" -}}
 {{- $mode := .Values.encryption | default "off" | toString }}
+{{- if or .Values.nats.url (not (kindIs "invalid" .Values.encryption)) }}
+{{- else if not .Release.IsInstall }}
+{{- $mode = include "carillon.deployedVariable" (list . "StatefulSet" (include "carillon.name" .) "CARILLON_ENCRYPTION") | default "off" }}
+{{- else if include "carillon.isRealInstall" . }}
+{{- $mode = "required" }}
+{{- else }}
+{{- fail "the chart cannot look up existingSecret, so it cannot tell whether this release is new: set encryption to required for a new release, or to off for one that runs without encryption" }}
+{{- end }}
 {{- if not (has $mode (list "off" "optional" "required")) }}
 {{- fail "encryption must be off, optional or required" }}
 {{- else if ne $mode "off" }}
@@ -63,6 +80,22 @@ cannot be looked up.
 {{- $mode }}
 {{- else if .Values.agents.identities }}
 {{- fail "agents.identities needs encryption: set it to required, or to optional for a running cluster" }}
+{{- end }}
+{{- end }}
+
+{{- /* "true" or empty. A Job in this namespace could mount the cluster key, so identities would protect nothing. */ -}}
+{{- define "carillon.jobsShareNamespace" -}}
+{{- if and .Values.kubernetesJobs.enabled (has .Release.Namespace (.Values.kubernetesJobs.namespaces | default (list .Release.Namespace))) }}true{{ end }}
+{{- end }}
+
+{{- /* "true" or empty. An upgrade keeps what is deployed. */ -}}
+{{- define "carillon.hasIdentities" -}}
+{{- if kindIs "bool" .Values.agents.identities }}
+{{- if .Values.agents.identities }}true{{ end }}
+{{- else if not (include "carillon.encryption" .) }}
+{{- else if .Release.IsInstall }}
+{{- if not (include "carillon.jobsShareNamespace" .) }}true{{ end }}
+{{- else if include "carillon.deployedVariable" (list . "Deployment" (print (include "carillon.name" .) "-agent") "CARILLON_JOIN_TOKEN_FILE") }}true
 {{- end }}
 {{- end }}
 
@@ -85,10 +118,8 @@ cannot be looked up.
 - name: CARILLON_API_TOKEN_FILE
   value: /run/secrets/carillon/api-token
 {{- end }}
-{{- with include "carillon.encryption" . }}
 - name: CARILLON_ENCRYPTION
-  value: {{ . }}
-{{- end }}
+  value: {{ include "carillon.encryption" . | default "off" | quote }}
 {{- if include "carillon.isolatesJobs" . }}
 - name: CARILLON_JOB_USER
   value: job
@@ -151,10 +182,10 @@ cannot be looked up.
 {{- end }}
 
 {{- define "carillon.agentEnv" -}}
-{{ include "carillon.env" (dict "Values" .Values "Release" .Release "hasIdentity" .Values.agents.identities) }}
+{{ include "carillon.env" (dict "Values" .Values "Release" .Release "hasIdentity" (include "carillon.hasIdentities" .)) }}
 - name: CARILLON_DRAIN_TIMEOUT
   value: {{ printf "%ds" (int .Values.agents.drainSeconds) | quote }}
-{{- if and .Values.agents.tags (not .Values.agents.identities) }}
+{{- if and .Values.agents.tags (not (include "carillon.hasIdentities" .)) }}
 - name: CARILLON_TAG
   value: {{ .Values.agents.tags | quote }}
 {{- end }}

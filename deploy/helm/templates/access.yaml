@@ -99,7 +99,7 @@ spec:
         - { action: keep, sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], regex: agent }
       {{- end }}
       authorization:
-        {{- if .Values.agents.identities }}
+        {{- if include "carillon.hasIdentities" . }}
         credentials: { name: {{ $name }}-metrics, key: agent-metrics-token }
         {{- else if eq (include "carillon.encryption" .) "required" }}
         {{- fail "serviceMonitor with encryption: required needs agents.identities, or Prometheus would send the admin token to agents in plain text" }}

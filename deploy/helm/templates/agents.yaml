@@ -10,9 +10,10 @@ spec:
   {{- end }}
   strategy:
     type: RollingUpdate
+    {{- $fewest := ternary .Values.agents.autoscaling.minReplicas .Values.agents.replicas .Values.agents.autoscaling.enabled | int }}
     {{- if not (has (kindOf .Values.agents.surge) (list "bool" "invalid")) }}
     {{- fail "agents.surge must be true, false or null" }}
-    {{- else if ne (toString .Values.agents.surge) "false" }}
+    {{- else if kindIs "bool" .Values.agents.surge | ternary .Values.agents.surge (lt $fewest 2) }}
     # An old agent drains only after its replacement is ready. The default would stop a quarter of them first.
     rollingUpdate: { maxUnavailable: 0, maxSurge: 25% }
     {{- else }}
@@ -58,7 +59,7 @@ spec:
       volumes:
         - name: data
           emptyDir: {}
-        {{- if .Values.agents.identities }}
+        {{- if include "carillon.hasIdentities" . }}
         - name: tmp
           emptyDir: {}
         - name: secrets

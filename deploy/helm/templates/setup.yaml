@@ -1,9 +1,9 @@
 {{- if include "carillon.encryption" . }}
 {{- $name := include "carillon.name" . }}
 {{- $secrets := list (print $name "-metrics") }}
-{{- if .Values.agents.identities }}
+{{- if include "carillon.hasIdentities" . }}
 {{- $secrets = append $secrets (include "carillon.agentSecret" .) }}
-{{- if and .Values.kubernetesJobs.enabled (has .Release.Namespace (.Values.kubernetesJobs.namespaces | default (list .Release.Namespace))) }}
+{{- if include "carillon.jobsShareNamespace" . }}
 {{- fail "with agents.identities, kubernetesJobs.namespaces must list only other namespaces: in this one, a Job could mount the cluster key" }}
 {{- end }}
 {{- if hasKey (.Values.agents.env | default dict) "CARILLON_TAG" }}
@@ -92,7 +92,7 @@ spec:
             - { name: CARILLON_URL, value: "https://{{ $name }}:{{ .Values.service.port }}" }
             - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
             - { name: METRICS_SECRET, value: {{ $name }}-metrics }
-            {{- if .Values.agents.identities }}
+            {{- if include "carillon.hasIdentities" . }}
             - { name: AGENT_SECRET, value: {{ include "carillon.agentSecret" . }} }
             - { name: AGENT_TAGS, value: {{ .Values.agents.tags | default "" | quote }} }
             {{- end }}
