@@ -50,6 +50,7 @@ async function startServers(): Promise<SystemUnderTest> {
     '--cluster-key-file',
     keyFile,
     '--insecure-no-auth',
+    ...['--encryption', 'off'],
     ...CRON_SETTINGS,
   ];
   const env = { ...childEnvironment(), PATH: `${dirname(natsServer)}:/usr/bin:/bin` };

@@ -18,6 +18,7 @@ export const LONG = {
     'integration/cluster-monitoring',
     'integration/cluster-moves-to-join',
     'integration/cluster-nats',
+    'integration/cluster-new-encryption',
     'integration/cluster-outage',
     'integration/cluster-outlook',
     'integration/cluster-peers',

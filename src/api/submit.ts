@@ -36,6 +36,8 @@ export async function submit(
   { body = '', bodyHash = sha256Hex(body), waitMs, again, callerKey }: SubmitOptions = {},
 ): Promise<Submitted> {
   const requestId = requestIdOf(context, request);
+  const check = context.mayWrite?.(intent);
+  if (check !== undefined) await check;
   const submission: Writable<Submission> = { requestId, bodyHash, intent };
   if (request.by !== undefined) submission.by = request.by;
   if (callerKey !== undefined) submission.callerKey = callerKey;

@@ -103,7 +103,7 @@ function commandFor(kind: 'server' | 'agent', settings: Shown): string {
   const { join, clusterKeyFile, cluster, bootstrapExpect, encryption } = settings;
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
-  if (encryption !== 'off') words.push('--encryption', encryption);
+  if (encryption !== 'required') words.push('--encryption', encryption);
   if (kind === 'server' && settings.defaults === LATEST_DEFAULTS) words.push('--defaults', String(LATEST_DEFAULTS));
   if (kind === 'server' && settings.literalPayloads) words.push('--literal-payloads');
   if (cluster !== 'carillon') words.push('--cluster', cluster);

@@ -23,7 +23,10 @@ import { openSystemDisk } from '../store/system-disk.ts';
 import type { CredentialStore } from './agents/agent-credentials.ts';
 import { obtainCredentials } from './agents/join-agent.ts';
 import { watchAdmission } from './agents/readmission.ts';
+import { storeEncryption } from './encryption-mode.ts';
+import { exposesKeys } from './job-users.ts';
 import { rereadJoinToken } from './join-settings.ts';
+import { type MismatchWatch, watchMismatch } from './nats/encryption-mismatch.ts';
 import { JoinedServers, withJoinAdvice } from './nats/join-servers.ts';
 import { NatsMesh } from './nats/nats-mesh.ts';
 import type { NatsPeers } from './nats/nats-peers.ts';
@@ -62,6 +65,8 @@ export interface JoinOptions {
   readonly own?: OwnAddress | undefined;
   /** Only on a server whose built-in NATS offers TLS. */
   readonly agents?: KnownAgents | undefined;
+  /** See `ManagedNats`. */
+  readonly plainRoutes?: Promise<void> | undefined;
   /** Called with the data directory if the node has no cluster yet. */
   readonly onFresh?: (directory: string) => void;
   readonly isServer: boolean;
@@ -85,6 +90,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
   void stopAsked.then(() => stopping.abort(STOPPED));
   const { signal } = stopping;
   try {
+    await storeEncryption(disk, settings);
     const identity = await openIdentity(disk, { clusterName: settings.cluster, nodeName: settings.nodeName, mint });
     const onWaiting = (reason: string): void => options.onWaiting(reason, true);
     if (!isServer) phases.starting('a server to admit this agent');
@@ -156,10 +162,13 @@ async function findCluster(
   const endReadmission =
     credentials && watchAdmission({ ...readmission, store: credentials, wasRejected: () => natsHealth.wasRejected });
   let joined: JoinedServers | undefined;
+  let mismatch: MismatchWatch | undefined;
   try {
     if (opened.clusterUuid === null) {
       onFresh(directory);
       if (isServer && settings.join.length > 0) joined = new JoinedServers(settings, secrets.nats);
+      if (credentials === undefined)
+        mismatch = watchMismatch({ settings, endpoint: secrets.nats, isServer, plainRoutes: options.plainRoutes });
     }
     const keys = authenticationOf(natsAccess);
     const speaker = { nodeId: opened.nodeId, boot: opened.boot, name: opened.nodeName, isServer, ...keys };
@@ -185,11 +194,12 @@ async function findCluster(
       ...(credentials && { discardWork: () => disk.removeStorage(WORK_STORAGE) }),
       expect: settings.bootstrapExpect,
       ...(own === undefined ? {} : { natsPeer: own.announced, encryption: settings.encryption }),
+      isExposed: exposesKeys(settings),
       ...(joined === undefined ? {} : { meeting: joined.meeting }),
       clock,
       log,
       mint,
-      signal,
+      signal: mismatch === undefined ? signal : AbortSignal.any([signal, mismatch.signal]),
       wasRunning: hasPredecessor,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
@@ -218,6 +228,8 @@ async function findCluster(
     await mesh?.close();
     await connection.close();
     throw error;
+  } finally {
+    mismatch?.close();
   }
 }
 
@@ -270,6 +282,19 @@ export function heardNodes(
   if (nowMs - presence.echoMs > SERVER_SEEN_MS) return addressOf(natsAccess);
   const others = presence.peers.heardWithin(SERVER_SEEN_MS, nowMs).map(({ nodeId }) => nodeId);
   return new Set([presence.identity.nodeId, ...others]);
+}
+
+/** A node that has just stopped still counts, or an operator could save a job while that node restarts. */
+const EXPOSED_SEEN_MS = 600_000;
+
+/** Returns the IDs of the nodes whose jobs can read the cluster key or the admin token. */
+export function exposedNodes(
+  { presence }: Pick<Member, 'presence'>,
+  isExposed: boolean,
+  nowMs: number,
+): ReadonlySet<string> {
+  const others = presence.peers.heardWithin(EXPOSED_SEEN_MS, nowMs).filter(({ here }) => here.isExposed === true);
+  return new Set([...(isExposed ? [presence.identity] : []), ...others].map(({ nodeId }) => nodeId));
 }
 
 function addressOf({ door }: Pick<NatsAccess, 'door'>): string {

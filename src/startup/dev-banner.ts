@@ -58,8 +58,9 @@ export function describeStart(
   }
   lines.push(`    ${command} job add first --schedule '@every 5s' --command 'date' && ${command} job run first`);
   if (node.natsUrl !== null) {
+    const natsHeader = ` ${tokenHeader(apiTokenFile)}`.trimEnd();
     lines.push(
-      `    nats req --server '${node.natsUrl}' carillon.${settings.cluster}.api.job.list '{}'      with the nats CLI`,
+      `    nats req --server '${node.natsUrl}' carillon.${settings.cluster}.api.job.list '{}'${natsHeader}      with the nats CLI`,
     );
   }
   lines.push('', '  Ctrl-C stops it.', '', '');

@@ -1,5 +1,5 @@
 /** Start-up checks of the directories in a node's settings. */
-import { accessSync, constants, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { resolve, sep } from 'node:path';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { openError } from '../store/open-error.ts';
@@ -11,6 +11,11 @@ export function checkJobDirectory(jobDir: string): void {
   } catch (error) {
     throw new CodedError('settings', `job-dir: cannot enter ${jobDir}: ${messageOf(error)}`, { cause: error });
   }
+}
+
+/** Whether a node has already started with this data directory. */
+export function isUsedDirectory(dataDir: string): boolean {
+  return existsSync(resolve(dataDir, 'node.json'));
 }
 
 /** Returns a warning if root is about to write to the data directory of another user, such as that of the service. */

@@ -41,14 +41,14 @@ export async function runFrozenNode(
 ): Promise<{ readonly loaded: Config; readonly predecessor: Predecessor } | null> {
   const { command, version, hasSample, load, log } = options;
   let { loaded } = options;
-  const { settings, sources } = loaded;
+  const { settings } = loaded;
   phases.starting('the format 1 server to open its directory and reach the other nodes');
   const isHeld = settings.heldLevel !== null && settings.heldLevel < FORMAT_2_LEVEL;
   const converter = IS_FORMAT_2_ENABLED && !isHeld ? await prepareSwitch(options) : null;
   let executors: NodeExecutors | undefined;
   let stop: StopSignals | undefined;
   const host: Host = {
-    ...{ command, version, hasSample, sources, pipedFiles, hadSighup },
+    ...{ command, version, hasSample, sources: frozenSources(loaded), pipedFiles, hadSighup },
     converter: converter && withPhases(converter),
     // The frozen server would warn that the hold has no effect.
     given: new Set([...settings.given].filter((name) => name !== 'hold-feature-level')),
@@ -57,7 +57,7 @@ export async function runFrozenNode(
       const latest = await load();
       setLogLevel(latest.settings.logLevel);
       loaded = withReloadable(loaded, latest);
-      return latest.sources;
+      return frozenSources(latest);
     },
     openExecutors(directory) {
       const created = createExecutors(settings, version, log, directory);
@@ -83,6 +83,11 @@ export async function runFrozenNode(
   phases.starting('the switch to data format 2 to be stored');
   await converter.commit();
   return { loaded, predecessor: { ...handOver, executors, stop } };
+}
+
+/** The frozen server has other defaults for these settings. */
+function frozenSources({ sources, settings: { encryption, natsRole } }: Config): Config['sources'] {
+  return { ...sources, flags: { ...sources.flags, encryption, 'nats-role': natsRole ?? 'none' } };
 }
 
 const LOADING = 'the format 1 server to load its log and state';

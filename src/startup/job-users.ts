@@ -17,15 +17,18 @@ const CHECK_TIMEOUT_MS = 60_000;
 
 /** Throws `settings` if jobs cannot be isolated as configured. */
 export async function prepareJobUsers(settings: NodeSettings, warn: (message: string) => void): Promise<void> {
-  if (settings.jobUser === '') {
-    if (settings.suUsers.length > 0) throw new CodedError('settings', 'su-users requires job-user');
+  const jobUser = settings.jobUser === '' ? undefined : await lookUpUser(settings.jobUser);
+  if (typeof jobUser === 'string') throw refusal(`${jobUser}: create it, for example with useradd --system`);
+  if (jobUser === undefined || jobUser.uid === process.getuid?.()) {
+    if (settings.suUsers.length > 0)
+      throw new CodedError('settings', "su-users requires job-user, with another user than the node's own");
     if (process.getuid?.() !== 0 && has(capabilities('CapAmb'), REQUIRED.CAP_SETUID))
-      warn('jobs inherit CAP_SETUID from this node and can become root: set job-user, or remove the capability');
+      warn(
+        'jobs inherit CAP_SETUID from this node and can become root: set job-user to a separate user, or remove the capability',
+      );
     return;
   }
-  const jobUser = await lookUpUser(settings.jobUser);
-  if (typeof jobUser === 'string') throw refusal(`${jobUser}: create it, for example with useradd --system`);
-  if (isTrusted(jobUser)) throw refusal(`${settings.jobUser} is root or the node's own user: choose another one`);
+  if (isTrusted(jobUser)) throw refusal(`${settings.jobUser} has the user ID 0: choose another user`);
   checkAbility();
   const suUsers: UserInfo[] = [];
   for (const name of settings.suUsers) {
@@ -43,6 +46,11 @@ export async function prepareJobUsers(settings: NodeSettings, warn: (message: st
     throw refusal(`${failure}. Jobs start in job-dir, which ${settings.jobUser} must be able to enter`);
   for (const user of [jobUser, ...suUsers]) if (!isTrusted(user)) await checkPrivacy(settings, users, user);
   setJobUsers(users);
+}
+
+/** Whether jobs can read the cluster key or the admin token, although the operator has not chosen so. */
+export function exposesKeys({ jobUser, clusterKeyFile, apiTokenFile }: NodeSettings): boolean {
+  return jobUser === '' && clusterKeyFile + apiTokenFile !== '';
 }
 
 function checkAbility(): void {

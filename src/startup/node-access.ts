@@ -15,19 +15,20 @@ interface AccessOptions {
   readonly renewal: ConfigReloader;
   readonly log: Log;
   readonly secretKey?: SecretKey | undefined;
+  readonly exposedNodes?: Access['exposedNodes'];
 }
 
 const WARNINGS_PER_MINUTE = 10;
 
 export function createAccess(
-  { settings, renewal, log, secretKey }: AccessOptions,
+  { settings, renewal, log, secretKey, exposedNodes }: AccessOptions,
   backend: ServerBackend,
   clock: Clock,
 ): Access {
   const tokens = new TokenCache(backend, () => backend.records('sign-out'));
   // The NATS of `dev` has a login of its own, which matters once HTTP requires a token.
   const ownsNats = settings.natsPeers.length > 0 || (settings.natsUrl === '' && renewal.apiToken === null);
-  const access = { tokens, apiToken: renewal.apiToken, natsRole: settings.natsRole, ownsNats };
+  const access = { tokens, apiToken: renewal.apiToken, natsRole: settings.natsRole, ownsNats, exposedNodes };
   if (renewal.sso === undefined) return access;
   const people = new People({ config: renewal.sso, box: secretKey?.box ?? null, cluster: settings.cluster, tokens });
   renewal.onSso((config) => people.reload(config));

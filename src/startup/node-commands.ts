@@ -57,7 +57,7 @@ export function serverCommand(version: string): Command {
     'server',
     'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
     'carillon cluster key carillon.key     # once; copy it to the servers\n' +
-      '  carillon server --join s1 --cluster-key-file carillon.key --encryption required --defaults 2027   # on each',
+      '  carillon server --join s1 --cluster-key-file carillon.key --defaults 2027   # on each',
     (first, load) => {
       const { settings } = first;
       const preload = () => import('./server-node.ts');

@@ -3,7 +3,7 @@
  * without side effects. NATS files are read again on every connection.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
+import { chmod, type FileHandle, open, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import type { CertificatePair } from '../api/transports/fastify-https.ts';
@@ -12,6 +12,7 @@ import { messageOf, type ValidationError } from '../base/errors.ts';
 import type { JoinToken } from '../cluster/agents/join-token.ts';
 import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { caCertificateOf } from '../cluster/tls/worker-issuer.ts';
+import { isUsedDirectory } from './directories.ts';
 import { peerEndpoint } from './nats/managed-nats-config.ts';
 import {
   deriveApiToken,
@@ -58,9 +59,11 @@ export async function checkSecrets(
 ): Promise<{ readonly secrets: Secrets; readonly faults: readonly ValidationError[] }> {
   const files = new SecretFileReader();
   const ownToken = await files.read('api-token-file', settings.apiTokenFile, readToken);
-  const clusterKey = await files.read('cluster-key-file', settings.clusterKeyFile, readKey);
+  // An existing node only warns, so that an upgrade does not keep it from starting.
+  const keyKind = isUsedDirectory(settings.dataDir ?? '') ? 'secret' : 'private';
+  const clusterKey = await files.read('cluster-key-file', settings.clusterKeyFile, readKey, keyKind);
   const apiToken = clusterKey !== undefined && hasDerivedToken(settings) ? deriveApiToken(clusterKey) : ownToken;
-  const otherKey = await files.read('other-cluster-key-file', settings.otherClusterKeyFile, readKey);
+  const otherKey = await files.read('other-cluster-key-file', settings.otherClusterKeyFile, readKey, keyKind);
   const password = await files.read('nats-password-file', settings.natsPasswordFile, readPassword);
   const creds = await files.read('nats-creds', settings.natsCreds, readCredentials);
   const caFile = await files.checkPem('nats-tls-ca', settings.natsTlsCa, 'public');
@@ -144,11 +147,12 @@ export class SecretFileReader {
   readonly faults: ValidationError[] = [];
   readonly warnings: string[] = [];
 
+  /** A world-readable file causes a warning if it is `secret`, and an error if it is `private`. */
   async read<Value>(
     name: SettingName,
     path: string | undefined,
     parse: (bytes: Uint8Array) => ParseResult<Value>,
-    kind: 'secret' | 'public' = 'secret',
+    kind: 'private' | 'secret' | 'public' = 'secret',
   ): Promise<Value | undefined> {
     if (path === undefined || path === '') return undefined;
     const file = await readBounded(path);
@@ -156,7 +160,9 @@ export class SecretFileReader {
     if (typeof reading === 'string') return this.reject(name, path, reading);
     // Secrets mounted by an orchestrator are visible only inside the container.
     const isMounted = path.startsWith('/run/secrets/');
-    if (kind === 'secret' && typeof file === 'object' && file.isOpenToOthers && !isMounted) {
+    if (kind !== 'public' && typeof file === 'object' && file.isOpenToOthers && !isMounted) {
+      if (kind === 'private' && !(await isOnReadOnlyMount(path)))
+        return this.reject(name, path, 'can be read by every user of this machine: restrict it with chmod 600');
       this.warnings.push(
         `--${publicName(name)} ${path}: every user of this machine can read it; chmod 600 would keep it secret`,
       );
@@ -210,6 +216,14 @@ async function isOpenToOthers(file: FileHandle, path: string): Promise<boolean> 
     if (((await stat(dirname(below))).mode & OTHERS_SEARCH) === 0) return false;
   }
   return true;
+}
+
+/** Sets the mode that the file already has. Unlike `access`, `chmod` checks the mount before the permissions. */
+async function isOnReadOnlyMount(path: string): Promise<boolean> {
+  return chmod(path, (await stat(path)).mode).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === 'EROFS',
+  );
 }
 
 const REASONS: ReadonlyMap<string, string> = new Map([

@@ -5,7 +5,6 @@ import { whyNoLeader } from '../api/cluster/state-checks.ts';
 import { API } from '../api/dispatch.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
-import { JobStreams } from '../streams/nats-streams.ts';
 import { createHttpTransport } from '../api/transports/fastify-http.ts';
 import type { HttpTransport } from '../api/transports/fastify-server.ts';
 import { NOT_SUBSCRIBED, QueueGroupMembership } from '../api/transports/nats-queue-group.ts';
@@ -23,9 +22,11 @@ import type { RunningNode } from '../node/node.ts';
 import { serversOf } from '../raft/model/membership.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
+import { JobStreams } from '../streams/nats-streams.ts';
 import { AgentGateway } from './agents/agent-gateway.ts';
 import { startClusterCertificate } from './cluster-certificate.ts';
 import {
+  exposedNodes,
   heardName,
   heardNodes,
   isNewInFormat1,
@@ -39,6 +40,7 @@ import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts'
 import type { LoadedConfig } from './config-reload.ts';
 import { NODE_EXIT_CODES } from './exit-codes.ts';
 import type { Predecessor } from './frozen-node.ts';
+import { exposesKeys } from './job-users.ts';
 import { admitsIdentities, joinTermsOf } from './join-terms.ts';
 import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
@@ -116,6 +118,7 @@ export async function startServerNode(
     },
     own,
     agents,
+    plainRoutes: nats?.plainRoutes,
   });
   if (member === null) {
     phases.stopping('its client connections to close');
@@ -155,6 +158,7 @@ export async function startServerNode(
     member,
     findNats: () => Promise.resolve(natsAccess.door),
     discovered: { links: () => links.summary(), newAddress: (id, boot) => newAddressOf(member, id, boot) },
+    exposedNodes: () => exposedNodes(member, exposesKeys(settings), clock.monotonic()),
     issued,
     joinTerms: () => joinTermsOf(settings, secrets),
     refreshMetrics: () => links.report(metrics),

@@ -7,8 +7,6 @@ import { gunzip, gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
 import { API } from '../api/dispatch.ts';
-import { IncidentReporter } from '../monitoring/incidents/incident-reporter.ts';
-import { AttentionWatch } from '../monitoring/problems/attention-watch.ts';
 import {
   type ApiContext,
   CHANGE_STREAMS_MAX,
@@ -20,10 +18,6 @@ import {
 import { UploadOrder } from '../api/runs/upload-order.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
-import { refreshAttentionMetrics, refreshProblemMetrics } from '../monitoring/telemetry/attention-metrics.ts';
-import { sendTraces } from '../monitoring/telemetry/otel-traces.ts';
-import { refreshDelayedRuns, refreshQueueMetrics } from '../monitoring/telemetry/queue-metrics.ts';
-import { StateMetrics } from '../monitoring/telemetry/state-metrics.ts';
 import { DeliveryRecorder } from '../api/webhooks/delivery-recorder.ts';
 import type { PromMetrics } from '../base/metrics/prom-metrics.ts';
 import { SystemClock } from '../base/system-clock.ts';
@@ -34,6 +28,12 @@ import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
 import { unreportedProblems } from '../messages/coverage.ts';
 import { recipientsOf } from '../messages/routing.ts';
+import { IncidentReporter } from '../monitoring/incidents/incident-reporter.ts';
+import { AttentionWatch } from '../monitoring/problems/attention-watch.ts';
+import { refreshAttentionMetrics, refreshProblemMetrics } from '../monitoring/telemetry/attention-metrics.ts';
+import { sendTraces } from '../monitoring/telemetry/otel-traces.ts';
+import { refreshDelayedRuns, refreshQueueMetrics } from '../monitoring/telemetry/queue-metrics.ts';
+import { StateMetrics } from '../monitoring/telemetry/state-metrics.ts';
 import { consensusThread } from '../node/consensus-thread.ts';
 import type { NatsAccess } from '../node/nats-connections.ts';
 import { type RunningNode, startNode } from '../node/node.ts';
@@ -89,6 +89,8 @@ export interface ServingOptions {
   readonly discovered?: DiscoveredFacts;
   /** Absent for `dev`. */
   readonly joinTerms?: () => JoinTerms;
+  /** Absent for `dev`, which has one user. */
+  readonly exposedNodes?: () => ReadonlySet<string>;
   /** Updates further metrics before each scrape. */
   readonly refreshMetrics?: () => void;
   readonly config: Omit<NodeConfig, 'isServer'>;

@@ -11,6 +11,7 @@ import { isJsonMap, type Json } from '../jobs/values/field-types.ts';
 import { buildNotificationConfig } from '../messages/config.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
 import type { LoadedConfig } from './config-reload.ts';
+import { withStoredEncryption } from './encryption-mode.ts';
 import { readJoinSettings } from './join-settings.ts';
 import { readPassword, readToken } from './secret-bytes.ts';
 import { checkSecrets, SecretFileReader } from './secrets.ts';
@@ -44,7 +45,8 @@ export async function loadSettings<Read extends NodeSettings>(
   options: NodeOptions,
 ): Promise<LoadedConfig<Read>> {
   const sources = await readSources(node, options);
-  const { settings, faults } = checkSettings(node, sources, openZones());
+  const { settings: checked, faults } = checkSettings(node, sources, openZones());
+  const settings = withStoredEncryption(checked);
   const { secrets, faults: ofFiles } = await checkSecrets(settings);
   const {
     faults: ofJoin = [],

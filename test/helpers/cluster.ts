@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
+import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect } from 'nats';
 import { callWithRetry, type RetryOptions } from './call-with-retry.ts';
@@ -12,6 +13,7 @@ import {
   carillon,
   type DevNode,
   type DevNodeOptions,
+  MAIN,
   MAIN_COMMAND,
   NEWEST_LEVEL,
   type ProcessResult,
@@ -44,6 +46,11 @@ export interface ClusterOptions extends Pick<DevNodeOptions, 'command' | 'checks
   readonly headers?: Readonly<Record<string, string>>;
   /** For every server. Default: `--slots 0`. */
   readonly serverArgs?: readonly string[];
+  /**
+   * Leaves out `--encryption off`, with which tests need no CA, and the own user as `--job-user`, with which operators may
+   * save commands.
+   */
+  readonly hasSecureDefaults?: boolean;
 }
 
 export type Setup = ClusterOptions & Pick<Cluster, 'addresses' | 'folder' | 'keyFile'>;
@@ -154,7 +161,11 @@ export class Cluster {
     const spawned = await spawnNode(kind, {
       command: command ?? this.command ?? MAIN_COMMAND,
       directory,
-      args: [...this.#argsOf(kind, name), ...(this.#extras.get(name) ?? [])],
+      args: [
+        ...this.#relaxedArgs(command ?? this.command),
+        ...this.#argsOf(kind, name),
+        ...(this.#extras.get(name) ?? []),
+      ],
       environment: nats === undefined ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {},
       checksSchemas,
     });
@@ -315,6 +326,14 @@ export class Cluster {
   async #liveMembers(): Promise<Reply['items']> {
     const { items } = await this.call('GET', '/v1/members?consistent=true');
     return items.filter((member) => member['statusText'] === 'alive');
+  }
+
+  #relaxedArgs(command: Command = MAIN_COMMAND): readonly string[] {
+    const { nats, hasSecureDefaults } = this.#options;
+    if (hasSecureDefaults) return [];
+    // An earlier build refuses its own user.
+    const user = command.includes(MAIN) ? ['--job-user', userInfo().username] : [];
+    return nats === undefined ? [...user, '--encryption', 'off'] : user;
   }
 
   #argsOf(kind: 'server' | 'agent', name: string): readonly string[] {

@@ -17,7 +17,7 @@ describe('joining a cluster', { skip: skipReason !== undefined }, () => {
     const machines = await Machines.start(['s1', 's2', 's3', 'a1', 'a2']);
     const keyOutput = await machines.run('s2', 'carillon cluster key key');
     const startCommand =
-      keyOutput.match(/carillon server --join HOST --cluster-key-file key .*/)?.[0].replace('HOST', 's1') ?? '';
+      keyOutput.match(/carillon server --join HOST --cluster-key-file key.*/)?.[0].replace('HOST', 's1') ?? '';
 
     // The first to start is neither a server nor the one that all others join.
     const a1 = machines.spawn('a1', 'carillon agent --join s1 --cluster-key-file key');
@@ -92,7 +92,7 @@ describe('joining a cluster', { skip: skipReason !== undefined }, () => {
     const server = (args: string) => machines.spawn('s3', `carillon server ${args}`);
     await expectOutput(
       server('--join s1 --cluster-key-file other'),
-      /s1:4280: it refuses the credentials .* the same key\?/,
+      /s1:4280: its certificate is signed by an untrusted CA.* the same key/,
     );
     await expectOutput(server('--join s9 --cluster-key-file key'), /s9:4280: the host name cannot be resolved/);
     await expectOutput(
@@ -104,7 +104,7 @@ describe('joining a cluster', { skip: skipReason !== undefined }, () => {
       /the name s1 is taken in cluster carillon/,
     );
     const agent = machines.spawn('s3', 'carillon agent --join s1 --cluster-key-file other --data-dir agent');
-    await expectOutput(agent, /s1:4280: it refuses the credentials of this node/);
+    await expectOutput(agent, /cannot join the cluster: s1:4280: its certificate is signed by an untrusted CA/);
     const second = machines.spawn('s1', 'carillon server --join s1 --cluster-key-file key --data-dir second');
     await expectOutput(second, /join: port 4280 is taken on this machine/);
   });

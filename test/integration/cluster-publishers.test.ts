@@ -41,7 +41,7 @@ test('publishers and clients start jobs with NATS messages in a --join cluster',
   const spawned = [];
   for (const name of ['s1', 's2', 's3']) {
     const args = ['--node-name', name, '--cluster', 'demo', '--join', PEERS.join(), '--cluster-key-file', keyFile];
-    args.push('--http-addr', '127.0.0.1:0', '--nats-publishers', 'shop,billing');
+    args.push('--http-addr', '127.0.0.1:0', '--nats-publishers', 'shop,billing', '--encryption', 'off');
     spawned.push(await spawnNode('server', { directory: await temporaryDirectory(), args, environment }));
     await until(`the NATS of ${name} listens`, () =>
       canLogIn({ servers: PEERS[spawned.length - 1] ?? '', user: 'client', pass: token }),

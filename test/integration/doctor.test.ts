@@ -13,7 +13,7 @@ const SKEWED_CLOCK = '--import=data:text/javascript,const{now}=Date;Date.now=()=
 test('`carillon doctor` finds problems on other nodes, and lists the checks that the token is not permitted to run', async (context) => {
   const folder = await temporaryDirectory();
   await writeFile(join(folder, 'token'), TOKEN, { mode: 0o600 });
-  const cluster = await Cluster.create({ headers: { authorization: `Bearer ${TOKEN}` } });
+  const cluster = await Cluster.create({ headers: { authorization: `Bearer ${TOKEN}` }, hasSecureDefaults: true });
   context.after(() => cluster.close());
   const flags = ['--api-token-file', join(folder, 'token')];
   await Promise.all([

@@ -46,14 +46,19 @@ test('a rolling upgrade from a release keeps the API token, jobs, clients, waiti
     body: { name: 'by-hand', schedule: '@manually', command: 'echo done' },
   });
   const releasedCli = async (...args: readonly string[]) => {
-    const environment = { ...process.env, CARILLON_URL: cluster.nats.url, CARILLON_CLUSTER: cluster.name };
+    const environment = {
+      ...process.env,
+      CARILLON_URL: cluster.nats.url,
+      CARILLON_CLUSTER: cluster.name,
+      CARILLON_TOKEN: token,
+    };
     return (await run(process.execPath, [main, ...args], { env: environment })).stdout;
   };
   const releasedClient: { readonly connect: typeof connect } = await import(
     pathToFileURL(join(dirname(main), 'client', 'connect.js')).href
   );
   await cluster.untilAllServeNats();
-  await queuedRuns.start(await releasedClient.connect(cluster.nats.url, { cluster: cluster.name }));
+  await queuedRuns.start(await releasedClient.connect(cluster.nats.url, { cluster: cluster.name, token }));
   await queuedRuns.enqueueRound();
   const joins = new HalfFinishedJoins(cluster);
   await joins.start();
@@ -83,7 +88,7 @@ test('a rolling upgrade from a release keeps the API token, jobs, clients, waiti
   const { fires } = await stopSchedule(cluster, 'tick');
   await joins.finish();
   await queuedRuns.enqueueRound();
-  const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name });
+  const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name, token });
   await queuedRuns.finish(newWorkers);
   assert.ok(fires.length > 0);
   assert.deepEqual(

@@ -29,13 +29,16 @@ test("the banner's join command contains exactly the settings that nodes must sh
   const flags = { join: 's1,s2:99', cluster: 'demo', 'bootstrap-expect': '5', 'cluster-key-file': "/my keys/ann's" };
 
   const withDefaults = bannersWith({ slots: '0' });
+  const unencrypted = bannersWith({ encryption: 'off' });
   const withCustomFlags = bannersWith(flags);
 
   assert.match(
     withDefaults.discovery,
     /begins with 3 servers.*\n {4}carillon server --join s1 --cluster-key-file key\n/,
   );
-  assert.match(withDefaults.ready, /\n {4}carillon agent --join s1 --cluster-key-file key\n/);
+  assert.match(withDefaults.ready, /\n {4}carillon join-token create /);
+  assert.match(unencrypted.discovery, /\n {4}carillon server --join s1 --cluster-key-file key --encryption off\n/);
+  assert.match(unencrypted.ready, /\n {4}carillon agent --join s1 --cluster-key-file key --encryption off\n/);
   assert.ok(
     withCustomFlags.discovery.includes(
       "carillon server --join s1,s2:99 --cluster-key-file '/my keys/ann'\\''s' --cluster demo --bootstrap-expect 5\n",
@@ -70,7 +73,7 @@ test('the banner shows the NATS server that the node is connected to, not the --
   assert.match(bannersWith({ join: 's1' }).ready, /^ {2}NATS {3}s2:4280$/m);
 });
 
-test('with encryption required, the banner shows the CA pin, and its join command includes the encryption setting', () => {
+test('with encryption required, the banner shows the CA pin', () => {
   const flags = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', encryption: 'required' };
   const settings = readSettings('server', { flags, environment: {}, file: undefined }, ZONES);
   const node = { address: '10.0.0.1:8080', directory: '/data', nats: 's1:4280', caPin: 'abc' };
@@ -81,7 +84,6 @@ test('with encryption required, the banner shows the CA pin, and its join comman
   assert.match(onAllAddresses, /TLS {4}https:\/\/10\.0\.0\.1:8080 with --ca-pin abc\n/);
   assert.match(onAllAddresses, /with:\n {4}export CARILLON_TOKEN/);
   assert.match(onOneAddress, /export CARILLON_URL=https:\/\/10\.0\.0\.1:8080 CARILLON_CA_PIN=abc\n/);
-  assert.match(describeSearch(settings, '0.1.0', '/data'), /key --encryption required\n/);
 });
 
 test("the banner's join command includes --literal-payloads for a server, but not for an agent", () => {
@@ -89,7 +91,7 @@ test("the banner's join command includes --literal-payloads for a server, but no
   const settings = readSettings('server', { flags, environment: {}, file: undefined }, ZONES);
 
   assert.match(describeSearch(settings, '0.1.0', '/data'), /key --literal-payloads\n/);
-  assert.match(bannersWith(flags).ready, /carillon agent .* key\n/);
+  assert.match(bannersWith(flags).ready, /carillon join-token create/);
 });
 
 test('the banner omits the Ctrl-C hint when it goes to the systemd journal', () => {

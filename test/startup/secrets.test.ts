@@ -198,6 +198,27 @@ test('world-readable secrets cause a warning, but certificates and files in a pr
   );
 });
 
+test('a new node refuses a world-readable cluster key until it gets mode 600, and an existing node still starts', async (t) => {
+  const [key, dataDir] = [await writeSecret('open-key', KEY, 0o644), await mkdtemp(join(DIRECTORY, 'data-'))];
+  const settings = settingsOf({ 'cluster-key-file': key, 'other-cluster-key-file': key, 'data-dir': dataDir });
+  await chmod(DIRECTORY, 0o711);
+  t.after(() => chmod(DIRECTORY, 0o700));
+
+  const { faults } = await checkSecrets(settings);
+  await chmod(key, 0o600);
+  const { warnings } = await readSecrets(settings);
+  await chmod(key, 0o644);
+  await writeFile(join(dataDir, 'node.json'), '{}');
+  const existing = await readSecrets(settings);
+
+  assert.deepEqual(
+    faults.map(({ field }) => field),
+    ['cluster-key-file', 'other-cluster-key-file'],
+  );
+  assert.match(faults[0]?.message ?? '', /every user of this machine.*chmod 600/);
+  assert.deepEqual([warnings.length, existing.warnings.length], [0, 2]);
+});
+
 test('secret files may have a BOM, CRLF or UTF-16 encoding', async () => {
   const asWindowsUtf16 = (text: string) => Buffer.from(`\ufeff${text}\r\n`, 'utf16le');
   const flags = {

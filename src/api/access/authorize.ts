@@ -8,6 +8,7 @@
 import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
+import type { DesiredJob, Intent } from '../../scheduler/state/model/intent.ts';
 import { isJsonObject, parseJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
@@ -23,6 +24,7 @@ import {
 } from '../request.ts';
 import { authenticateCaller, hasExpired, invalidatedTokenError, unauthorizedError, withToken } from './authenticate.ts';
 import type { CallerPermissions, Credential } from './credentials.ts';
+import { refuseExposure } from './exposed-nodes.ts';
 import { describeScope } from './scope.ts';
 import { scopedBackend } from './scoped-backend.ts';
 import { authorizeIntent, authorizeRun } from './scoped-writes.ts';
@@ -52,9 +54,10 @@ export async function authorizeRequest(
   if (denial !== null) throw noted(denial);
   const { token } = rights;
   const hidesChannels = operation.name === 'check' && !isAtLeast(rights.role, OPERATIONS['message-test'].role);
+  const guarded = rights.role === 'operator' ? withExposureCheck(context, noted) : context;
   const visible: ApiContext = hidesChannels
-    ? { ...context, messages: { ...context.messages, hidesChannels } }
-    : context;
+    ? { ...guarded, messages: { ...context.messages, hidesChannels } }
+    : guarded;
   if (token === undefined) return { context: visible, call: request };
   const watched: ApiContext = { ...visible, unlessRevoked: (waiting) => unlessRevoked(context, token, waiting) };
   const { limits } = token.value;
@@ -66,6 +69,10 @@ export async function authorizeRequest(
   const judging = { backend, limits, refuse: forbid };
   // A caller who cannot put jobs may still preview changes that others would make.
   const isPutting = isAtLeast(rights.role, OPERATIONS.put.role);
+  const mayPut = async (wanted: DesiredJob): Promise<void> => {
+    await authorizeIntent(judging, { type: 'put-job', ...wanted });
+    await guarded.mayPut?.(wanted);
+  };
   return {
     call: request,
     context: {
@@ -73,7 +80,7 @@ export async function authorizeRequest(
       clusterProblems: () => [],
       hidesBackupLocation: true,
       backend,
-      ...(isPutting ? { mayPut: (wanted) => authorizeIntent(judging, { type: 'put-job', ...wanted }) } : {}),
+      ...(isPutting ? { mayPut } : {}),
       mayRun: (job, change) => authorizeRun(judging, job, change),
       messages: {
         ...messages,
@@ -85,6 +92,15 @@ export async function authorizeRequest(
       },
     },
   };
+}
+
+/** Lower roles cannot choose what runs. Where HTTP needs no token, every caller can be an admin anyway. */
+function withExposureCheck(context: ApiContext, noted: (refusal: CodedError) => CodedError): ApiContext {
+  const { exposedNodes, apiToken } = context.access;
+  if (exposedNodes === undefined || apiToken === null) return context;
+  const refuse = (why: string): CodedError => noted(new CodedError('forbidden', why));
+  const mayWrite = (intent: Intent) => refuseExposure({ backend: context.backend, exposedNodes, refuse }, intent);
+  return { ...context, mayWrite, mayPut: async (wanted) => mayWrite({ type: 'put-job', ...wanted }) };
 }
 
 export async function permissionsOf(

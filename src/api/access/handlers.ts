@@ -90,7 +90,7 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
   if (made === undefined) throw new CodedError('conflict', `token '${name}' was revoked concurrently`);
   const body = { ...writeToken(made), token: text };
   const warnings = [
-    ...unprotectedTransportWarnings(context.access),
+    ...openApiWarnings(context.access),
     ...sharedNodeWarnings(made.value),
     ...sharedLimitWarnings(context, made.value),
     ...(needsLogin && !hasLogin
@@ -126,12 +126,13 @@ function writeRights({ role, limits = {}, expiresMs }: Records['token']) {
   return { role, ...writeScope(limits), expires_at: writeInstantOrNull(expiresMs ?? null) };
 }
 
-/** Warns about transports that require no token, which the token's creator may assume are protected. */
-function unprotectedTransportWarnings({ apiToken, natsRole, ownsNats }: Access): readonly string[] {
-  const http =
-    'HTTP requests without a token still have full access on this server: to require a token, start each server with --api-token-file';
-  const nats = `NATS requests without a token, from clients with another NATS login, still have the role ${natsRole} on this server: to change that, start each server with --nats-role`;
-  return [...(apiToken === null ? [http] : []), ...(natsRole === null || ownsNats ? [] : [nats])];
+/** The token's creator may assume that the API is now protected. */
+function openApiWarnings({ apiToken }: Access): readonly string[] {
+  return apiToken === null
+    ? [
+        'HTTP requests without a token still have full access on this server: to require a token, start each server with --api-token-file',
+      ]
+    : [];
 }
 
 /** A scope of job names or labels looks like isolation, but does not restrict where those jobs run. */

@@ -9,15 +9,18 @@ export function processorRefusal(
   name: string,
   given: Readonly<Record<string, string>>,
 ): string | undefined {
-  // An unknown or misconfigured processor does nothing.
-  if (!isProcessor(name)) return undefined;
-  const read = readProcessor(name, PROCESSORS[name], given);
-  if (read.type === 'faults') return undefined;
-  // Safe cast: the options and the effects were looked up by the same name.
-  const { destination, signsOwnBody } = (EFFECTS[name] as (options: unknown) => Effects)(read.options);
+  const { destination, signsOwnBody } = effectsOf(name, given);
   if (destination !== undefined && Object.keys(nodes).length > 0)
     return `its jobs are restricted to certain nodes, and ${destination} would take effect on the leader`;
   return signsOwnBody ? 'a scoped token may not set payload, which is signed with the notification key' : undefined;
+}
+
+export function effectsOf(name: string, given: Readonly<Record<string, string>>): Effects {
+  // An unknown or misconfigured processor does nothing.
+  if (!isProcessor(name)) return {};
+  const read = readProcessor(name, PROCESSORS[name], given);
+  // Safe cast: the options and the effects were looked up by the same name.
+  return read.type === 'faults' ? {} : (EFFECTS[name] as (options: unknown) => Effects)(read.options);
 }
 
 interface Effects {

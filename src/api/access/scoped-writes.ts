@@ -169,7 +169,7 @@ export function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides =
 }
 
 /** Whether the overrides control what runs: a command, or environment variables other than valid job inputs. */
-function changesCode({ executor, inputs }: Job, change: RunOverrides): boolean {
+export function changesCode({ executor, inputs }: Job, change: RunOverrides): boolean {
   const command = change.executorConfig?.['command'];
   const variables = readVariables((change.executor ?? executor) === 'shell' ? envOfRun(change) : '');
   if (command !== undefined || typeof variables === 'string') return true;

@@ -358,10 +358,10 @@ function checkIsolation(facts: Facts): readonly Result[] {
     (names) =>
       failed(
         `jobs or their output processors can access the node's keys and data on ${names}`,
-        'Set job-user, also on servers without slots; docs/job-isolation.md has the steps. If only administrators can create jobs, use --skip isolation.',
+        "Set job-user, also on servers without slots; docs/job-isolation.md has the steps. If everyone who can create jobs is trusted, set it to the node's own user.",
       ),
   );
-  return unlessAny([...shared, ...silentNodes(nodes)], 'jobs and output processors run as a separate user');
+  return unlessAny([...shared, ...silentNodes(nodes)], 'every node that runs jobs or output processors has a job-user');
 }
 
 function checkPayloads(facts: Facts): readonly Result[] {

@@ -44,6 +44,8 @@ export interface Announcement {
   readonly natsPeer?: string;
   /** The `encryption` setting of a server with an embedded `nats-server`. Older builds omit it. */
   readonly encryption?: string;
+  /** The sender has no `job-user`, and its jobs can read the cluster key or the admin token. Older builds omit it. */
+  readonly isExposed?: true;
   /** The state of the sender's links. Absent with an external NATS, and in older builds. */
   readonly links?: LinkReport;
   /** `host:port` of the sender's API, if it has changed since the sender started. */
@@ -97,6 +99,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
     (fields['wallMs'] === undefined || Number.isFinite(fields['wallMs'])) &&
     (fields['natsPeer'] === undefined || isPeerAddress(fields['natsPeer'])) &&
     (fields['encryption'] === undefined || isName(fields['encryption'])) &&
+    (fields['isExposed'] === undefined || fields['isExposed'] === true) &&
     (fields['newAddress'] === undefined || isPeerAddress(fields['newAddress']));
   if (!isValid) return undefined;
   const links = fields['links'] === undefined ? {} : { links: readLinkReport(fields['links']) };

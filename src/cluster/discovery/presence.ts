@@ -37,6 +37,7 @@ export interface PresenceOptions extends SupportedLevels {
   /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
   readonly encryption?: string;
+  readonly isExposed?: boolean;
   readonly clock: Clock;
   readonly log: Log;
   /** A random ID of this incarnation (this process of the node): 32 hex characters. */
@@ -210,7 +211,7 @@ export class Presence {
   }
 
   #announce(asks: boolean): void {
-    const { discovery, isServer, knownLevel, heldLevel, life, expect, encryption, clock } = this.#options;
+    const { discovery, isServer, knownLevel, heldLevel, life, expect, encryption, isExposed, clock } = this.#options;
     const { natsPeer, links } = this;
     const newAddress = this.newAddress();
     this.#answerTimer?.cancel();
@@ -240,6 +241,7 @@ export class Presence {
       ...(heldLevel === undefined ? {} : { heldLevel }),
       ...(natsPeer === undefined ? {} : { natsPeer }),
       ...(encryption === undefined ? {} : { encryption }),
+      ...(isExposed ? { isExposed } : {}),
       ...(hadJobs === undefined ? {} : { hadJobs }),
       ...(links === undefined ? {} : { links }),
       ...(newAddress === undefined ? {} : { newAddress }),

@@ -53,6 +53,7 @@ export interface FormationOptions extends SupportedLevels {
   /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
   readonly encryption?: string;
+  readonly isExposed?: boolean;
   /** Set on an agent with an identity, which may move to another cluster. Deletes its records of the old one's attempts. */
   readonly discardWork?: () => Promise<void>;
   /** Returns which servers currently answer at the configured join addresses. */

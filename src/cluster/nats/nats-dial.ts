@@ -298,7 +298,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/authorization/i, 'it refuses the credentials of this node: do all nodes have the same key?'],
   [
     /unable to verify the first|unable to get local issuer|self.signed certificate/,
-    'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca. With --encryption, check that all nodes have the same key',
+    'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca. On the built-in NATS, check that all nodes have the same key, and set --nats-tls-ca if the servers have their own certificates',
   ],
   [/does not support 'tls'/, 'it offers no TLS, which this node requires'],
   [/does not match certificate's altnames/, 'its certificate is for another name'],

@@ -19,8 +19,14 @@ export class JoinedServers {
   /** Server names, keyed by address. */
   readonly #names = new Map<string, string>();
   readonly #errors = new Map<string, string>();
+  readonly #onError: (address: string, why: string) => void;
 
-  constructor(settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>, endpoint: NatsEndpoint) {
+  constructor(
+    settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>,
+    endpoint: NatsEndpoint,
+    onError: (address: string, why: string) => void = () => {},
+  ) {
+    this.#onError = onError;
     this.#settings = settings;
     this.#endpoint = endpoint;
     for (const address of settings.join) void this.#poll(address);
@@ -40,14 +46,20 @@ export class JoinedServers {
   async #poll(address: string): Promise<void> {
     const { signal } = this.#abort;
     while (!signal.aborted && !this.#names.has(address)) {
-      await this.#identify(address).catch((error: unknown) => this.#errors.set(address, describeDialError(error)));
+      await this.#identify(address).catch((error: unknown) => this.#fail(address, error));
       await pause(RETRY_MS, undefined, { ref: false });
     }
   }
 
+  #fail(address: string, error: unknown): void {
+    const why = describeDialError(error);
+    this.#errors.set(address, why);
+    this.#onError(address, why);
+  }
+
   async #identify(address: string): Promise<void> {
     const { nodeName, cluster } = this.#settings;
-    const onFailed = (_server: string, error: unknown) => void this.#errors.set(address, describeDialError(error));
+    const onFailed = (_server: string, error: unknown) => this.#fail(address, error);
     const endpoint = { ...this.#endpoint, servers: [address] };
     const client = await dialNats(endpoint, `${nodeName}/join`, this.#abort.signal, undefined, onFailed);
     const { server_name: name = '', cluster: theirs = cluster } = client.info ?? {};

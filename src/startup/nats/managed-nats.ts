@@ -50,6 +50,9 @@ const PORT_RETRY_MS = 200;
 const FILE = 'nats.conf';
 const TRUSTED_CAS_FILE = 'nats-ca.pem';
 const ROUTE_REFUSED = "Route Error 'Authorization Violation'";
+const PLAIN_ROUTE = /TLS route handshake error: .*does not look like a TLS handshake/;
+/** A server redials every second, unlike a port scanner. */
+const PLAIN_ROUTES_MIN = 5;
 const INSTANCE_ID = randomBytes(4).toString('hex');
 
 interface ManagedNatsOptions {
@@ -67,6 +70,8 @@ interface ManagedNatsOptions {
 
 export interface ManagedNats {
   readonly port: number;
+  /** Resolves once several routes have failed because the other server does not use TLS. */
+  readonly plainRoutes: Promise<void>;
   /** Replaces the logins of tokens. */
   admit(logins: readonly TokenLogin[]): Promise<void>;
   /** Dials the route port at `address` again. */
@@ -102,9 +107,13 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   // Rate-limit the logged errors, because rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
   let isStopped = false;
+  const plainRoutes = Promise.withResolvers<void>();
+  let plainCount = 0;
   const onError = (error: string): void => {
     faults.warn(`nats-server: ${error}`);
     if (error.includes(ROUTE_REFUSED)) void routes.checkLogins();
+    if (PLAIN_ROUTE.test(error)) plainCount += 1;
+    if (plainCount === PLAIN_ROUTES_MIN) plainRoutes.resolve();
   };
   const start = (): ChildProcess => watch(startNatsServer(binary, ['--config', file]));
   const watch = (started: ChildProcess): ChildProcess => {
@@ -151,6 +160,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   else log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return {
     port,
+    plainRoutes: plainRoutes.promise,
     async admit(wanted) {
       if (isDeepStrictEqual(wanted, logins)) return;
       const known = new Set(logins.map(({ id }) => id));

@@ -8,20 +8,17 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerCertificate } from '../../api/transports/fastify-https.ts';
-import { isLoopbackHost } from '../../api/transports/http-guard.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Presence } from '../../cluster/discovery/presence.ts';
-import { hostOf } from '../../cluster/nats/nats-endpoint.ts';
+import { ROUTES_FILE } from '../encryption-mode.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { ClusterTls } from './managed-nats-config.ts';
 
 const PAIR_FILE = 'nats-certificate.pem';
 const CA_FILE = 'cluster-ca.pem';
-/** Exists while routes are encrypted, so that a server with `optional` restarts in the same mode as its peers. */
-const ROUTES_FILE = 'nats-routes-encrypted';
 
-type EncryptionSettings = Pick<NodeSettings, 'encryption' | 'dataDir' | 'natsTlsCert' | 'join'>;
+type EncryptionSettings = Pick<NodeSettings, 'encryption' | 'dataDir' | 'natsTlsCert'>;
 
 /** Returns null if encryption is off, or if NATS uses the operator's certificate. */
 export function openNatsEncryption(
@@ -33,10 +30,6 @@ export function openNatsEncryption(
   if (certificate !== null && settings.encryption !== 'off' && settings.natsTlsCert === '')
     return new NatsEncryption(settings, certificate, authorities, log);
   rememberRoutes(settings, false, log);
-  if (settings.natsTlsCert === '' && settings.join.some((address) => !isLoopbackHost(hostOf(address))))
-    log.warn(
-      'traffic between nodes is not encrypted: use --encryption required, or first optional in a running cluster',
-    );
   return null;
 }
 

@@ -60,11 +60,11 @@ export const NATS_SETTINGS = {
   encryption: {
     key: 'encryption',
     placeholder: 'MODE',
-    standards: forClusterNodes('off'),
+    standards: forClusterNodes(''),
     allowed: 'off, optional or required',
-    help: 'with --join or --nats-peers: TLS with certificates that the servers issue themselves',
+    help: 'with --join or --nats-peers: TLS with certificates that the servers issue themselves; required in a new data directory, and otherwise as at the last start',
     meaning:
-      'with `join` or `nats-peers`: [TLS](../networking.md#encryption) with certificates that the servers issue themselves. Use `required` for a new cluster. `optional` also accepts plain text, for migrating a running cluster',
+      'with `join` or `nats-peers`: [TLS](../networking.md#encryption) with certificates that the servers issue themselves. The default is `required` in a new data directory, and otherwise the mode of the last start. `optional` also accepts plain text, for migrating a running cluster',
     read: oneOf(ENCRYPTION_MODES),
   },
   'tls-names': {
@@ -143,11 +143,11 @@ export const NATS_SETTINGS = {
   'nats-role': {
     key: 'natsRole',
     placeholder: 'ROLE',
-    standards: forServers('admin'),
+    standards: forServers(''),
     allowed: `${Object.keys(ROLES).join(', ')}, or none to require a token`,
-    help: 'role for NATS requests without a token',
+    help: 'role for NATS requests without a token; by default, they need one if HTTP requests do',
     meaning:
-      'role for NATS requests without a token; `none` requires a token, and is the default with `sso-file`. HTTP requires a token if `api-token-file` is set',
+      'role for NATS requests without a token; `none` requires a token. The default is `none` with `api-token-file` or `sso-file`, and otherwise `admin`. On the built-in NATS it is `admin` except with `sso-file`, because the login `client` has the admin token as its password',
     read: (text) => (oneOf(['none'])(text) === undefined ? oneOf(Object.keys(ROLES) as Role[])(text) : null),
   },
 } as const satisfies Record<string, SettingDefinition>;

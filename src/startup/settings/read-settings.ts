@@ -71,13 +71,22 @@ export function checkSettings(
   // An API without authentication may rely on an IPv4 firewall or NAT, so it listens on IPv6 only on request.
   if (insecureNoAuth === true && http?.host === '::' && !names.has('http-addr'))
     settings['http'] = { ...http, host: '0.0.0.0' };
-  // Signing in would be pointless if NATS clients without a token were admins.
-  if (settings['ssoFile'] && !names.has('nats-role')) settings['natsRole'] = null;
+  if (!names.has('nats-role')) settings['natsRole'] = requiresNatsToken(settings) ? null : 'admin';
+  if (!names.has('encryption')) settings['encryption'] = hasBuiltInNats(settings) ? 'required' : 'off';
   faults.push(...checkRules(node, settings));
   if (node !== 'agent') faults.push(...misspelledHolds(given.environment));
   const { join: joined = [], natsPeers = [], proxy = '', proxyBypass = '' }: Partial<NodeSettings> = settings;
   faults.push(...readProxyConfig({ proxy, proxyBypass }, given.environment).faults);
   return { settings: { ...settings, natsPeers: joined.length > 0 ? joined : natsPeers }, faults };
+}
+
+function hasBuiltInNats({ join: joined = [], natsPeers = [] }: Partial<NodeSettings>): boolean {
+  return joined.length + natsPeers.length > 0;
+}
+
+/** On the built-in NATS, a request without a token comes from a login with the admin token or the cluster key. */
+function requiresNatsToken(settings: Partial<NodeSettings>): boolean {
+  return Boolean(settings.ssoFile) || (Boolean(settings.apiTokenFile) && !hasBuiltInNats(settings));
 }
 
 function effectiveDefault(

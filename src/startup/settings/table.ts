@@ -226,10 +226,10 @@ export const SETTINGS = {
       "working directory of shell jobs, and the base of a relative `cwd`. Defaults to the node's working directory, which is `/` under systemd",
   }),
   'job-user': text('jobUser', 'USER', forAllNodes(''), {
-    allowed: "a user other than root and the node's own",
+    allowed: "a user other than root, or the node's own",
     help: "run jobs as this user, who cannot read the node's keys and data",
     meaning:
-      "run jobs as this user, who cannot read the node's keys and data: see [job isolation](../job-isolation.md). The node needs `CAP_SETUID`, `CAP_SETGID` and `CAP_KILL`",
+      "run jobs as this user, who cannot read the node's keys and data: see [job isolation](../job-isolation.md). The node needs `CAP_SETUID`, `CAP_SETGID` and `CAP_KILL`. The node's own user means no isolation, and that all operators are trusted",
   }),
   'su-users': {
     key: 'suUsers',

@@ -154,17 +154,14 @@ test('a known token is served from the cache, despite unrelated cluster changes'
   assert.equal(reads, 0);
 });
 
-test('creating a token warns about transports that do not require authentication', async () => {
+test('creating a token warns if the API does not require one', async () => {
   const { call, context } = setupWithClock();
 
   const withoutAuth = await call('POST', '/v1/tokens/a', { role: 'viewer' });
-  Object.assign(context.access, { apiToken: () => 'x', natsRole: null });
+  Object.assign(context.access, { apiToken: () => 'x' });
   const withAuth = await call('POST', '/v1/tokens/b', { role: 'viewer' });
 
-  assert.match(
-    String(withoutAuth.headers['carillon-warning']),
-    /HTTP requests without a token.*--api-token-file.*NATS.*--nats-role/,
-  );
+  assert.match(String(withoutAuth.headers['carillon-warning']), /HTTP requests without a token.*--api-token-file/);
   assert.equal(withAuth.headers['carillon-warning'], undefined);
 });
 

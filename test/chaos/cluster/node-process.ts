@@ -1,6 +1,8 @@
 /** A server or agent process, which keeps its name and directory across restarts. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { projectRoot } from '../../helpers/project-root.ts';
 import { STORAGE_EXITS } from '../checks/guarantees.ts';
 import { mainOf } from './build.ts';
 import { until } from './wait.ts';
@@ -87,6 +89,8 @@ export class NodeProcess {
       '--data-dir',
       directory,
       ...args,
+      // Lets the teams' operators save commands. Earlier builds refuse their own user.
+      ...(this.build === projectRoot() ? ['--job-user', userInfo().username] : []),
     ];
     const child = spawn(argv[0] ?? '', argv.slice(1), {
       env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: process.env['HOME'] ?? '', ...environment },

@@ -359,7 +359,7 @@ cd ${fixture.jobs}; echo $$ >search.pid; while [ -e ${grep} ]; do sleep 0.05; do
     chmodSync(exposedKey, 0o644);
     const cases = [
       [asNodeUser(fixture, '+setuid'), [], /without CAP_KILL, CAP_SETGID.*AmbientCapabilities/],
-      [asNodeUser(fixture), ['--job-user', 'daemon'], /root or the node's own user/],
+      [asNodeUser(fixture), ['--job-user', 'root'], /root has the user ID 0/],
       [asNodeUser(fixture), ['--job-user', 'no-such-user'], /no user no-such-user/],
       [asNodeUser(fixture), ['--cluster-key-file', exposedKey], /nobody could access .*exposed.key/],
     ] as const;

@@ -20,11 +20,10 @@ const PINNED = 'export CARILLON_URL=https://s1:8080 CARILLON_CA_PIN=$(carillon c
 const [COMMAND, SECRET] = ['the-words-of-a-job', 'the-value-of-a-secret'];
 
 test('with encryption off, plain text is visible on the network', { skip }, async (t) => {
-  const { machines, nodes, visible } = await captureCluster('', 'export CARILLON_URL=http://s1:8080');
+  const { machines, visible } = await captureCluster('--encryption off', 'export CARILLON_URL=http://s1:8080');
 
   await t.test('a packet capture shows the command, output, secret, token and NATS passwords', async () => {
     assert.deepEqual(visible, ['command', 'output', 'secret', 'token', 'node password', 'route password']);
-    assert.match(nodes.get('s1')?.text() ?? '', /traffic between nodes is not encrypted/);
   });
 
   await t.test('the API still offers HTTPS with cluster encryption off', async () => {
@@ -41,8 +40,8 @@ test('with encryption off, plain text is visible on the network', { skip }, asyn
   });
 });
 
-test('with encryption required, the network reveals nothing', { skip }, async (t) => {
-  const flags = '--encryption required --other-cluster-key-file other';
+test('with default settings, the network reveals nothing', { skip }, async (t) => {
+  const flags = '--other-cluster-key-file other';
   const { machines, nodes, visible } = await captureCluster(flags, PINNED);
   const assertRefused = (line: string, reason: RegExp) =>
     assert.rejects(machines.run('a1', `${TOKEN}; ${line}`), reason);

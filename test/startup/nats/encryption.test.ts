@@ -74,7 +74,7 @@ test('with `encryption: optional`, NATS routes use TLS once all members support 
   const dataDir = await temporaryDirectory();
   const certificate = { pair: { cert: 'cert', key: 'key' }, onRenewed: () => {} };
   const start = (encryption: Encryption) =>
-    openNatsEncryption({ encryption, dataDir, natsTlsCert: '', join: [] }, certificate, ['ca'], new RecordingLog());
+    openNatsEncryption({ encryption, dataDir, natsTlsCert: '' }, certificate, ['ca'], new RecordingLog());
   const encryptsRoutesWith = async (mode: Encryption, ...peerModes: readonly (string | undefined)[]) => {
     const encryption = start(mode);
     encryption?.observe(peerModes);

@@ -16,7 +16,8 @@ export async function startService(
   settings: Readonly<Record<string, unknown>> = {},
 ): Promise<void> {
   await machine.write(KEY_FILE, `${key}\n`, { owner: 'carillon', mode: '600' });
-  const config = { join: 's1', 'cluster-key-file': KEY_FILE, ...settings };
+  // Tests that are about TLS bring their own certificates.
+  const config = { join: 's1', 'cluster-key-file': KEY_FILE, encryption: 'off', ...settings };
   await machine.write(`/etc/carillon/${kind}.json`, JSON.stringify(config));
   machine.env['CARILLON_TOKEN'] = await machine.run(`carillon cluster token ${KEY_FILE}`);
   await machine.run(`systemctl enable --now carillon@${kind}`);
