@@ -19,6 +19,10 @@ const DIFFERENCES: readonly Difference[] = [
     text: 'only a 2xx status is a success, but Dkron accepts any: list other good statuses in expectCode',
   },
   {
+    affects: ({ executor }, { redirectToGet }) => executor === 'http' && !redirectToGet,
+    text: 'a redirect to another page fails the run, but Dkron follows it: set redirectToGet to true for that',
+  },
+  {
     affects: (job) => withPreviousMeaning(job as JsonMap, false)['pipefail'] === true,
     text: 'a failure inside a pipeline fails the run, but Dkron checks only the last command: set pipefail: false for that',
   },

@@ -2,7 +2,6 @@
 
 export const DEFAULT_STATUS_CLASS = '2xx';
 
-const UNCHECKED = 'counted as success because expectCode is not set';
 const CLASSES = /(?<![^\s,;])([1-5])xx(?![^\s,;])/gi;
 
 /** Returns distinct entries in lower case. Dkron searches the text for `200,`, so some lists have a trailing comma. */
@@ -21,14 +20,4 @@ export function expandStatusClasses(text: string): string {
   return text.replace(CLASSES, (_, digit: string) =>
     Array.from({ length: 100 }, (__, offset) => Number(digit) * 100 + offset).join(),
   );
-}
-
-/** The part of a successful attempt's `reason` that records an error status. */
-export function uncheckedStatusNote(status: number): string {
-  return `status ${status} ${UNCHECKED}`;
-}
-
-/** Stored reasons are matched, so the note's wording must stay. */
-export function hasUncheckedStatus(reason: string): boolean {
-  return reason.includes(UNCHECKED);
 }

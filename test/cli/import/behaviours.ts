@@ -219,6 +219,7 @@ const DKRON: readonly Example[] = [
   dkron('HTTP status', http({ ...AS_IN_DKRON, headers: '["User-Agent: mine"]' }), {
     output: /GET by mine failed/,
   }),
+  dkron('HTTP status', http({ headers: '["User-Agent: mine"]' }), { warnings: [/expectCode/, /redirectToGet/] }),
   dkron('`User-Agent`', http(AS_IN_DKRON), { warnings: [/User-Agent/], output: /by carillon\// }),
   dkron('notifications', { owner_email: 'ann@example.org' }, { warnings: [/one per node/] }),
   dkron('notifications', { owner_email: 'ann@example.org', tags: { role: 'web:1' } }),
