@@ -80,13 +80,15 @@ export function referencePages(operations = API) {
       'Each setting can be a flag of `carillon dev`, `server` or `agent`, an environment variable, or a key in the settings file (`--config`). Flags take precedence over environment variables, which take precedence over the file. Enclosing quotes and a trailing carriage return are removed from variables, except from `CARILLON_DATA_DIR` and `CARILLON_BACKUP_DIR`.',
       table(
         ['Flag', 'Environment variable', 'Default', 'Allowed', 'Meaning'],
-        Object.entries(SETTINGS).map(([name, { placeholder, standards, allowed, help, meaning = help }]) => [
-          code(`--${publicName(name)} ${placeholder}`.trim()),
-          code(variableOf(publicName(name))),
-          formatDefaults(standards),
-          allowed,
-          meaning,
-        ]),
+        Object.entries(SETTINGS)
+          .filter(([, { isHidden }]) => !isHidden)
+          .map(([name, { placeholder, standards, allowed, help, meaning = help }]) => [
+            code(`--${publicName(name)} ${placeholder}`.trim()),
+            code(variableOf(publicName(name))),
+            formatDefaults(standards),
+            allowed,
+            meaning,
+          ]),
       ),
     ),
     'notifications.md': page(

@@ -96,8 +96,6 @@ export interface ApiContext {
   readonly secrets?: SecretKey;
   /** The settings with which this server would form a cluster. */
   readonly firstSettings: Pick<ClusterSettings, 'defaults' | 'defaultTargets' | 'isAllExplicit'>;
-  /** Whether payloads are literal at present, and the jobs for which a secret reference in a payload has been logged. */
-  readonly payloads: { readonly isLiteral: boolean; readonly loggedJobs: Set<string> };
   /** Compresses on another thread. Absent on a virtual clock. */
   readonly compression?: { readonly gzip: Gzip; readonly order: UploadOrder };
   /** Absent on a single-node cluster. */

@@ -23,7 +23,6 @@ type Shown = Pick<
   | 'bootstrapExpect'
   | 'insecureNoAuth'
   | 'encryption'
-  | 'literalPayloads'
   | 'defaults'
 >;
 
@@ -105,7 +104,6 @@ function commandFor(kind: 'server' | 'agent', settings: Shown): string {
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
   if (encryption !== 'required') words.push('--encryption', encryption);
   if (kind === 'server' && settings.defaults === LATEST_DEFAULTS) words.push('--defaults', String(LATEST_DEFAULTS));
-  if (kind === 'server' && settings.literalPayloads) words.push('--literal-payloads');
   if (cluster !== 'carillon') words.push('--cluster', cluster);
   if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));
   return words.join(' ');

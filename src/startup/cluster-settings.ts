@@ -21,15 +21,6 @@ export function firstSettings({ defaultZone, defaultTargets, keepFiresMs, given 
   };
 }
 
-/** The server's own `--defaults` count too, so that restoring an older backup does not expose secrets to payloads. */
-export function hasLiteralPayloads(
-  { literalPayloads, defaults, given }: Pick<ServerSettings, 'literalPayloads' | 'defaults' | 'given'>,
-  storedDefaults: number | undefined,
-): boolean {
-  if (given.has('literal-payloads')) return literalPayloads;
-  return defaults === PUBLIC_DEFAULTS || storedDefaults === PUBLIC_DEFAULTS;
-}
-
 /** `tz` is the environment variable `TZ`. */
 export function clusterSettingWarnings(settings: OwnSettings, stored: SharedSettings, tz = ''): readonly string[] {
   const rows = [

@@ -24,7 +24,6 @@ interface ServerSurveyOptions {
   readonly requiresToken: boolean;
   readonly notifications: () => NotificationConfig;
   readonly loadReceivers: () => Promise<void>;
-  readonly isLiteral: () => boolean;
   readonly outlook: () => Promise<Outlook>;
   readonly damage: () => readonly DamageReport[];
   readonly backups: NodeBackups | undefined;
@@ -68,13 +67,12 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     ]);
     const backups =
       found === undefined ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ...found };
-    const literalPayloads = options.isLiteral();
     const { publicUrl } = notifications();
     const hasLoopbackLinks = URL.canParse(publicUrl) && isLoopbackHost(new URL(publicUrl).hostname);
     const server = {
       hasLoopbackLinks,
       requiresToken,
-      literalPayloads,
+      literalPayloads: true as const,
       syncMs,
       backups,
       notifications: fingerprint(notifications()),

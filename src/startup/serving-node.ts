@@ -46,7 +46,7 @@ import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import { watchLog } from '../store/system-log-watch.ts';
-import { clusterSettingWarnings, firstSettings, hasLiteralPayloads } from './cluster-settings.ts';
+import { clusterSettingWarnings, firstSettings } from './cluster-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
 import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
@@ -248,7 +248,6 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       requiresToken: renewal.apiToken !== null,
       notifications: () => sender.post,
       loadReceivers: () => receivers.load(),
-      isLiteral: () => context.payloads.isLiteral,
     }),
     access,
     clusterProblems: () => backend.clusterProblems.list(),
@@ -268,12 +267,6 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     ...(options.discovered === undefined ? {} : { discovered: options.discovered }),
     ...(options.joinTerms === undefined ? {} : { joinTerms: options.joinTerms }),
     firstSettings: firstSettings(settings),
-    payloads: {
-      get isLiteral(): boolean {
-        return hasLiteralPayloads(settings, backend.cluster.facts(0).defaults);
-      },
-      loggedJobs: new Set(),
-    },
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
     compression: { gzip: promisify(gzip), order: new UploadOrder() },

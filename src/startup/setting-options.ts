@@ -33,7 +33,7 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
     const flag = row.placeholder === '' ? `--${name}` : `--${name} <${row.placeholder}>`;
     const option = new Option(flag, `${row.help} (${variableOf(name)}${defaultText(defaultValue)})`);
     if (row.isRepeatable) option.argParser((value: string, before: string[] | undefined) => [...(before ?? []), value]);
-    command.addOption(option);
+    command.addOption(option.hideHelp(row.isHidden === true));
     if (name !== tableName) command.addOption(new Option(flag.replace(name, tableName)).hideHelp());
   }
   return command.option('--config <FILE>', 'JSON settings file, with flag names as keys (CARILLON_CONFIG)');

@@ -488,7 +488,6 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
     refused: () => {},
     deliveries: { add: () => {} },
     firstSettings: { defaultTargets: 'all' },
-    payloads: { isLiteral: false, loggedJobs: new Set() },
     leave: () => {},
     makeRequestId: () => `made-${++requests}`,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },

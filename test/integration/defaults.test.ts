@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { connect } from 'nats';
 import { carillon } from '../cli/cli.ts';
 import { Cluster } from '../helpers/cluster.ts';
-import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { type DevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { releasedMain } from '../helpers/released-build.ts';
 import { startWebReceiver, type WebReceiver } from '../helpers/web-receiver.ts';
@@ -242,24 +242,4 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     await cli(node, 'job', 'update', 'earlier', '--reset', 'targets');
     assert.equal((await run(node, 'earlier')).executions.length, 2);
   });
-});
-
-test('cluster set --defaults applies to new jobs and to payloads, unless literal-payloads is off', async (t) => {
-  let node = await startDevNode();
-  t.after(() => node.stop());
-  const job = { name: 'echo', ...MANUAL, command: 'printf %s "$note"', inputs: { note: '' } };
-  const echo = async () => (await run(node, 'echo', { inputs: { note: `\${secret:smtp}` } })).executions[0].output;
-  await call(node, 'PUT', '/secrets/smtp', { value: 'a-long-random-text' });
-  await call(node, 'POST', '/jobs', job);
-  assert.equal(await echo(), '***');
-
-  assert.match((await node.cli('cluster', 'set', '--defaults', '2072')).error, /2026 or 2027/);
-  assert.match((await cli(node, 'cluster', 'set', '--defaults', '2027')).error, /payloads are now literal/);
-
-  assert.equal(await echo(), `\${secret:smtp}`);
-  assert.equal((await call(node, 'POST', '/jobs', job)).defaults, undefined);
-  assert.equal((await call(node, 'POST', '/jobs', { ...job, name: 'new' })).defaults, 2027);
-  await node.stop();
-  node = await startDevNode({ directory: node.directory, environment: { CARILLON_LITERAL_PAYLOADS: 'false' } });
-  assert.equal(await echo(), '***');
 });

@@ -86,14 +86,6 @@ test('with encryption required, the banner shows the CA pin', () => {
   assert.match(onOneAddress, /export CARILLON_URL=https:\/\/10\.0\.0\.1:8080 CARILLON_CA_PIN=abc\n/);
 });
 
-test("the banner's join command includes --literal-payloads for a server, but not for an agent", () => {
-  const flags = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', 'literal-payloads': 'true' };
-  const settings = readSettings('server', { flags, environment: {}, file: undefined }, ZONES);
-
-  assert.match(describeSearch(settings, '0.1.0', '/data'), /key --literal-payloads\n/);
-  assert.match(bannersWith(flags).ready, /carillon join-token create/);
-});
-
 test('the banner omits the Ctrl-C hint when it goes to the systemd journal', () => {
   assert.match(bannersWith({}).ready, /Ctrl-C/);
   assert.doesNotMatch(bannersWith({}, true).ready, /Ctrl-C/);

@@ -28,7 +28,6 @@ export interface Facts {
   /** The unacknowledged problems, each with the name of its job. */
   readonly jobProblems?: readonly { readonly kind: string; readonly name: string }[];
   readonly hasJobs: boolean;
-  readonly hasSecrets: boolean;
   /** Notifications that were abandoned in the last week, and not dismissed. */
   readonly undelivered: number;
   readonly receiverProblems: readonly { readonly name: string; readonly problem: string }[];

@@ -39,7 +39,6 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     loggedAheadMs: backend.cluster.loggedMs() - clock.now(),
     jobProblems: attention.all.flatMap(({ kind, job, taken }) => (taken === undefined ? { kind, name: job.name } : [])),
     ...(await gatherJobs(context)),
-    hasSecrets: (await backend.secrets.list()).length > 0,
     undelivered: (await undismissed(backend, { isGivenUp: true, limit: PAGE })).length,
     ...(await gatherReceivers(context)),
     hasUnreportedClusterProblems: context.messages.unreported({}).includes(CLUSTER_PROBLEMS),

@@ -29,7 +29,6 @@ export const GO_LIVE_RULES = {
   tokens: checkTokens,
   encryption: checkEncryption,
   isolation: checkIsolation,
-  payloads: checkPayloads,
   timeouts: checkTimeouts,
   space: checkSpace,
   expiry: checkExpiry,
@@ -362,30 +361,6 @@ function checkIsolation(facts: Facts): readonly Result[] {
       ),
   );
   return unlessAny([...shared, ...silentNodes(nodes)], 'every node that runs jobs or output processors has a job-user');
-}
-
-function checkPayloads(facts: Facts): readonly Result[] {
-  const servers = serverReports(facts);
-  const literal = servers.filter(({ literalPayloads }) => literalPayloads === true);
-  const resolving = servers.filter((server) => !literal.includes(server));
-  if (resolving.length === 0) return unlessAny(silentServers(facts), 'all servers have literal-payloads');
-  const advice =
-    'Set literal-payloads on all servers; docs/secrets.md has the steps. If no payload contains untrusted text, use --skip payloads.';
-  const exposed = about(
-    facts.jobs.filter(({ isQueue }) => isQueue),
-    (names) => warning(`without literal-payloads, text in a payload can read secrets in the queues: ${names}`, advice),
-  );
-  const problems = [
-    ...about(literal, (names) =>
-      failed(`literal-payloads is set on ${names}, but not on ${namesOf(resolving)}`, advice),
-    ),
-    ...(facts.hasSecrets ? [...exposed, ...unreadJobs(facts)] : []),
-    ...silentServers(facts),
-  ];
-  return unlessAny(
-    problems,
-    `literal-payloads is off, but the cluster has no ${facts.hasSecrets ? 'enabled queues' : 'secrets'}`,
-  );
 }
 
 function checkTimeouts(facts: Facts): readonly Result[] {

@@ -31,8 +31,8 @@ export type Protection = 'local' | 'tls' | 'plain';
 
 export interface ServerReport {
   readonly requiresToken: boolean;
-  /** Absent on a version without the setting. */
-  readonly literalPayloads?: boolean;
+  /** For the `doctor` of a 0.17 server, which would otherwise report a mismatch during an upgrade. */
+  readonly literalPayloads?: true;
   /** The median duration of a synced write to the data directory. Null if the write failed. */
   readonly syncMs: number | null;
   /** A hash of the notification rules and channel names. Null if the server has no channel and sends no email. */

@@ -20,7 +20,6 @@ export const CHECKS = {
   tokens: 'go-live',
   encryption: 'go-live',
   isolation: 'go-live',
-  payloads: 'go-live',
   timeouts: 'go-live',
   space: 'go-live',
   expiry: 'go-live',

@@ -115,7 +115,7 @@ const NODE: Headings = {
   ],
   Cluster: ['cluster', 'join*', 'bootstrap-expect', 'lease*', 'remove-gone-after', 'hold-feature-level'],
   Encryption: ['encryption', 'cluster-key-file', 'other-cluster-key-file', 'tls-names', 'http-tls-*'],
-  Access: ['api-token-file', 'sso-file', 'literal-payloads', 'insecure-no-auth'],
+  Access: ['api-token-file', 'sso-file', 'insecure-no-auth'],
   Jobs: ['tag', 'slots', 'functions-dir', 'executors-dir', 'default*', 'keep-fires'],
   'Job isolation': ['job-user', 'su-users', 'job-dir', 'job-nice', 'inherit-env'],
   Restarts: ['drain-timeout', 'survive-restarts', 'restart-timeout'],

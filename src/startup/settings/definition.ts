@@ -31,6 +31,8 @@ export interface SettingDefinition {
   readonly alias?: string;
   /** Reloaded on SIGHUP. */
   readonly isLive?: true;
+  /** Still accepted, but omitted from the help and the reference. */
+  readonly isHidden?: true;
 }
 
 export const REQUIRED = 'required';

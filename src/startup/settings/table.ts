@@ -20,7 +20,16 @@ import {
 import { LEVEL_HOLD } from './level-hold.ts';
 import { NATS_SETTINGS } from './nats.ts';
 import { NOTIFICATION_SETTINGS } from './notifications.ts';
-import { duration, integer, oneOf, readAddress, readName, readReachableAddress, readTags } from './parsers.ts';
+import {
+  duration,
+  integer,
+  oneOf,
+  readAddress,
+  readBoolean,
+  readName,
+  readReachableAddress,
+  readTags,
+} from './parsers.ts';
 import { PROXY_SETTINGS } from './proxy.ts';
 import { TELEMETRY_SETTINGS } from './telemetry.ts';
 
@@ -329,11 +338,17 @@ export const SETTINGS = {
       'with `survive-restarts`: how long shell jobs keep running without their node. They are then terminated, and marked `lost` after at least a minute',
     read: duration(1_000, 86_400_000),
   },
-  'literal-payloads': flag('literalPayloads', forServers('false'), {
-    help: 'pass payloads and inputs unchanged, without resolving secret references; implied by --defaults 2027',
-    meaning:
-      'pass the payloads and inputs that this server accepts unchanged, without resolving secret references. If it is not set, it is on with the 2027 `defaults`. Use the same value on all servers. See [literal payloads](../secrets.md#literal-payloads)',
-  }),
+  'literal-payloads': {
+    key: 'literalPayloads',
+    placeholder: '',
+    standards: forServers('true'),
+    allowed: 'true',
+    help: 'has no effect, because payloads are always literal',
+    isHidden: true,
+    read: (given: string) => readBoolean(given) || undefined,
+    why: () =>
+      'is not possible, because payloads are always literal: move secret references from payloads into the job, and remove this setting',
+  },
   'insecure-no-auth': flag('insecureNoAuth', forAllNodes('false'), {
     help: 'allow non-loopback HTTP and NATS addresses without a token, credentials or cluster key',
     meaning:

@@ -42,7 +42,6 @@ export function factsOf(
     jobs: [jobOf('report')],
     unreadJobs: 0,
     hasJobs: true,
-    hasSecrets: false,
     undelivered: 0,
     receiverProblems: [],
     tokens: 2,

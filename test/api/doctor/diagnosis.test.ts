@@ -98,10 +98,14 @@ test('a job counts as having failure notifications if it has a matching rule or 
   assert.equal(whoHears({ ...job, notify: { on: [] } }, rules), 'chosen');
 });
 
+test('a removed check can still be skipped', () => {
+  assert.deepEqual(checkList.read('payloads,defaults,clocks'), ['clocks']);
+});
+
 test('a warning is shown with its advice, and does not fail the diagnosis', () => {
-  const diagnosis = diagnose(factsOf({}, { hasSecrets: true, jobs: [jobOf('mail', { isQueue: true })] }));
+  const diagnosis = diagnose(factsOf({}, { jobs: [jobOf('mail', { hasQueueSchedules: true })] }));
 
   assert.equal(diagnosis.status, 'ok');
-  assert.match(diagnosisText(diagnosis), /\n {2}WARNING +payloads .*: mail\n +-> Set literal-payloads /);
-  assert.match(diagnosisText(diagnosis), /\nWarnings: payloads\.\n$/);
+  assert.match(diagnosisText(diagnosis), /\n {2}WARNING +schedules .*: mail\n +-> Any runner token /);
+  assert.match(diagnosisText(diagnosis), /\nWarnings: schedules\.\n$/);
 });

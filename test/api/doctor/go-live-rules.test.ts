@@ -10,8 +10,6 @@ const HOUR_MS = 3_600_000;
 const clockAhead = (aheadMs: number, errorMs = 1) => ({ clock: { aheadMs, errorMs } });
 const backups = (change: Partial<BackupReport>) => ({ server: { backups: { ...BACKUPS, ...change } } });
 const onAllServers = (change: { readonly server: Partial<ServerReport> }) => ({ s1: change, s2: change, s3: change });
-const LITERAL_PAYLOADS = { server: { literalPayloads: true } };
-const QUEUES = { jobs: [jobOf('report'), jobOf('mail', { isQueue: true })] };
 
 const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegExp])[] = [
   ['clocks', 'passes with small clock skew', factsOf({ s2: clockAhead(400), a1: clockAhead(-900) }), /^ok/],
@@ -254,32 +252,6 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
     /^failed: .* on a2$/,
   ],
   ['timeouts', 'is inconclusive if some jobs were not read', factsOf({}, { unreadJobs: 1 }), /^unknown/],
-  ['payloads', 'passes with queues but no secrets', factsOf({}, QUEUES), /^ok/],
-  ['payloads', 'passes with secrets but no queues', factsOf({}, { hasSecrets: true }), /^ok/],
-  [
-    'payloads',
-    'warns if there are both secrets and queues',
-    factsOf({}, { ...QUEUES, hasSecrets: true }),
-    /^ok: without literal-payloads.*: mail$/,
-  ],
-  [
-    'payloads',
-    'passes with literal payloads enabled',
-    factsOf(onAllServers(LITERAL_PAYLOADS), { ...QUEUES, hasSecrets: true }),
-    /^ok/,
-  ],
-  [
-    'payloads',
-    'fails if servers disagree on literal payloads, even if one lacks the setting',
-    factsOf({ s1: LITERAL_PAYLOADS, s2: { server: { literalPayloads: false } } }),
-    /^failed: literal-payloads is set on s1, but not on s2, s3$/,
-  ],
-  [
-    'payloads',
-    'is inconclusive if a server sends no report',
-    factsOf({ ...onAllServers(LITERAL_PAYLOADS), s2: { isSilent: true } }),
-    /^unknown/,
-  ],
 ];
 
 for (const [check, name, facts, expected] of CASES)

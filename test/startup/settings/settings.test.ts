@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Command } from 'commander';
 import { CodedError } from '../../../src/base/errors.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
+import { addSettingOptions } from '../../../src/startup/setting-options.ts';
 import type { NodeCommand } from '../../../src/startup/settings/definition.ts';
 import { readSettings, type SettingSources } from '../../../src/startup/settings/read-settings.ts';
 import type { NodeSettings } from '../../../src/startup/settings/table.ts';
@@ -426,4 +428,12 @@ test('an invalid Datadog tag is rejected even among valid ones', () => {
   const lines = errorsOf('dev', { flags: { 'dog-statsd-tags': ['env:prod', 'a|b'] } });
 
   assert.match(lines.join(), /^dog-statsd-tags: .*a\|b.* is not allowed/);
+});
+
+test('literal-payloads is accepted but not advertised, and turning it off is refused with the upgrade step', () => {
+  const errorsWith = (value: string) => errorsOf('dev', { environment: { CARILLON_LITERAL_PAYLOADS: value } });
+
+  assert.deepEqual(errorsWith('true'), []);
+  assert.match(errorsWith('false').join(), /always literal: move secret references from payloads into the job/);
+  assert.doesNotMatch(addSettingOptions(new Command(), 'server').helpInformation(), /literal/);
 });
