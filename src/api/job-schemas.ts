@@ -19,7 +19,7 @@ import {
 } from '../base/json/shape.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../jobs/job-fields.ts';
-import { CHANGE, PAUSE, JOB_PROBLEM, QUARANTINE, TAKEN } from './common-schemas.ts';
+import { CHANGE, JOB_PROBLEM, PAUSE, QUARANTINE, TAKEN } from './common-schemas.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './runs/schemas.ts';
 
 export const JOB_CONTENTS = object(
@@ -261,13 +261,6 @@ export const CHECK = object(
     name: text('the job name'),
     exists: bool('whether a job with this name exists'),
     warnings: listOf(text(), 'the warnings that saving the job would return'),
-    command_advice: optional(
-      object({
-        warning: text('the entry of `warnings` about the shell command'),
-        problems: listOf(text(), 'how the command can end with the wrong result'),
-        suggested: optional(text('the whole corrected command, if a safe correction is known')),
-      }),
-    ),
     ...PREVIEW_FIELDS,
     effects: optional(as(EFFECTS, 'only with `effects=true`')),
   },

@@ -2,7 +2,6 @@
 import { pauseOn } from '../../base/clock.ts';
 import type { Job } from '../../jobs/job.ts';
 import { textToCheck } from '../../jobs/options/shell-syntax.ts';
-import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 
 /** A list of long commands yields to other requests after this much text. */
@@ -11,11 +10,7 @@ const checkedCharacters = new WeakMap<ApiRequest, number>();
 /** Kept, because each `import()` resolves the path again. */
 let checks: typeof import('../../jobs/shell/advice.ts') | undefined;
 
-export async function checkCommand(
-  { clock }: ApiContext,
-  request: ApiRequest,
-  job: Job,
-): Promise<CommandAdvice | undefined> {
+export async function checkCommand({ clock }: ApiContext, request: ApiRequest, job: Job): Promise<string | undefined> {
   const { length } = textToCheck(job);
   if (length === 0) return undefined;
   checks ??= await import('../../jobs/shell/advice.ts');
@@ -23,5 +18,5 @@ export async function checkCommand(
   const yields = before >= CHARACTERS_PER_TURN;
   checkedCharacters.set(request, yields ? length : before + length);
   if (yields) await pauseOn(clock, 0);
-  return checks.adviseOnCommand(job);
+  return checks.commandWarning(job);
 }

@@ -15,7 +15,6 @@ import { hasDayCycle, isAnchored } from '../../jobs/schedule/schedule.ts';
 import { wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { withShortReferences } from '../../jobs/secrets/references.ts';
-import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -50,7 +49,6 @@ export interface PreparedJob extends DesiredJob {
   readonly keptFields: readonly string[];
   /** If the job is a join, `JoinChecker` chooses its `after_match`. */
   readonly choosesMatch: boolean;
-  readonly advice: CommandAdvice | undefined;
   /** The document has an explicit `on_pause: run`. */
   readonly runsWhilePaused: boolean;
 }
@@ -118,7 +116,7 @@ export async function prepareJob(
     readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
-  const advice = await checkCommand(context, request, job);
+  const commandWarning = await checkCommand(context, request, job);
   const reading = wordsNotes(fields['schedule'], job.schedule);
   // A file that is applied again need not explain its words again.
   const isNewReading = reading.length > 0 && (await backend.workflows.job(job.name))?.schedule !== job.schedule;
@@ -126,7 +124,6 @@ export async function prepareJob(
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
     full: job,
-    advice,
     keptFields: resolved.keptFields ?? [],
     choosesMatch: resolved.choosesMatch === true,
     ...resolved.assumed,
@@ -147,7 +144,7 @@ export async function prepareJob(
       ...(resolved.warnings ?? []),
       ...notRun,
       ...notKept,
-      ...(advice === undefined ? [] : [advice.warning]),
+      ...(commandWarning === undefined ? [] : [commandWarning]),
     ],
   };
 }

@@ -107,10 +107,9 @@ export async function checkDocument(context: ApiContext, request: ApiRequest): P
   const hasEffects = readFields(OPERATIONS.check.query, request.query).effects === 'true';
   const effects = hasEffects && { effects: await effectsOf(context, job) };
   const preview = writePreview(job, source, defaultZone, CHECKED_TIMES, hasEffects ? stored?.job.paused : null);
-  const advice = prepared.advice && { command_advice: { ...prepared.advice } };
   return {
     status: 200,
     headers: {},
-    body: { name: job.name, exists: stored !== undefined, warnings, ...advice, ...preview, ...effects },
+    body: { name: job.name, exists: stored !== undefined, warnings, ...preview, ...effects },
   };
 }

@@ -12,6 +12,7 @@ import { RefusalError, unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
+import { checkOwnCommand } from '../runs/own-command.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { repeatWarnings, stillOwedWarnings } from '../runs/repair-warnings.ts';
 import { storePayload } from '../runs/store-payload.ts';
@@ -59,7 +60,7 @@ function requireFailure({ id, state, phase }: RunView): void {
   throw new CodedError('conflict', `run ${id} has not failed: its phase is ${phase}${advice}`);
 }
 
-function admitEdit(
+async function admitEdit(
   context: ApiContext,
   request: ApiRequest,
   { job, run: { change = {} } }: { readonly job: Job; readonly run: RunView },
@@ -67,5 +68,7 @@ function admitEdit(
 ): Promise<RunOverrides> {
   const keptInputs = { ...variablesOfRun(change), ...change.inputValues };
   const edit = { fields: wanted, payload: payloadText(request), source: bodySource(request), keptInputs };
-  return storePayload(context, job, prepareRun(context, request, job, edit).change);
+  const { change: edited } = prepareRun(context, request, job, edit);
+  await checkOwnCommand(job, edited);
+  return storePayload(context, job, edited);
 }

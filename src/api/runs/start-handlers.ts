@@ -43,6 +43,7 @@ import {
   readEnqueueOptions,
   readRequestedOverrides,
 } from './overrides.ts';
+import { checkOwnCommand } from './own-command.ts';
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
@@ -120,6 +121,7 @@ async function runWithOverrides(
   if (gated !== undefined) await gated;
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
+  if (change.executorConfig !== undefined) await checkOwnCommand(job, change);
   const stored = { change };
   await storeInOrder(context, job, [stored]);
   const response = await awaitRun(
@@ -290,6 +292,7 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
   }
   const run = { fields: { command, ...rest }, payload: payloadText(request) };
   const { parsed, change } = prepareRun(context, request, EXEC_JOB, run);
+  await checkOwnCommand(EXEC_JOB, change);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };

@@ -28,16 +28,6 @@ export function commandWarning(job: ShellJob): string | undefined {
   return problems.length === 0 ? undefined : problems.join('; ');
 }
 
-export interface CommandAdvice {
-  readonly warning: string;
-  readonly problems: readonly string[];
-}
-
-export function adviseOnCommand(job: ShellJob): CommandAdvice | undefined {
-  const warning = commandWarning(job);
-  return warning === undefined ? undefined : { warning, problems: [warning] };
-}
-
 function successCodesOf({ executorConfig }: ShellJob): readonly number[] {
   if (exitCodeOptionIn(executorConfig) === undefined) return [];
   const { successCodes = [] } = readExitCodes(new OptionReader('shell', executorConfig ?? {}));

@@ -8,13 +8,6 @@ import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
 const IGNORED_EXTRA =
   /^unknown (?:query )?fields were ignored: (check_retry|missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
 
-/** A long suggested command does not fit into the header, but the saved job repeats its warnings. */
-function wholeWarningOf(reply: ClientReply): string | undefined {
-  const header = warningOf(reply);
-  if (!header?.endsWith('(truncated)')) return header;
-  return (JSON.parse(reply.text) as { readonly warnings?: readonly string[] }).warnings?.join('; ') ?? header;
-}
-
 /** A warning that every page or step repeats is printed once. With `uiRoot`, so is each link to the manual. */
 export function warningPrinter(
   warn: (text: string) => void,
@@ -27,8 +20,8 @@ export function warningPrinter(
   const linked = new Set<string>();
   const linkTo = (section: string | undefined): string =>
     uiRoot && section && linked.size < linked.add(section).size ? `\n  see ${uiRoot}${sectionPath(section)}` : '';
-  return ({ operation, name, id, query = {} }, reply, subject) => {
-    const parts = (operation === 'put' ? wholeWarningOf(reply) : warningOf(reply))
+  return ({ name, id, query = {} }, reply, subject) => {
+    const parts = warningOf(reply)
       ?.split('; ')
       .filter((part) => !Object.hasOwn(query, IGNORED_EXTRA.exec(part)?.[1] ?? ''))
       .filter(isNew);
