@@ -18,7 +18,7 @@ import { checkSecrets, SecretFileReader } from './secrets.ts';
 import { type NodeCommand, REQUIRED } from './settings/definition.ts';
 import { cleanEnvironment, environmentWarnings } from './settings/environment.ts';
 import type { NotificationSettings } from './settings/notifications.ts';
-import { checkSettings, type SettingSources, settingMonthWarnings, settingsError } from './settings/read-settings.ts';
+import { checkSettings, type SettingSources, settingsError } from './settings/read-settings.ts';
 import { publicName, withTableNames } from './settings/renamed.ts';
 import { type NodeSettings, settingsFor, variableOf } from './settings/table.ts';
 
@@ -61,7 +61,6 @@ export async function loadSettings<Read extends NodeSettings>(
   const allWarnings = [
     ...secrets.warnings,
     ...environmentWarnings(ENVIRONMENT),
-    ...settingMonthWarnings(node, sources),
     ...joinWarnings,
     ...ofSso,
     ...warnings,

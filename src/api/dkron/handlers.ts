@@ -11,8 +11,9 @@ import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';
 import { hasNumberOfTargets } from '../jobs/choose-defaults.ts';
 import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
+import type { SaveRequest } from '../jobs/mistakes.ts';
 import { putList } from '../jobs/put-list.ts';
-import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
+import { withFieldNames } from '../jobs/unknown-fields.ts';
 import { checkJson, parseBody, shorten } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite } from '../partial-write.ts';
@@ -51,7 +52,8 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
     for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
       const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
       const body = Buffer.from(JSON.stringify(some.map(({ document }) => asRestored(document, hasTargets))));
-      const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
+      const part: SaveRequest = { ...request, requestId: `${requestId} ${start}`, body, isRestore: true };
+      const list = await putList(context, part);
       const outcomes = list.body as readonly {
         readonly problem?: { readonly detail: string };
         readonly warnings?: string[];
@@ -69,8 +71,7 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
   } catch (error) {
     throw saved === 0 ? error : afterWrite(error, `${saved} of ${jobs.length} jobs were saved`);
   }
-  const unknown = unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document)));
-  const headers = warningHeader([...unknown, ...dropped]);
+  const headers = warningHeader([...dropped]);
   // Dkron also returns the list encoded as a string.
   return { status: 200, headers, body: JSON.stringify(results) };
 }

@@ -12,7 +12,7 @@ import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 
 export interface SaveRequest extends ApiRequest {
-  /** The job is an earlier version of itself. */
+  /** The job is an earlier version of itself, or comes from a backup of Dkron. */
   readonly isRestore?: true;
 }
 

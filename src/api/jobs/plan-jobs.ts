@@ -4,7 +4,6 @@
  */
 
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
-import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { describeKept } from '../../jobs/kept-values.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAtLeast } from '../../jobs/role.ts';
@@ -21,7 +20,7 @@ import { JoinChecker } from './join-warnings.ts';
 import { type PlanRequest, readPlanRequest } from './plan-request.ts';
 import { jobError, plannedWarnings, prepareJob } from './prepare-job.ts';
 import { writeRejectedJob } from './put-list.ts';
-import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
+import { withFieldNames } from './unknown-fields.ts';
 
 export async function planJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { documents, ...assumed } = await readPlanRequest(context.backend, request);
@@ -69,13 +68,12 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const kept = staysDisabled ? { disabled: true } : {};
   const parents = triggersOf(job).parents.length === 0 ? {} : { parents: await storedAncestors(context, job) };
   if (stored !== undefined && changes.length === 0) {
-    const ignored = [...unknownFieldWarnings(fields), ...keptNotes, ...documentMonthWarnings(fields, context.programs)];
     return {
       ...version,
       outcome: 'unchanged',
       ...kept,
       ...parents,
-      ...(ignored.length === 0 ? {} : { warnings: ignored }),
+      ...(keptNotes.length === 0 ? {} : { warnings: keptNotes }),
     };
   }
   const after = nextTimes(context, schedules, job, stored);

@@ -22,11 +22,6 @@ export function withFieldNames<Value>(document: Readonly<Record<string, Value>>)
   return Object.fromEntries(Object.entries(document).map(([key, value]) => [nameOf(key), value]));
 }
 
-export function unknownFieldWarnings(document: Document): string[] {
-  const names = unknownFields(document);
-  return names.length === 0 ? [] : [`unknown fields were ignored: ${shownNames(names, document)}`];
-}
-
 export function unknownFieldFaults(document: Document): ValidationError[] {
   const names = unknownFields(document).slice(0, VALIDATION_ERRORS_MAX);
   const missing = names.length === 0 ? [] : missingFields(document);

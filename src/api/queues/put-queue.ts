@@ -9,7 +9,6 @@ import { withoutImplied } from '../../jobs/defaults.ts';
 import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
-import { documentMonthWarnings } from '../../jobs/job-month-warnings.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { insufficientRole } from '../access/authorize.ts';
@@ -21,7 +20,7 @@ import { unknownFieldsError, withFieldNames } from '../jobs/unknown-fields.ts';
 import { parseJson, shorten, shortenValue, writeJson } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { withRawOptions, writeOptions } from '../raw-options.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader, withWarnings } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { type Fields, mergeFields, QUEUE_DEFAULTS } from './queue-document.ts';
 import type { SavedQueue } from './schemas.ts';
 
@@ -81,8 +80,7 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   // As in `plan`, a caller who cannot see secrets must not be able to confirm a guess.
   const changes = plannedChanges(before, prepared.full).filter(({ secret }) => mayEdit || secret !== true);
   const changed = before === undefined ? [] : changes.map(({ field }) => field);
-  if (before !== undefined && changed.length === 0)
-    return withWarnings(unchanged(before), documentMonthWarnings(given as JsonMap));
+  if (before !== undefined && changed.length === 0) return unchanged(before);
   if (!mayEdit) {
     const what = before === undefined ? `creating queue ${name}` : `changing ${changed.join(', ')} of queue ${name}`;
     throw denial(context, request, rights, what);

@@ -7,7 +7,7 @@ import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { readProxyConfig } from '../../base/net/system-proxy-settings.ts';
-import { monthWarnings, withMonthHint } from '../../jobs/schedule/time/month-warnings.ts';
+import { withMonthHint } from '../../jobs/schedule/time/months.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { type NodeCommand, REQUIRED } from './definition.ts';
 import { misspelledHolds } from './level-hold.ts';
@@ -100,12 +100,6 @@ function effectiveDefault(
   // Reject an empty `data-dir`: it may be an unset shell variable, and the default directory would lack the data.
   if (wanted === DATA_DIRECTORY && explicitValue('data-dir', given) === '') return REQUIRED;
   return node === 'server' && joined !== undefined && isGiven('join') ? joined : wanted;
-}
-
-export function settingMonthWarnings(node: NodeCommand, given: SettingSources): readonly string[] {
-  return settingsFor(node).flatMap(([name, { placeholder }]) =>
-    placeholder === 'DURATION' ? monthWarnings(publicName(name), explicitValue(name, given)) : [],
-  );
 }
 
 export function settingsError(found: readonly ValidationError[]): CodedError {
