@@ -219,18 +219,18 @@ test('a new node refuses a world-readable cluster key until it gets mode 600, an
   assert.deepEqual([warnings.length, existing.warnings.length], [0, 2]);
 });
 
-test('secret files may have a BOM, CRLF or UTF-16 encoding', async () => {
-  const asWindowsUtf16 = (text: string) => Buffer.from(`\ufeff${text}\r\n`, 'utf16le');
+test('secret files may have a BOM and CRLF', async () => {
+  const fromWindows = (text: string) => Buffer.from(`\ufeff${text}\r\n`);
   const flags = {
     'api-token-file': await writeSecret('token', Buffer.from(`\ufeff${KEY}  \n`)),
-    'cluster-key-file': await writeSecret('key', asWindowsUtf16(KEY)),
+    'cluster-key-file': await writeSecret('key', fromWindows(KEY)),
     'nats-user': 'me',
-    'nats-password-file': await writeSecret('password', asWindowsUtf16('pass wörd')),
+    'nats-password-file': await writeSecret('password', fromWindows('pass wörd')),
   };
 
   const { apiToken, clusterKey, nats } = await readSecrets(settingsOf(flags));
   const { nats: byCredentials } = await readSecrets(
-    settingsOf({ 'nats-creds': await writeSecret('creds', asWindowsUtf16(CREDENTIALS)) }),
+    settingsOf({ 'nats-creds': await writeSecret('creds', fromWindows(CREDENTIALS)) }),
   );
 
   assert.deepEqual([apiToken, Buffer.from(clusterKey).toString(), nats.password], [KEY, KEY, 'pass wörd']);
@@ -240,6 +240,17 @@ test('secret files may have a BOM, CRLF or UTF-16 encoding', async () => {
       .trimEnd(),
     CREDENTIALS.trimEnd(),
   );
+});
+
+test('a key or token in UTF-16 is refused, and not read as different bytes', async () => {
+  const marked = Buffer.from(`\ufeff${KEY}\r\n`, 'utf16le');
+
+  for (const [flag, bytes] of [
+    ['api-token-file', marked],
+    ['cluster-key-file', marked],
+    ['cluster-key-file', Buffer.from(KEY, 'utf16le').swap16()],
+  ] as const)
+    await assert.rejects(readSecrets(settingsOf({ [flag]: await writeSecret('wide', bytes) })), /is not UTF-8/);
 });
 
 test('errors in settings and in their files are reported together', async () => {

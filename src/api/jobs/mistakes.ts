@@ -28,7 +28,7 @@ export async function refuseMistakes(
   const all = [...mistakes, ...(job.disabled ? [] : passedTime(job, nowMs))];
   if (all.length === 0) return [];
   const view = (await backend.jobs.get(job.name))?.job;
-  if (request.isRestore !== true && !isCopy(document, view)) {
+  if (!wasStoredBefore(request, document, view)) {
     const stored = view && fullJob(view.job);
     const known = stored === undefined ? [] : [...jobMistakes(stored, programs), ...passedTime(stored, nowMs)];
     const added = all.filter((mistake) => !known.some((one) => isSame(one, mistake)));
@@ -36,6 +36,11 @@ export async function refuseMistakes(
       throw invalid(`job ${shorten(job.name, 60)}`, added.slice(0, VALIDATION_ERRORS_MAX).map(shortened));
   }
   return mistakes.slice(0, VALIDATION_ERRORS_MAX).map(({ field, message }) => `${shorten(field, 200)} ${message}`);
+}
+
+/** Whether the job is restored or copied, so that a cluster has accepted and normalised it before. */
+export function wasStoredBefore({ isRestore }: SaveRequest, document: JsonMap, stored?: JobView): boolean {
+  return isRestore === true || isCopy(document, stored);
 }
 
 /** Whether the document is a whole response of Carillon or Dkron, other than an edit of the stored job. */

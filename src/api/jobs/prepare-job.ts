@@ -38,7 +38,7 @@ import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { anchorOfNext, anchorWarnings } from './keep-next.ts';
-import { refuseMistakes } from './mistakes.ts';
+import { refuseMistakes, wasStoredBefore } from './mistakes.ts';
 import { retentionWarnings } from './retention-warnings.ts';
 import { withFieldNames } from './unknown-fields.ts';
 
@@ -207,10 +207,12 @@ async function storedTimes(
   { backend }: ApiContext,
   request: ApiRequest,
   document: Json,
-): Promise<Pick<DocumentContext, 'stored'>> {
-  const { name } = withFieldNames({ name: request.name, ...(document as JsonMap) });
+): Promise<Pick<DocumentContext, 'stored' | 'keepsCycles'>> {
+  const fields = withFieldNames({ name: request.name, ...(document as JsonMap) });
+  const { name } = fields;
   const view = typeof name === 'string' ? (await backend.jobs.get(name))?.job : undefined;
-  return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
+  const keepsCycles = wasStoredBefore(request, fields, view);
+  return view === undefined ? { keepsCycles } : { keepsCycles, stored: { ...view.job, zone: view.zone } };
 }
 
 export function warningsOf(

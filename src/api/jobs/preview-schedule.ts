@@ -2,6 +2,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { type Pause, pausedThroughMs } from '../../jobs/pause.ts';
 import type { FireSource } from '../../jobs/schedule/catch-up.ts';
+import { withCycleStarts } from '../../jobs/schedule/cycle-start.ts';
 import { describeSchedule } from '../../jobs/schedule/describe-schedule.ts';
 import { previousInstant } from '../../jobs/schedule/next.ts';
 import { type PreviewedTime, previewTimes } from '../../jobs/schedule/preview.ts';
@@ -15,6 +16,7 @@ import {
 } from '../../jobs/schedule/schedule-check.ts';
 import { toExpression } from '../../jobs/schedule/schedule-words.ts';
 import { parseInstant, writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { UTC } from '../../jobs/schedule/time/zone.ts';
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
 import type { JsonMap } from '../../jobs/values/field-types.ts';
 import { calendarsOf } from '../../scheduler/state/cluster/records.ts';
@@ -77,7 +79,8 @@ export async function previewSchedule(context: ApiContext, request: ApiRequest):
 
 /** The job that the schedule would become, with the DST rule of the cluster's defaults. */
 async function newJob(context: ApiContext, request: ApiRequest, text: string, timing: TimingContext): Promise<Job> {
-  const fields = { name: '', schedule: toExpression(text.trim(), context.zones) };
+  const given = { schedule: toExpression(text.trim(), context.zones), startsAtMs: null };
+  const fields = { name: '', schedule: withCycleStarts(given, UTC) };
   const { document } = await withJobDefaults(context, request, fields);
   return { ...fullJob(fields), clockChange: readCheckedJob(document as JsonMap, timing).clockChange };
 }

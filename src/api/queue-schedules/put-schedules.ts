@@ -16,8 +16,8 @@ import { afterWrite } from '../partial-write.ts';
 import { invalid, quotedName, unknownJob } from '../problem.ts';
 import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
-import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { OptionGate } from '../runs/check-options.ts';
+import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { readSchedules } from './read-request.ts';
 
 const PART_BYTES_MAX = 256 * 1024;
@@ -34,7 +34,9 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
   await context.backend.catchUp();
   const queue = (await context.backend.jobs.get(name))?.job;
   if (queue === undefined) throw unknownJob(name);
-  const { schedules, warnings } = readSchedules(context, request, queue, sent['schedules']);
+  const reads = await context.backend.queueSchedules.of(name);
+  const saving = { find: (key: string) => reads?.find(key), keepsCycles: sent['keep_next'] === true };
+  const { schedules, warnings } = readSchedules(context, request, queue, sent['schedules'], saving);
   if (schedules.some(({ timing }) => timing.inherit))
     await requireFeatureLevel(context, 'inherit', levelOf('schedule-inheritance'));
   if (schedules.some(({ timing }) => isAnchored(timing.schedule)))

@@ -16,10 +16,16 @@ import { toExpression, wordsNotes } from '../../jobs/schedule/schedule-words.ts'
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { maskedSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
-import { type QueueSchedule, TIMING_FIELDS, type Timing } from '../../scheduler/state/model/schedule-rows.ts';
+import {
+  type QueueSchedule,
+  type ScheduleRow,
+  TIMING_FIELDS,
+  type Timing,
+} from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import { hasLocalTimes } from '../jobs/document-times.ts';
 import { writeDocument } from '../jobs/job-diff.ts';
-import { readJobDocument } from '../jobs/job-document.ts';
+import { type DocumentContext, readJobDocument } from '../jobs/job-document.ts';
 import { readBody, shorten } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
 import { invalidField, listProblem, readFields } from '../query.ts';
@@ -45,6 +51,7 @@ export function readSchedules(
   request: ApiRequest,
   queue: JobView,
   items: Json | undefined,
+  { find, keepsCycles }: { readonly find: (key: string) => ScheduleRow | undefined; readonly keepsCycles: boolean },
 ): RequestedSchedules {
   if (!Array.isArray(items) || items.length === 0 || items.length > SCHEDULES_MAX) {
     throw invalidField('schedules', null, `a list of 1 to ${SCHEDULES_MAX} schedules`, listProblem(items));
@@ -56,10 +63,12 @@ export function readSchedules(
   /** Most schedules share a few timings, each of which is validated once. */
   const timings = new Map<string, Timing>();
   const timingOf = (key: string, fields: JsonMap): Timing => {
-    const id = JSON.stringify(fields);
+    const row = hasLocalTimes(fields) ? find(key) : undefined;
+    const stored = row && { startsAtMs: null, expiresAtMs: null, ...row.timing };
+    const id = JSON.stringify([fields, stored]);
     const known = timings.get(id);
     if (known !== undefined) return known;
-    const read = readTiming(context, queue, fields);
+    const read = readTiming(context, queue, fields, { keepsCycles, ...(stored && { stored }) });
     timings.set(id, read.timing);
     // In a list, the notes would crowd out the warnings.
     const notes = items.length === 1 ? read.notes : [];
@@ -145,6 +154,7 @@ function readTiming(
   { backend, zones, clock }: ApiContext,
   queue: JobView,
   { inherit = null, ...given }: JsonMap,
+  saving: Pick<DocumentContext, 'stored' | 'keepsCycles'>,
 ): { readonly timing: Timing; readonly warnings: readonly string[]; readonly notes: readonly string[] } {
   if (inherit !== null && typeof inherit !== 'boolean')
     throw invalidField('inherit', inherit, 'true or false', 'is not a boolean');
@@ -160,6 +170,7 @@ function readTiming(
     );
   const checking = {
     ...backend.cluster.facts(),
+    ...saving,
     zones,
     executors: ['worker'],
     defaultZone: queue.zone,

@@ -55,7 +55,11 @@ export type ScheduleDocument = ValueOf<typeof SCHEDULE_DOCUMENT>;
 export const SCHEDULE_LIST = object({
   name: optional(text('over NATS, the name of the queue')),
   schedules: listOf(SCHEDULE_DOCUMENT, `1 to ${SCHEDULES_MAX} schedules with different keys`),
-  keep_next: optional(bool('align each `@every` interval with the time in its `next`, as a listed schedule has it')),
+  keep_next: optional(
+    bool(
+      'align each `@every` interval with the time in its `next`, as a listed schedule has it, and keep the days of each cycle',
+    ),
+  ),
 });
 
 export const SAVED_SCHEDULES = object(

@@ -1,7 +1,7 @@
 /** The handlers' side of a scan: reads the selector from a request, runs one step, and writes its progress. */
 
 import { MINUTE_MS } from '../../base/time-units.ts';
-import type { WallClock } from '../../jobs/schedule/time/instant.ts';
+import { endOfDay, type WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readMetadata, readPeriod } from '../query.ts';
@@ -63,10 +63,15 @@ export function readSelector(query: Query, clock: WallClock): RunSelector {
 }
 
 /** Nothing is created in the future, so the caller probably means the due time. A minute allows for clock skew. */
-export function periodWarnings({ selector, nowMs }: Pick<Selection, 'selector' | 'nowMs'>): readonly string[] {
+export function periodWarnings({
+  selector,
+  nowMs,
+  zone,
+}: Pick<Selection, 'selector' | 'nowMs' | 'zone'>): readonly string[] {
   if (selector.phases?.every((phase) => phase !== 'cancelled' && !ACTIVE_PHASES.includes(phase))) return [];
   return (['since', 'until'] as const)
     .filter((field) => (selector[`${field}Ms`] ?? 0) > nowMs + MINUTE_MS)
+    .filter((field) => field === 'since' || selector.untilMs !== endOfDay(nowMs, zone))
     .map(
       (field) =>
         `${field} is in the future, but refers to when a run was created or finished: to select by due time, use --due-${field} (due_${field} in the API)`,

@@ -23,7 +23,9 @@ async function setup(level?: number) {
   const previewed = async (query: string) =>
     ((await get(`/v1/jobs/pay/preview?${query}`, 'times')) as unknown[]).map((time) => at(time, 'local'));
   await send('PUT', '/v1/queues/mail', {});
-  return { cluster, send, get, previewed };
+  const days = async (count: number) =>
+    (await previewed(`count=${count}&from=2037-01-01T00:00:00Z`)).map((time) => Number(String(time).slice(8, 10)));
+  return { cluster, send, get, previewed, days };
 }
 
 test('the days of a cycle do not depend on when it is saved, edited or copied', async () => {
@@ -45,6 +47,57 @@ test('the days of a cycle do not depend on when it is saved, edited or copied', 
   const ofQueue = [await get(SCHEDULES, 'items.0.next'), await get(SCHEDULES, 'items.1.next')];
   for (const next of [...[first, edited, copy].map(({ json }) => at(json, 'next')), ...ofQueue])
     assert.equal(next, '2026-01-12T08:00:00Z');
+});
+
+// 4 January 2037 is a Sunday.
+for (const [timing, expected] of [
+  [{ schedule: 'every other week Sunday to Thursday at 9am from 2037-01-04' }, [4, 5, 6, 7, 8, 18]],
+  [{ schedule: 'every other week Sunday to Thursday at 9am' }, [1, 11, 12, 13, 14, 15, 25]],
+  [{ schedule: '# shifts\n0 0 9 ? * mon,thu 2037 every 2 weeks from 2037-01-07\n0 8 1 * *' }, [1, 8, 12, 22, 26]],
+  [{ schedule: 'every 4 weeks on Monday at 9am', starts_at: '2037-01-05' }, [5, 2]],
+  [{ schedule: 'TZ=Asia/Tokyo H 7 * * * every 3 days', starts_at: '2037-01-04T20:00:00Z' }, [5, 8]],
+  [{ schedule: 'every other Monday from 2037-01-12', starts_at: '2037-01-05' }, [12, 26]],
+] as const)
+  test(`a cycle begins on its start date: ${JSON.stringify(timing)}`, async () => {
+    const { send, days } = await setup();
+
+    const saved = await send('POST', '/v1/jobs', { ...JOB, ...timing });
+    const plan = await send('POST', '/v1/plan', [{ ...JOB, ...timing }]);
+    const copy = await send('POST', '/v1/jobs', { ...(saved.json as object), name: 'copy' });
+
+    assert.deepEqual(await days(expected.length), expected);
+    assert.match(plan.text, /"unchanged"/);
+    assert.equal(at(copy.json, 'schedule'), at(saved.json, 'schedule'));
+  });
+
+for (const [timing, expected] of [
+  [{ schedule: '0 9 * * 0-4 every 2 weeks from 2037-01-04' }, [4, 12, 13]],
+  [{ schedule: '0 9 * * 1 every 2 weeks', starts_at: '2037-01-05' }, [12, 26, 9]],
+] as const)
+  test(`a restored cycle keeps its days when it is saved again: ${JSON.stringify(timing)}`, async () => {
+    const { send, get, days } = await setup();
+    const schedules = [{ key: 'a', ...timing }];
+    // A job from a backup has the read-only fields of a response.
+    await send('POST', '/v1/jobs', { ...JOB, ...timing, id: 'pay', success_count: 0 });
+    await send('PUT', SCHEDULES, { keep_next: true, schedules });
+
+    const plan = await send('POST', '/v1/plan', [{ ...JOB, ...timing }]);
+    await send('POST', '/v1/jobs', { ...JOB, ...timing, schedule: timing.schedule.replace('9', '10') });
+    await send('PUT', SCHEDULES, { schedules: [...schedules, { key: 'b', ...timing }] });
+
+    assert.match(plan.text, /"unchanged"/);
+    assert.deepEqual(await days(3), expected);
+    await send('POST', '/v1/jobs', { ...JOB, schedule: '@daily' });
+    assert.equal(at((await send('POST', '/v1/jobs/pay/versions/1/restore')).json, 'schedule'), timing.schedule);
+    assert.equal(await get(SCHEDULES, 'items.0.schedule'), timing.schedule);
+    assert.match(String(await get(SCHEDULES, 'items.1.schedule')), /from 2037-01-05$/);
+  });
+
+test('the preview of a cycle lists the days of a new job', async () => {
+  const { get } = await setup();
+  const query = new URLSearchParams({ schedule: '0 9 * * 0-4 every 2 weeks from 2037-01-04' });
+
+  assert.equal(await get(`/v1/schedule/preview?${query}`, 'times.1.utc'), '2037-01-05T09:00:00Z');
 });
 
 test('after an outage, the times of a cycle are counted, explained and backfilled', async () => {
@@ -125,4 +178,26 @@ test('at feature level 16, a cycle is refused for jobs and queue schedules, and 
   for (const { text } of replies) assert.match(text, /several days or weeks .* reaches feature level 17/);
   assert.doesNotMatch((await send('GET', '/v1/jobs?queue_schedules=true')).text, /pay|every|queue_schedules/);
   assert.equal((await send('POST', '/v1/jobs', { ...JOB, schedule: 'every 1 day at 7am' })).status, 201);
+});
+
+test('a job and a queue schedule keep a postponed run when their cycle is replaced', async () => {
+  const { cluster, send, get } = await setup();
+  await send('PUT', '/v1/calendars/holidays', { closed: ['2026-01-12..2026-01-14'] });
+  const save = async (schedule: string) => {
+    const timing = { ...TIMING, schedule, calendars: ['holidays'], on_closed: 'next' };
+    await send('POST', '/v1/jobs', { ...JOB, ...timing });
+    await send('PUT', SCHEDULES, { schedules: [{ key: 'a', ...timing }] });
+    return [await get('/v1/jobs/pay', 'next'), await get(SCHEDULES, 'items.0.next')];
+  };
+  await save(TIMING.schedule);
+  cluster.jump(12 * DAY_MS);
+  await cluster.runFor(3_000);
+
+  const next = await save('0 7 1 * *');
+  cluster.jump(2 * DAY_MS);
+  await cluster.runFor(5_000);
+
+  assert.deepEqual(next, Array(2).fill('2026-01-15T08:00:00Z'));
+  assert.equal(await get('/v1/jobs/pay', 'success_count'), 1);
+  assert.equal(await get(SCHEDULES, 'items.0.next'), '2026-02-01T06:00:00Z');
 });

@@ -10,6 +10,7 @@ import { retrying } from '../../../client/retry.ts';
 import type { ItemOf } from '../../../client/typed-call.ts';
 import { OLD_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { isMigrated, migratedTiming } from '../../../jobs/migration.ts';
+import { hasDayCycle } from '../../../jobs/schedule/schedule.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
@@ -100,7 +101,7 @@ class QueueRestore {
   async add(row: ScheduleRow): Promise<void> {
     if (this.#isRefused) return;
     const first = firstTime(row.timing.schedule, row.anchorMs);
-    this.#keepsNext ||= first !== undefined;
+    this.#keepsNext ||= first !== undefined || hasDayCycle(row.timing.schedule);
     const { job } = this.queue;
     const timing = isMigrated(job) ? row.timing : migratedTiming(row, this.queue, job.defaults === OLD_DEFAULTS);
     const json = writeJson({ ...(writeSchedule({ ...row, timing }, job) as object), ...first });
