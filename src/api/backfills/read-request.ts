@@ -39,7 +39,7 @@ export function readBackfillRequest(context: ApiContext, request: ApiRequest, vi
     parallel,
     waitsForWorkflows: waits === 'true',
     ...(missing === 'true' && { isMissingOnly: true as const }),
-    ...readInputs(context, request, view, sent),
+    ...readInputs(request, view, sent),
   };
   if (from === undefined) return { view, wanted: { ...options, times: listedTimes(listed, clock) }, omissions: [] };
   const period = { fromMs: from(clock), toMs };
@@ -47,15 +47,10 @@ export function readBackfillRequest(context: ApiContext, request: ApiRequest, vi
   return { view, wanted: { ...options, times }, period, omissions };
 }
 
-function readInputs(
-  context: ApiContext,
-  request: ApiRequest,
-  view: JobView,
-  { inputs = null }: JsonMap,
-): Pick<BackfillRequest, 'change'> {
+function readInputs(request: ApiRequest, view: JobView, { inputs = null }: JsonMap): Pick<BackfillRequest, 'change'> {
   if (inputs === null) return {};
   const job = fullJob(view.job);
-  const { change } = prepareRun(context, request, job, { fields: { inputs }, source: bodySource(request) });
+  const { change } = prepareRun(job, { fields: { inputs }, source: bodySource(request) });
   return change.inputValues === undefined ? {} : { change };
 }
 

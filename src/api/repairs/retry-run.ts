@@ -68,7 +68,7 @@ async function admitEdit(
 ): Promise<RunOverrides> {
   const keptInputs = { ...variablesOfRun(change), ...change.inputValues };
   const edit = { fields: wanted, payload: payloadText(request), source: bodySource(request), keptInputs };
-  const { change: edited } = prepareRun(context, request, job, edit);
+  const { change: edited } = prepareRun(job, edit);
   await checkOwnCommand(job, edited);
   return storePayload(context, job, edited);
 }

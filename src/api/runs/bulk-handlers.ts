@@ -314,7 +314,7 @@ function readRun(
     throw invalid('the run', [{ field, value: null, allowed, message }]);
   }
   const written = rawEnqueueOptions(given);
-  const run: Writable<Run> = changeField(prepareNestedRun(context, request, job, given, text));
+  const run: Writable<Run> = changeField(prepareNestedRun(job, given, text));
   if (Object.keys(written).length > 0)
     run.terms = readEnqueueOptions(written, wallClockIn(context, zone), job, request.rights);
   return run;

@@ -52,7 +52,7 @@ export async function readFollowUp(
   const job = fullJob(found.job);
   const clock = wallClockIn(context, found.zone);
   const terms = readTerms(options, clock, job, request);
-  const change = await storePayload(context, job, prepareNestedRun(context, request, job, fields, text));
+  const change = await storePayload(context, job, prepareNestedRun(job, fields, text));
   const wanted: WrittenFollowUp['wanted'] = {
     name,
     offsetMs: offsetAt(clock.zone, clock.nowMs),

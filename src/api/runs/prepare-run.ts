@@ -10,7 +10,7 @@ import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { InputValues } from '../../jobs/values/inputs.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
-import type { ApiContext, ApiRequest } from '../request.ts';
+import type { ApiRequest } from '../request.ts';
 import { parseOverrides, type RequestFields, writtenPayload } from './overrides.ts';
 
 interface RequestedRun {
@@ -29,12 +29,7 @@ interface PreparedRun {
   readonly parsed: RunOverrides;
 }
 
-export function prepareRun(
-  _context: ApiContext,
-  _request: ApiRequest,
-  job: Job,
-  { fields, payload, source, keptInputs }: RequestedRun,
-): PreparedRun {
+export function prepareRun(job: Job, { fields, payload, source, keptInputs }: RequestedRun): PreparedRun {
   const exact = source ? withSuppliedTexts(job.inputs, fields, source) : fields;
   const requested = keptInputs ? withInputsOfPayload(job, keptInputs, exact) : exact;
   const parsed = parseOverrides(keptInputs ? withKeptInputs(job, keptInputs) : job, requested, payload);
@@ -42,17 +37,11 @@ export function prepareRun(
 }
 
 /** For a list item or a follow-up, which can override only the payload and inputs. `text` is its original JSON. */
-export function prepareNestedRun(
-  context: ApiContext,
-  request: ApiRequest,
-  job: Job,
-  { payload, inputs = null }: RequestFields,
-  text: string,
-): RunOverrides {
+export function prepareNestedRun(job: Job, { payload, inputs = null }: RequestFields, text: string): RunOverrides {
   const fields: Record<string, Json> = payload === undefined ? {} : { payload };
   if (inputs !== null) fields['inputs'] = inputs;
   const run = { fields, payload: writtenPayload(fields, text), source: () => text };
-  return prepareRun(context, request, job, run).change;
+  return prepareRun(job, run).change;
 }
 
 /** The `source` of a run that is the whole request body. */

@@ -120,7 +120,7 @@ async function runWithOverrides(
   const gated = new OptionGate(context).check(terms.terms);
   if (gated !== undefined) await gated;
   const job = fullJobOf(view);
-  const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
+  const { parsed, change } = prepareRun(job, { fields, payload, source: bodySource(request) });
   if (change.executorConfig !== undefined) await checkOwnCommand(job, change);
   const stored = { change };
   await storeInOrder(context, job, [stored]);
@@ -291,7 +291,7 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     throw invalid('exec', [fault]);
   }
   const run = { fields: { command, ...rest }, payload: payloadText(request) };
-  const { parsed, change } = prepareRun(context, request, EXEC_JOB, run);
+  const { parsed, change } = prepareRun(EXEC_JOB, run);
   await checkOwnCommand(EXEC_JOB, change);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
