@@ -49,18 +49,6 @@ test('a run of a bulk request that needs a higher feature level has the reason u
   }
 });
 
-test('a response header gives the number of job fields that were ignored', async () => {
-  const { call } = setup();
-  const job = { name: 'a', schedule: '@daily', command: 'true' };
-
-  const replies = [await call('POST', '/v1/jobs', job), await call('POST', '/v1/jobs', { ...job, colour: 'red' })];
-
-  assert.deepEqual(
-    replies.map(({ headers }) => headers['carillon-unknown-fields']),
-    [undefined, '1'],
-  );
-});
-
 test('a job that selects the event type `attention` is refused below feature level 12', async () => {
   const { call, backend } = setup();
   backend.level = 11;

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API, dispatchRequest } from '../../src/api/dispatch.ts';
+import { writeJson } from '../../src/api/json.ts';
 import type { ApiRequest, ApiTransport, Operation } from '../../src/api/request.ts';
 import { readLaterLine } from '../../src/api/workers/read-call.ts';
 import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
@@ -17,6 +18,8 @@ const WRITES = API.filter(
 /** These have messages in place of a body. */
 const hasBody = ({ isSocket, isDuplex }: Operation): boolean => isSocket !== true && isDuplex !== true;
 const transportsOf = ({ nats }: Operation): readonly ApiTransport[] => (nats === null ? ['http'] : ['http', 'nats']);
+
+const WORKERS = { call: () => assert.fail(), abandon: () => {}, attach: () => assert.fail() };
 
 interface Sent {
   readonly query?: ApiRequest['query'];
@@ -33,15 +36,20 @@ async function send(transport: ApiTransport, operation: Operation, { query = {},
   const document = shape && (properties === undefined || 'command' in properties) ? { ...JOB, ...fields } : fields;
   const isList = shape?.schema.type === 'array' || operationName === 'plan';
   const sent = isMessage ? { ...query, ...fields } : isList ? [document] : document;
-  const { status, headers, body, events, file } = await dispatchRequest(fakeContext(backend), transport, operation, {
-    query: isMessage ? { ...query, ...fields } : query,
-    body: Buffer.from(JSON.stringify(sent) ?? ''),
-    name: /:(?!id)/.test(http.join()) ? 'a' : '',
-    id: http.join().includes(':id') ? '1' : '',
-  });
+  const { status, headers, body, events, file } = await dispatchRequest(
+    fakeContext(backend, { workers: WORKERS }),
+    transport,
+    operation,
+    {
+      query: isMessage ? { ...query, ...fields } : query,
+      body: Buffer.from(JSON.stringify(sent) ?? ''),
+      name: /:(?!id)/.test(http.join()) ? 'a' : '',
+      id: http.join().includes(':id') ? '1' : '',
+    },
+  );
   await events?.return(undefined);
   await file?.return(undefined);
-  const text = JSON.stringify(body);
+  const text = writeJson(body);
   const isRefused = (status === 400 || /"refused"|fail create/.test(text)) && backend.submissions.length === 0;
   return { isRefused, text, warning: headers['Carillon-Warning'], where: `${transport} ${operationName}: ${text}` };
 }
@@ -98,6 +106,10 @@ test('every write refuses a repeated parameter or label, and brackets after a si
 
 test('a list where one value belongs is refused in a run, a batch item, a follow-up and a backfill', async () => {
   const { call, backend } = setupJob();
+  backend.submit = async ({ intent }) => {
+    assert.deepEqual(at(intent, 'runs'), []);
+    return { type: 'runs', batch: '', runs: [] };
+  };
   const options = { key: 'ada', concurrency_key: 'ada', delay: '1h', at: '18:00', priority: 1, retries: 1, type: 'x' };
 
   for (const [name, value] of Object.entries(options)) {
@@ -111,7 +123,6 @@ test('a list where one value belongs is refused in a run, a batch item, a follow
   const followUp = '{"runs": [], "then": {"job": "a", "priority": [1, 2]}}';
   assert.match((await call('POST', '/v1/jobs/a/runs', followUp)).text, /then.priority .*: is a list/);
   assert.match((await call('POST', '/v1/jobs/a/backfills', { from: ['2h', '1h'] })).text, /from .*: is a list/);
-  assert.doesNotMatch(JSON.stringify(backend.submissions), /ada/);
 });
 
 test('a refusal names the cause, and the corrected request is accepted', async () => {

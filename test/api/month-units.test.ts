@@ -73,7 +73,6 @@ test('every duration of a run, a pause and a token refuses 3M, and a payload or 
 
   for (const run of [...options.map(({ json }) => ({ key: '1', [json]: '3M' })), { retry: { delay: '3M' } }]) {
     assert.match((await call('POST', '/v1/jobs/a/run?wait=false', run)).text, CAUSE);
-    assert.match((await call('POST', '/v1/jobs/a/runs', { runs: [run] })).text, CAUSE);
   }
   assert.match((await call('POST', '/v1/jobs/a/pause?until=3M')).text, CAUSE);
   assert.match((await call('POST', '/v1/tokens/t', { role: 'viewer', expires: '3M' })).text, CAUSE);

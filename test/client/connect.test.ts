@@ -132,22 +132,15 @@ for (const [protocol, serve] of [
     assert.deepEqual({ ...backend.filter?.metadata }, { team: 'db' });
   });
 
-  test(`a client over ${protocol} warns about ignored fields`, async () => {
+  test(`a client over ${protocol} is refused for unknown fields`, async () => {
     const { backend, url } = await serve();
     backend.stored.set('a', jobView('a'));
-    const warnings: string[] = [];
-    const carillon = await connect(url, { token: API_TOKEN, note: (text) => warnings.push(text) });
-    after(() => carillon.close());
+    const carillon = await open(url);
+    const job = { name: 'a', schedule: '@daily', command: 'true', attempts: 3 };
 
-    await carillon.run('a', { order: 17 } as object);
-    await carillon.put({ name: 'a', schedule: '@daily', command: 'true', targets: 1, attempts: 3 } as {
-      readonly name: string;
-    });
-
-    assert.deepEqual(warnings, [
-      'run: unknown fields were ignored: order',
-      'put: unknown fields were ignored: attempts (use retries, which excludes the first attempt)',
-    ]);
+    await assert.rejects(carillon.run('a', { order: 17 } as object), { code: 'invalid', message: /order/ });
+    await assert.rejects(carillon.put(job), { code: 'invalid', message: /attempts.*retries, which excludes/ });
+    assert.deepEqual(backend.submissions, []);
   });
 
   test(`a request over ${protocol} that is too large is rejected without retries`, async () => {

@@ -121,16 +121,6 @@ test('valid options are accepted on save and at run time', async () => {
   assert.deepEqual(checkOptions('http', { ...VALID_CONFIGS['http'], ...http }), { faults: [], warnings: [] });
 });
 
-test('unknown executor options cause a warning that lists at most ten', () => {
-  const unknownOptions = Object.fromEntries(Array.from({ length: 12 }, (_, index) => [`option${index}`, 'x']));
-
-  assert.deepEqual(checkOptions('http', { ...VALID_CONFIGS['http'], expectcode: '200', cwd: '/' }), {
-    faults: [],
-    warnings: ['the http executor ignores in executor_config: expectcode (did you mean expectCode?), cwd'],
-  });
-  assert.match(checkOptions('shell', { command: 'x', ...unknownOptions }).warnings.join(), /option9 and 2 more$/);
-});
-
 test('a misspelt option is reported before the missing option', () => {
   const { faults } = checkOptions('shell', { comand: 'date', colour: 'red' });
 

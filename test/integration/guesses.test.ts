@@ -16,7 +16,8 @@ const QUEUE = ['PUT', '/v1/queues/mail'] as const;
 const SCHEDULES = ['PUT', '/v1/queues/mail/schedules'] as const;
 
 for (const [[method, path], body, expected] of [
-  [RUNS, '{"payload": 1}', /runs: is required; allowed: a list/],
+  [RUNS, '{"payload": 1}', /unknown field: payload; allowed: runs, then/],
+  [RUNS, '{}', /runs: is required; allowed: a list/],
   [RUNS, '{"runs": {}}', /runs: is not a list/],
   [RUNS, '{"runs": []}', /runs: has 0 items/],
   [RUNS, '{"runs": [{}], "then": {}}', /then: has no job/],

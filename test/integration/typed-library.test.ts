@@ -86,18 +86,16 @@ for (const [transport, url] of Object.entries({ http: node.url, nats: nats.url }
     assert.deepEqual(othersAtStart, [0, 1, 2, 0]);
   });
 
-  test(`over ${transport}, the server's warnings and a handler's reach the application once`, async () => {
+  test(`over ${transport}, the server's refusals reach the application, and a handler's warning reaches it once`, async () => {
     const queue = await carillon.queue(`warned-${transport}`);
     queue.work((_payload, { attempt, progress }) => progress(String(attempt) as unknown as number));
     notes.length = 0;
 
     await assert.rejects(queue.enqueue(1, { priority: 10 }), { code: 'invalid' });
-    for (const delay of ['3M', '4M']) await queue.enqueue(1, { delay });
+    await assert.rejects(queue.enqueue(1, { delay: '3M' }), { code: 'invalid', message: /has a capital M/ });
     for (const payload of [1, 2]) await queue.run(payload);
-    await queue.pause();
-    await queue.pause({ until: '1h' });
 
-    assert.equal(notes.length, 3, notes.join('\n'));
-    assert.match(notes.join('\n'), /^enqueue: 3M in delay.*\na handler of warned-\w+: progress\(.*\npause: /);
+    assert.equal(notes.length, 1, notes.join('\n'));
+    assert.match(notes.join('\n'), /^a handler of warned-\w+: progress\(/);
   });
 }

@@ -204,35 +204,6 @@ test('a job gets a warning if no live node has its executor', () => {
   ]);
 });
 
-const PROCESSORS: readonly (readonly [processors: Job['processors'], expectedWarning: string])[] = [
-  [
-    {
-      log: { forward: 'true' },
-      files: { log_dir: '/srv/logs' },
-      http: { url: 'https://es.example.org/jobs/_doc/{{.Id}}' },
-    },
-    '',
-  ],
-  [{ file: {} }, 'unknown processors are ignored: file (did you mean files?)'],
-  [{ files: { logdir: '/srv' } }, 'the files processor ignores: logdir (did you mean log_dir?)'],
-  [
-    { http: {} },
-    'the http processor does nothing: processors.http.url: the http processor needs it; allowed: a non-empty string',
-  ],
-  [
-    { http: { url: 'https://{{.NodeName}}/' } },
-    'the http processor does nothing: processors.http.url: is not a valid URL; allowed: an address that begins with http:// or https://; variables are allowed after the host',
-  ],
-];
-
-test('misconfigured output processors are accepted with a warning', () => {
-  for (const [processors, expectedWarning] of PROCESSORS) {
-    const { faults, warnings } = checkJob(job({ processors }), context);
-    assert.deepEqual(faults, []);
-    assert.equal(warnings.join(), expectedWarning);
-  }
-});
-
 test('`on_lost: retry` is valid with a retry policy that sets only a delay, but not with a policy that excludes lost attempts', () => {
   const retry = { ...DEFAULT_RETRY, delayMs: 300_000 };
 
@@ -335,13 +306,6 @@ test('a schedule that never fires is accepted with a warning', () => {
     if (expected === undefined) assert.deepEqual(warnings, [], changes.schedule);
     else assert.match(warnings.join(), expected);
   }
-});
-
-test('unknown executor options are accepted with a warning', () => {
-  const { faults, warnings } = checkJob(job({ executorConfig: { command: 'true', timout: '5s' } }), context);
-
-  assert.deepEqual(faults, []);
-  assert.deepEqual(warnings, ['the shell executor ignores in executor_config: timout (did you mean timeout?)']);
 });
 
 test('the time zone comes from the TZ prefix, else the job, else the cluster', () => {

@@ -38,9 +38,11 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
     // The server works out an implied DST rule again for the new schedule.
     const isImplied = queue?.defaults !== undefined && !(isInheriting && queue.clock_change);
     const own = isImplied ? withoutDstRule({ ...stored } as JsonMap) : stored;
+    // With `next`, the server takes the expression for a stored one, and does not check it for mistakes.
+    const next = schedule === stored?.schedule ? stored.next : undefined;
     const body = {
       schedules: [
-        { ...own, key, schedule, timezone: timezone.trim(), type: type.trim() || undefined, inherit, ...payload },
+        { ...own, key, schedule, next, timezone: timezone.trim(), type: type.trim() || undefined, inherit, ...payload },
       ],
     };
     writes.mutate([{ method: 'PUT', path, body }], {

@@ -14,6 +14,7 @@ import {
   withStoredSchedule,
   zoneOf,
 } from '../../jobs/schedule/schedule-check.ts';
+import { scheduleMistakes } from '../../jobs/schedule/schedule-mistakes.ts';
 import { toExpression } from '../../jobs/schedule/schedule-words.ts';
 import { parseInstant, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { UTC } from '../../jobs/schedule/time/zone.ts';
@@ -51,7 +52,7 @@ export async function previewSchedule(context: ApiContext, request: ApiRequest):
   const wanted = { ...(view?.job ?? (await newJob(context, request, text, timingContext))), timezone };
   const job = withStoredSchedule(wanted, timingContext);
   const timing = checkTiming(job, timingContext);
-  const faults = [...timing.faults, ...crossCheckCron(timing.schedule)];
+  const faults = [...scheduleMistakes(text), ...timing.faults, ...crossCheckCron(timing.schedule)];
   if (faults.length > 0) throw invalid('preview', faults);
 
   const origin = { ...timingContext, anchorMs: view?.anchorMs, before: view };

@@ -12,6 +12,7 @@ import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { INHERITED_FIELDS } from '../../jobs/schedule/inheritance.ts';
+import { scheduleMistakes } from '../../jobs/schedule/schedule-mistakes.ts';
 import { toExpression, wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { maskedSecrets } from '../../jobs/secrets/plain-secrets.ts';
@@ -81,6 +82,9 @@ export function readSchedules(
     try {
       rejectUnknownFields(item);
       rejectMaskedSecrets(item);
+      // A schedule with `next` was read from a cluster or a backup, where it already had its meaning.
+      const mistakes = item['next'] === undefined ? scheduleMistakes(item['schedule']) : [];
+      if (mistakes.length > 0) throw invalid('', mistakes);
       const key = readKey(item);
       if (keys.has(key)) throw invalidField('key', key, 'each key once in a request', 'occurs twice');
       keys.add(key);

@@ -53,7 +53,12 @@ function store(backend: FakeBackend, job: ShortJob): void {
 const OUT_OF_SCOPE = ['report', 'backup-web', 'backup-all'];
 
 const BULK_ROUTES = ['POST /v1/jobs/:job/runs', 'POST /v1/queues/:job/runs'];
-const REQUIRED_QUERIES = { '/workflows/retry': '?date=2026-12-01', '/schedules': '?key=a', '/ranges/': '?range=all' };
+const REQUIRED_QUERIES = {
+  '/workflows/retry': '?date=2026-12-01',
+  'DELETE /v1/queues/:job/schedules': '?key=a',
+  '/schedules/': '?key=a',
+  '/ranges/': '?range=all',
+};
 
 test('every operation on an out-of-scope job or run is rejected and changes nothing', async () => {
   const { send, backend } = setupScoped(DB_SCOPE);
@@ -64,9 +69,10 @@ test('every operation on an out-of-scope job or run is rejected and changes noth
   for (const route of routes) {
     const [method = '', path = ''] = route.split(' ');
     for (const name of OUT_OF_SCOPE) {
-      const [, query = ''] = Object.entries(REQUIRED_QUERIES).find(([part]) => path.includes(part)) ?? [];
+      const [, query = ''] = Object.entries(REQUIRED_QUERIES).find(([part]) => route.includes(part)) ?? [];
       const url = path.replace(':job', name).replace(':id', `${name}-r`) + query;
-      const body = method === 'PUT' ? { ...IN_SCOPE, name } : BULK_ROUTES.includes(route) ? { runs: [{}] } : undefined;
+      const document = path.endsWith('/schedules') ? { name } : { ...IN_SCOPE, name };
+      const body = method === 'PUT' ? document : BULK_ROUTES.includes(route) ? { runs: [{}] } : undefined;
       const reply = await send(method, url, body);
       assert.equal(reply.status, 403, `${route} ${name}: ${reply.text}`);
       assert.match(

@@ -24,8 +24,8 @@ test("no run is retried if one of the request's filters would be ignored", async
   const misplaced = await call('POST', '/v1/runs/again', { job: 'a' });
 
   assert.deepEqual([misspelt.status, misplaced.status, backend.submissions], [400, 400, []]);
-  assert.equal(at(misspelt.json, 'detail'), 'unknown field: jbo (did you mean job?)');
-  assert.match(String(at(misplaced.json, 'detail')), /filters belong in the query string/);
+  assert.equal(at(misspelt.json, 'detail'), 'unknown parameter: jbo (did you mean job?)');
+  assert.match(String(at(misplaced.json, 'detail')), /belongs in the query string/);
 });
 
 test('over NATS, the filters of a replay request are read from the message body', async () => {

@@ -263,11 +263,11 @@ test('a serialised job parses back to the same job', () => {
   assert.deepEqual(reparsed.warnings, []);
 });
 
-test('field names are case-insensitive, as in Dkron, and the exact spelling takes precedence', () => {
-  const { job, warnings } = read({ Disabled: true, Owner_Email: 'a@b', Tags: { a: 'c' }, Success_Count: 3 });
+test('field names are case-insensitive, as in Dkron, but a field cannot be given twice', () => {
+  const { job } = read({ Disabled: true, Owner_Email: 'a@b', Success_Count: 3 });
 
   assert.deepEqual([job.disabled, job.ownerEmail, job.tags], [true, 'a@b', { a: 'b' }]);
-  assert.deepEqual(warnings, ['unknown fields were ignored: Tags']);
+  assert.throws(() => read({ Tags: { a: 'c' } }), /Tags: is not a field of a job/);
 });
 
 test('built-in keywords are case-insensitive, but custom executor names are not', () => {
@@ -282,31 +282,21 @@ test('built-in keywords are case-insensitive, but custom executor names are not'
   assert.equal(parseWithExecutor('Greet').executor, 'Greet');
 });
 
-test('an unknown field is ignored with a warning that suggests the closest name', () => {
-  const { warnings } = read({ retires: 3, colour: 'red', shedule: '@daily' });
-
-  // `schedule` is already present, so it is not suggested.
-  assert.deepEqual(warnings, ['unknown fields were ignored: retires (did you mean retries?), colour, shedule']);
-});
-
 test('a rejection lists misspelt fields first, since they may be the cause', () => {
-  const typo = { field: 'shedule', value: '@hourly', allowed: 'schedule', message: 'is not a field of a job' };
+  const typo = { field: 'shedule', value: null, allowed: 'schedule', message: 'is not a field of a job' };
 
   assert.throws(
     () => read({ schedule: undefined, shedule: '@hourly', colour: 'red' }),
     (error: CodedError) => {
-      const [first, second, ...rest] = error.faults;
-      assert.deepEqual([first, second?.field, rest], [typo, 'schedule', []]);
-      assert.match(
-        error.message,
-        /^job a: shedule "@hourly": is not a field of a job; allowed: schedule \(and 1 more\)$/,
-      );
+      const [first, ...rest] = error.faults;
+      assert.deepEqual([first, rest.map(({ field }) => field)], [typo, ['colour', 'schedule']]);
+      assert.match(error.message, /^job a: shedule: is not a field of a job; allowed: schedule \(and 2 more\)$/);
       return true;
     },
   );
 });
 
-test('the CLI rejects unknown fields, which HTTP only warns about', () => {
+test('the CLI rejects unknown fields before it sends a job', () => {
   assert.match(
     String(unknownFieldsError({ name: 'a', comand: 'x', colour: 'red' }, 'job file a.json')),
     /^CodedError: job file a\.json: unknown fields comand \(did you mean command\?\), colour; fields of a job: name, /,

@@ -94,19 +94,13 @@ for (const [method, url] of [
   });
 }
 
-test("PUT defaults to the name in the URL, and warns if the document's name differs", async () => {
+test('PUT defaults to the name in the URL', async () => {
   const { call, backend } = setup();
 
   const withoutName = await call('PUT', '/v1/jobs/other', { ...DOCUMENT, name: null });
-  const withOtherName = await call('PUT', '/v1/jobs/other', DOCUMENT);
 
   assert.equal(at(withoutName.json, 'name'), 'other');
-  assert.equal(at(withOtherName.json, 'name'), 'job_name');
-  assert.match(
-    String(withOtherName.headers['carillon-warning']),
-    /the URL specifies job other but the document job_name/,
-  );
-  assert.deepEqual([...backend.stored.keys()], ['other', 'job_name']);
+  assert.deepEqual([...backend.stored.keys()], ['other']);
 });
 
 test('a job read from the API, including counters and `next`, can be saved without a warning', async () => {
@@ -132,14 +126,12 @@ test('a job field set to null gets its default value', async () => {
   assert.deepEqual(backend.stored.get('job_name')?.job, { ...jobView('job_name').job, tags: { my_role: 'web:1' } });
 });
 
-test('unknown fields are ignored with a warning that names them', async () => {
+test('a warning header escapes what is not printable ASCII', async () => {
   const { call } = setup();
 
-  const reply = await call('POST', '/v1/jobs', { ...DOCUMENT, comand: 'x', 'größe\n': 1 });
+  const reply = await call('GET', `/v1/jobs?${encodeURIComponent('größe\n')}=1`);
 
-  assert.equal(reply.status, 201);
-  assert.equal(reply.headers['carillon-warning'], 'unknown fields were ignored: comand, gr%C3%B6%C3%9Fe%0A');
-  assert.equal(at(reply.json, 'warnings.0'), 'unknown fields were ignored: comand, größe\n');
+  assert.equal(reply.headers['carillon-warning'], 'unknown query fields were ignored: gr%C3%B6%C3%9Fe%0A');
 });
 
 test('a job without tags is stored with a warning that it runs everywhere', async () => {

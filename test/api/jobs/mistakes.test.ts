@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
 import type { JsonMap } from '../../../src/jobs/values/field-types.ts';
 import { jobView } from '../fake-backend.ts';
-import { at, setup } from '../http-transport.ts';
+import { at, type Reply, setup } from '../http-transport.ts';
+import { VirtualCluster } from '../virtual-cluster.ts';
 
 const JOB = { name: 'a', schedule: '@hourly', executor: 'shell', executor_config: { command: 'date' } };
 const options = (more: JsonMap) => ({ executor_config: { command: 'date', ...more } });
@@ -22,6 +23,11 @@ const STORABLE: readonly (readonly [JsonMap, RegExp, JsonMap])[] = [
   [{ processors: { file: {} } }, /file: is not a processor; allowed: files$/, { processors: { files: {} } }],
   [{ processors: { files: { logdir: '/a' } } }, /allowed: log_dir$/, { processors: { files: { log_dir: '/a' } } }],
   [{ processors: { http: {} } }, /processors.http.url/, { processors: { http: { url: 'http://127.0.0.1/' } } }],
+  [
+    { processors: { http: { url: 'https://{{.NodeName}}/' } } },
+    /is not a valid URL/,
+    { processors: { http: { url: 'http://127.0.0.1/{{.Id}}' } } },
+  ],
   [{ schedule: '@every 3M' }, /has a capital M/, { schedule: '@every 3m' }],
   [{ schedule: '0 9 ? * 2-6 *' }, /format of AWS.*allowed: '0 9 \* \* 1-5'$/, { schedule: '0 9 * * 1-5' }],
   [{ schedule: '0 9 1 * ? *' }, /format of AWS.*allowed: '0 9 1 \* \*'$/, { schedule: '0 9 1 * *' }],
@@ -88,6 +94,35 @@ test('a job with a mistake is restored into another cluster, and over another ve
     assert.equal((await setup().call('POST', '/v1/jobs', read)).status, 201);
     assert.match((await setup().call('POST', '/v1/restore', [read])).text, /success create a/);
     assert.equal((await call('POST', '/v1/jobs', { ...read, modified_index: 0 })).status, 201);
+  }
+});
+
+test('an earlier version with a mistake is restored', async () => {
+  for (const [fields] of STORABLE) {
+    const { backend: earlier } = await setupStored(fields);
+    const { call, backend } = await setupStored({});
+    backend.audit.versions = earlier.audit.versions;
+    const version = at((await call('GET', '/v1/jobs/a/versions')).json, '0.version');
+
+    const restored = await call('POST', `/v1/jobs/a/versions/${version}/restore`);
+
+    assert.equal(restored.status, 201, restored.text);
+  }
+});
+
+test('a preview and a new queue schedule refuse a misread schedule, and a listed schedule can be saved back', async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.start();
+  const call = async (method: string, url: string, body?: unknown) =>
+    (await cluster.send([{ method, url, body }]))[0] as Reply;
+  const save = (fields: JsonMap) => call('PUT', '/v1/queues/mail/schedules', { schedules: [{ key: 'a', ...fields }] });
+  await call('PUT', '/v1/queues/mail', {});
+
+  for (const schedule of ['@every 3M', 'every 3M', '0 9 ? * 2-6 *']) {
+    const preview = await call('GET', `/v1/schedule/preview?schedule=${encodeURIComponent(schedule)}`);
+
+    for (const { text } of [preview, await save({ schedule })]) assert.match(text, /capital M|format of AWS/);
+    assert.equal((await save({ schedule, next: null })).status, 200);
   }
 });
 

@@ -8,10 +8,10 @@ const JOB = { name: 'tick', schedule: '0 3 * * 1-5', timezone: 'Europe/Berlin', 
 test('validating a job returns its warnings and next scheduled times without saving it', async () => {
   const { call, backend } = setup();
 
-  const { status, json } = await call('POST', '/v1/check', { ...JOB, colour: 'red' });
+  const { status, json } = await call('POST', '/v1/check', { ...JOB, retries: 1_000_000 });
 
   assert.deepEqual([status, at(json, 'name'), at(json, 'exists')], [200, 'tick', false]);
-  assert.match(String(at(json, 'warnings.0')), /colour/);
+  assert.match(String(at(json, 'warnings')), /a run is retried at most/);
   assert.equal(at(json, 'meaning'), 'at 03:00 from Monday to Friday');
   assert.equal(at(json, 'times.0.local'), '2026-11-26T03:00:00+01:00');
   assert.deepEqual(backend.submissions, []);

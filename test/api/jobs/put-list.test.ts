@@ -33,11 +33,17 @@ test('a bulk save submits all jobs in one write, and returns the results in requ
 test('a bulk save returns warnings separately for each job', async () => {
   const { call } = setup();
 
-  const reply = await call('PUT', '/v1/jobs?runoncreate', [job('a', { color: 'red' }), job('b', { disabled: true })]);
+  const reply = await call('PUT', '/v1/jobs?runoncreate', [
+    job('a', { processors: { slack: {} } }),
+    job('b', { disabled: true }),
+  ]);
 
   assert.deepEqual(
     [at(reply.json, '0.warnings'), at(reply.json, '1.warnings')],
-    [['unknown fields were ignored: color'], ['the job is disabled, so runoncreate does not run it']],
+    [
+      ['the slack processor of Dkron Pro does nothing here: use notify, or the http processor'],
+      ['the job is disabled, so runoncreate does not run it'],
+    ],
   );
 });
 

@@ -162,17 +162,13 @@ test('overrides are not read from the URL, which proxies log', async () => {
   const reply = await call('POST', '/v1/jobs/a/run?command=uptime&payload=x');
   const execReply = await call('POST', '/v1/exec?command=uptime');
 
-  assert.deepEqual([reply.status, execReply.status], [200, 400]);
-  assert.match(String(reply.headers['carillon-warning']), /because it belongs in the body: command, payload/);
-  assert.deepEqual(
-    backend.submissions.map(({ intent }) => intent),
-    [{ type: 'run-job', name: 'a' }],
-  );
+  assert.deepEqual([reply.status, execReply.status], [400, 400]);
+  assert.match(reply.text, /command, payload belong in the JSON body/);
+  assert.deepEqual(backend.submissions, []);
 });
 
 for (const body of [
   '[1]',
-  'null',
   'now=1',
   'payload: 1',
   '{',
@@ -252,7 +248,7 @@ test('a malformed body of 2 MiB is searched for a run field', () => {
 test('`exec` rejects a JSON body that is not an object', async () => {
   const { call, backend } = setupJob();
 
-  for (const body of ['null', '["uptime"]', '"uptime"', '7']) {
+  for (const body of ['["uptime"]', '"uptime"', '7']) {
     const { status, json } = await call('POST', '/v1/exec', body);
 
     assert.equal(status, 400, body);

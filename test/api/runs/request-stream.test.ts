@@ -99,6 +99,18 @@ test('a request sent over the socket produces the same response and the same wri
     }
 });
 
+test('the request socket refuses a request with an unknown field in its header or body, and stays open', async (t) => {
+  const { open, submitted } = await start(t);
+  const { socket, next } = await open();
+
+  socket.send(`{"id":1,"operation":"enqueue","name":"mail","delay":"1h"}\n${ENQUEUE_BODY}`);
+  const [ofHeader] = await next();
+  socket.send('{"id":2,"operation":"enqueue","name":"mail"}\n{"runs":[{}],"delay":"1h"}');
+  const [ofBody] = await next();
+
+  assert.deepEqual([ofHeader.status, ofBody.status, submitted], [400, 400, []]);
+});
+
 test('the request socket returns 404 for an unsupported operation, and closes after an invalid header line', async (t) => {
   const { open, submitted } = await start(t);
 

@@ -35,9 +35,9 @@ test('every NATS read from a stale server is marked as stale, and a stream carri
   backend.stored.set('a', jobView('a'));
   backend.stale = STALE;
 
-  for (const [name, { nats: subject }] of READS) {
+  for (const [name, { nats: subject, input }] of READS) {
     if (subject === null) continue;
-    const { headers } = await request(subject, { name: 'a' });
+    const { headers } = await request(subject, input === 'selection' ? {} : { name: 'a' });
 
     assert.deepEqual([headers?.get('Carillon-Stale'), headers?.get('Carillon-As-Of')], ['lagging', AS_OF], name);
   }

@@ -105,12 +105,16 @@ test('a response that cannot be serialised becomes a 500, and the cause is logge
   assert.match(String(log.lines.find(({ level }) => level === 'error')?.fields['error']), /RangeError/);
 });
 
-test('unknown fields cause a warning header', async () => {
+test('a write with an unknown field is refused, and a read has a warning header', async () => {
   const { request } = await setup();
 
   const reply = await request('job.put', { name: 'a', schedule: '@hourly', command: 'x', targets: 1, comand: 1 });
+  const paused = await request('job.pause', { all: true, dry_run: true });
+  const listed = await request('job.list', { stauts: 'failed' });
 
-  assert.equal(reply.headers?.get('Carillon-Warning'), 'unknown fields were ignored: comand');
+  assert.match(reply.headers?.get('Nats-Service-Error') ?? '', /^job a: comand: is not a field of a job/);
+  assert.match(paused.headers?.get('Nats-Service-Error') ?? '', /^unknown field: dry_run/);
+  assert.equal(listed.headers?.get('Carillon-Warning'), 'unknown fields were ignored: stauts (did you mean status?)');
 });
 
 test('a response too large for NATS gives an error that recommends pagination', async () => {

@@ -28,7 +28,7 @@ async function waitForRun(query = '', path = '/v1/jobs/a/run', body = '') {
 }
 
 test('a long wait for a run gets the headers early, then keep-alive spaces, then the run', async () => {
-  const { clock, pendingResponse, finishRun } = await waitForRun('?pretty&color=red');
+  const { clock, pendingResponse, finishRun } = await waitForRun('?pretty');
 
   clock.advance(SILENCE_MS);
   const response = await pendingResponse;
@@ -38,7 +38,6 @@ test('a long wait for a run gets the headers early, then keep-alive spaces, then
 
   assert.deepEqual([response.status, response.headers.get('location')], [200, '/v1/jobs/a']);
   assert.match(response.headers.get('content-type') ?? '', /^application\/json/);
-  assert.match(response.headers.get('carillon-warning') ?? '', /color/);
   assert.match(text, /^ {4}\{\n {4}"/);
   assert.equal(at(JSON.parse(text), 'run.state'), 'succeeded');
   assert.equal(clock.pending, 0);

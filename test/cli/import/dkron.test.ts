@@ -52,6 +52,27 @@ function jobOf(fields: Readonly<Record<string, unknown>>): Readonly<Record<strin
   return job;
 }
 
+test('a job whose time has passed is imported as a disabled job, and one with a misspelt option is reported', () => {
+  const once = {
+    name: 'once',
+    schedule: '@at 2025-01-01T00:00:00Z',
+    executor: 'shell',
+    executor_config: { command: 'date' },
+  };
+  const misspelt = { ...once, name: 'misspelt', executor_config: { command: 'date', cdw: '/tmp' } };
+
+  const { jobs, notes } = checkJobs(importDkron([once, misspelt], { zones, serverZones: ['UTC'] }), {
+    zones,
+    nowMs: Date.UTC(2026, 0, 1),
+  });
+
+  assert.deepEqual(
+    jobs.map(({ document }) => [document.name, document['disabled']]),
+    [['once', true]],
+  );
+  assert.match(notes.find(({ isLeftOut }) => isLeftOut)?.text ?? '', /cdw: is not an option of the shell executor/);
+});
+
 test('an imported Dkron job keeps its settings and omits default values', () => {
   assert.deepEqual(jobOf({}), { name: 'backup', schedule: '0 30 2 * * *', command: 'date', timezone: 'UTC' });
   assert.deepEqual(

@@ -41,7 +41,6 @@ for (const [text, ...expected] of [
     '0 0 9 ? * 1,7',
     /fires at 09:00 every Monday and Sunday, .*; '0 0 9 \? \* 0,6' fires at 09:00 every Saturday and Sunday$/,
   ],
-  ['0 9 ? * 1-5 *', /^'0 9 \? \* 1-5 \*' fires every hour, .*; '0 9 \? \* 1-5' fires at 09:00 from Monday to Friday$/],
 ] as const) {
   test(`the schedule ${text} is probably a mistake, and causes a warning`, () => {
     const warnings = warningsOf(text);

@@ -14,7 +14,7 @@ test('each shortened or ignored value leaves one line, however often it is repor
   for (const [fields, warning] of [
     [{ error: 'no', retry: '48h' }, 'the retry delay of 48h is shortened to its limit of one day'],
     [{ snooze: '3d' }, 'the snooze delay of 3d is shortened to its limit of one day'],
-    [{ snooze: '3M' }, '3M in snooze means 3 minutes, not 3 months: write 3m for minutes; the limit is one day'],
+    [{ snooze: '3M' }, 'M in the snooze delay 3M means minutes, since the limit is one day'],
     [{ retry: '1m' }, 'retry is ignored: the attempt has no error'],
     [{ error: LONG_ERROR }, `the error is shortened to 200 characters; in full: ${LONG_ERROR}`],
     [{ progress: 40 }, 'progress must be an object with percent and text: anything else is ignored'],

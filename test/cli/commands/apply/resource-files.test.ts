@@ -112,8 +112,8 @@ for (const [text, error] of [
     assert.match(faults[0] ?? '', error);
   });
 
-test('a rate per M is a rate per minute, with a warning', async () => {
-  const { warnings } = await load('kind: limit\nname: a\nrate: 100/M');
+test('a rate per M is refused', async () => {
+  const { faults } = await load('kind: limit\nname: a\nrate: 100/M');
 
-  assert.match(warnings.join(), /a.yaml:3: limit a: M in rate means 1 minute, not 1 month/);
+  assert.match(faults.join(), /a.yaml:3: limit a: rate .*has a capital M/);
 });
