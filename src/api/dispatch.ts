@@ -191,8 +191,8 @@ async function attempt(
       const isInBody = SELECTORS[name as OperationName]?.some((field) => field in (operation.fields ?? {}));
       rejectEmptySelectors(name as OperationName, isInBody ? Object(jsonOf(request)) : request.query);
     }
-    rejectIgnoredInput(transport, operation, request);
     if (level !== undefined) await requireFeatureLevel(context, `'${name}'`, level);
+    rejectIgnoredInput(transport, operation, request);
     const answer =
       isRead === true
         ? await read(context, operation, request)

@@ -35,7 +35,7 @@ const OTHER_PART = { query: 'the JSON body', body: 'the query string', message: 
 const EMPTY_BODY = /^\s*(?:null)?\s*$/;
 
 /** Whether the operation refuses what it would not read. A dry run refuses what its write would. */
-export function isStrict({ input, changes, http }: OperationDefinition): boolean {
+function isStrict({ input, changes, http }: OperationDefinition): boolean {
   if (input === 'webhook') return false;
   return input === 'selection' || changes !== undefined || !http[0]?.startsWith('GET ');
 }
@@ -146,8 +146,8 @@ function unreadIn(
 function acceptingJob({ input }: OperationDefinition, sent: JsonMap, unread: readonly Unread[]): readonly Unread[] {
   if (unread.length === 0 || input !== 'dkron') return unread;
   const isJob = 'name' in sent && ('schedule' in sent || 'executor' in sent);
-  const foreign = unknownFields(sent);
-  return unread.map((one) => ({ ...one, isAccepted: isJob && !one.names.some((name) => foreign.includes(name)) }));
+  const foreign = new Set(unknownFields(sent));
+  return unread.map((one) => ({ ...one, isAccepted: isJob && !one.names.some((name) => foreign.has(name)) }));
 }
 
 function hasUnreadBody(row: OperationDefinition, { body }: Input): boolean {

@@ -54,15 +54,24 @@ function optionMistakes({ executor, executorConfig }: Job, programs?: Programs):
   const options = (program ?? kindOf(executor))?.options;
   // Only the nodes know the options of a custom executor without a manifest.
   if (options === undefined || executorConfig === null) return [];
-  return Object.entries(executorConfig).flatMap(([name, value]) => {
-    const field = `executor_config.${name}`;
-    if (Object.hasOwn(options, name)) return options[name]?.type === 'duration' ? monthMistakes(field, value) : [];
-    // Dkron's clients may send an empty string for every option that they know.
-    if (value === '' || name === WRITTEN_INPUT) return [];
-    const read = program ? readByTable(executor, program, executorConfig) : readOptions(executor, executorConfig);
-    if (read.type === 'options' && !read.ignored.keys.includes(name)) return [];
-    const known = Object.keys(options);
-    const allowed = nearestName(name, known) ?? (known.join(', ') || 'none');
-    return [{ field, value: null, allowed, message: `is not an option of the ${executor} executor` }];
-  });
+  const known = Object.keys(options);
+  const durations = known.filter((name) => options[name]?.type === 'duration');
+  const months = durations.flatMap((name) => monthMistakes(`executor_config.${name}`, executorConfig[name]));
+  // Dkron's clients may send an empty string for every option that they know.
+  const others = Object.keys(executorConfig).filter(
+    (name) => !Object.hasOwn(options, name) && name !== WRITTEN_INPUT && executorConfig[name] !== '',
+  );
+  if (others.length === 0) return months;
+  // A parser may still read an option that has left the reference.
+  const read = program ? readByTable(executor, program, executorConfig) : readOptions(executor, executorConfig);
+  const ignored = new Set(read.type === 'options' ? read.ignored.keys : others);
+  const unknown = others
+    .filter((name) => ignored.has(name))
+    .map((name) => ({
+      field: `executor_config.${name}`,
+      value: null,
+      allowed: nearestName(name, known) ?? (known.join(', ') || 'none'),
+      message: `is not an option of the ${executor} executor`,
+    }));
+  return [...unknown, ...months];
 }

@@ -104,7 +104,7 @@ test('every write refuses a repeated parameter or label, and brackets after a si
     }
 });
 
-test('a list where one value belongs is refused in a run, a batch item, a follow-up and a backfill', async () => {
+test('a list where one value belongs is refused in a run, a batch item, a follow-up, a backfill and a receiver', async () => {
   const { call, backend } = setupJob();
   backend.submit = async ({ intent }) => {
     assert.deepEqual(at(intent, 'runs'), []);
@@ -123,6 +123,8 @@ test('a list where one value belongs is refused in a run, a batch item, a follow
   const followUp = '{"runs": [], "then": {"job": "a", "priority": [1, 2]}}';
   assert.match((await call('POST', '/v1/jobs/a/runs', followUp)).text, /then.priority .*: is a list/);
   assert.match((await call('POST', '/v1/jobs/a/backfills', { from: ['2h', '1h'] })).text, /from .*: is a list/);
+  const receiver = { type: 'webhook', url: ['http://127.0.0.1/a', 'http://127.0.0.1/b'] };
+  assert.match((await call('PUT', '/v1/receivers/r', receiver)).text, /url: is a list/);
 });
 
 test('a refusal names the cause, and the corrected request is accepted', async () => {
@@ -136,6 +138,7 @@ test('a refusal names the cause, and the corrected request is accepted', async (
     ['', { dealy: '1h' }, /^unknown field: dealy \(did you mean delay\?\)$/, { delay: '1h' }],
     ['', { startAfter: 60, jobId: 'k' }, /: startAfter \(did you mean delay\?\), jobId \(did you mean key\?\)$/, {}],
     ['&delay=1h', {}, /^delay belongs in the JSON body$/, { delay: '1h' }],
+    ['&missing=true', {}, /^missing "true": requires scheduled_at/, {}],
     ['', { wait: false }, /^wait belongs in the query string$/, {}],
     ['', { name: 'b' }, /^unknown field: name/, { name: 'a' }],
   ] as const;

@@ -158,7 +158,7 @@ test('a job of the maximum size and a payload full of JSON escapes survive backu
     name,
     schedule: '@manually',
     executor: 'worker',
-    executor_config: { extra },
+    executor_config: { [extra]: '' },
   });
   const textNearEntryLimit = (size: number) => '0'.repeat(511 * 1024 + 64 * size);
   await callOk('PUT', 'queues/q', {

@@ -113,7 +113,7 @@ describe('bad input', () => {
     });
   }
 
-  test('an unknown job field causes a warning over HTTP and NATS, and an error in the CLI', async () => {
+  test('an unknown job field is refused over HTTP and NATS, and by the CLI', async () => {
     const job = { ...VALID_JOB, name: 'unknown-field', colour: 'red' };
     const file = join(await temporaryDirectory(), 'job.json');
     await writeFile(file, JSON.stringify({ ...job, name: 'unknown-field-cli' }));
@@ -122,11 +122,10 @@ describe('bad input', () => {
     const reply = await client.request('carillon.dev.api.job.put', JSON.stringify(job), { timeout: 20_000 });
     const cli = await node.cli('job', 'put', file);
     const refused = await node.call('GET', '/v1/jobs/unknown-field-cli');
-    await node.call('DELETE', '/v1/jobs/unknown-field');
 
-    assert.equal(http.status, 201);
-    assert.match(decodeURIComponent(String(http.headers['carillon-warning'])), /colour/);
-    assert.match(decodeURIComponent(reply.headers?.get('Carillon-Warning') ?? ''), /colour/);
+    assert.equal(http.status, 400);
+    assert.match(http.text, /colour: is not a field of a job/);
+    assert.match(reply.headers?.get('Nats-Service-Error') ?? '', /colour: is not a field of a job/);
     assert.equal(cli.code, 125);
     assert.match(cli.error, /colour/);
     assert.equal(refused.status, 404);

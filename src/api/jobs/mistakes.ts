@@ -31,7 +31,8 @@ export async function refuseMistakes(
   if (!wasStoredBefore(request, document, view)) {
     const stored = view && fullJob(view.job);
     const known = stored === undefined ? [] : [...jobMistakes(stored, programs), ...passedTime(stored, nowMs)];
-    const added = all.filter((mistake) => !known.some((one) => isSame(one, mistake)));
+    const ids = new Set(known.map(idOf));
+    const added = all.filter((mistake) => !ids.has(idOf(mistake)));
     if (added.length > 0)
       throw invalid(`job ${shorten(job.name, 60)}`, added.slice(0, VALIDATION_ERRORS_MAX).map(shortened));
   }
@@ -49,8 +50,8 @@ function isCopy({ id, success_count: successes, uid, modified_index: version }: 
   return stored === undefined || (uid !== undefined && (uid !== stored.uid || version !== stored.modifiedIndex));
 }
 
-function isSame(left: ValidationError, right: ValidationError): boolean {
-  return left.field === right.field && left.message === right.message && left.value === right.value;
+function idOf({ field, value, message }: ValidationError): string {
+  return JSON.stringify([field, value, message]);
 }
 
 function shortened(fault: ValidationError): ValidationError {

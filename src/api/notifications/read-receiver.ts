@@ -15,6 +15,7 @@ const BODY_BYTES_MAX = 16 * 1024;
 /** Labels are copied into the cluster's meta row, which must stay small. */
 const LABEL_BYTES_MAX = 256;
 const ERRORS_MAX = 10;
+const MULTILINE = ['to', 'headers', 'payload'];
 const UPDATABLE = ['on', 'labels', 'all_jobs', 'mail_owners'];
 
 export interface ReceiverDefinition {
@@ -44,6 +45,8 @@ export function readReceiver(
   const type = RECEIVER_TYPES.find((known) => known === written);
   if (type === undefined)
     fail([error('type', written === undefined ? 'is missing' : 'is not known', RECEIVER_TYPES.join(', '))]);
+  const list = Object.keys(rest).find((name) => Array.isArray(rest[name]) && !MULTILINE.includes(name));
+  if (list !== undefined) fail([error(list, 'is a list', 'one value')]);
   const options = Object.fromEntries(Object.entries(rest).map(([name, value]) => [name, textOf(value)]));
   const isHeartbeat = readHeartbeat(heartbeat, { type, on: on ?? 'none', labels });
   const opened = openStored(isHeartbeat ? 'heartbeat' : type, options);

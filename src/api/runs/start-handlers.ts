@@ -60,6 +60,8 @@ export const RUN_START_HANDLERS = {
 
 async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
+  if (wanted?.['scheduled_at'] === undefined && readRunQuery(request.query).missing === 'true')
+    throw invalidField('missing', 'true', 'this parameter together with scheduled_at', 'requires scheduled_at');
   if (wanted === null) return runWithoutOverrides(context, request);
   const payload = payloadText(request);
   const sent = { wanted, payload, body: hashedBody(wanted, payload) };
@@ -104,7 +106,7 @@ async function runWithOverrides(
   const { scheduled_at: scheduledAt, ...fields } = wanted;
   const clock = wallClockIn(context, view.zone);
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
-  const isMissingOnly = scheduledAt !== undefined && readRunQuery(request.query).missing === 'true';
+  const isMissingOnly = readRunQuery(request.query).missing === 'true';
   const warnings = isMissingOnly ? await missingWarnings(context) : [];
   const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;

@@ -28,7 +28,7 @@ const task = fc.oneof(
   executor(
     'shell',
     { command: one('echo "a b"') },
-    { shell: one('true', 'false', '1'), env: one('A=1, B=2', '{"A":"1,2"}'), custom: text },
+    { shell: one('true', 'false', '1'), env: one('A=1, B=2', '{"A":"1,2"}'), custom: one('') },
   ),
   executor(
     'http',
