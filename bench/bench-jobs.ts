@@ -19,7 +19,7 @@ export function echoJob(name: string, schedule = '@manually'): BenchJob {
 }
 
 /** A distinct command for each number. Half have a pipeline, and one in eight gets a warning. */
-export function cronJob(number: number): BenchJob & { readonly defaults: number } {
+export function cronJob(number: number): BenchJob {
   const app = `/nonexistent/app-${number}`;
   const commands = [
     `${app}/sync --quiet`,
@@ -32,7 +32,7 @@ export function cronJob(number: number): BenchJob & { readonly defaults: number 
     `grep ERROR ${app}/app.log | sort | ${app}/notify`,
   ];
   const command = commands[number % commands.length] ?? '';
-  return { ...echoJob(`job-${number}`, '@every 24h'), defaults: 2027, executor_config: { command, shell: 'true' } };
+  return { ...echoJob(`job-${number}`, '@every 24h'), executor_config: { command, shell: 'true' } };
 }
 
 /** Calls the no-op function. */

@@ -40,7 +40,7 @@ export async function patterns({ scale, progress }: BenchContext): Promise<Figur
   const servers: Server[] = [];
   const failures = new Map<string, Figure>();
   try {
-    for (const side of sides) servers.push({ side, system: await side.start([], ['--defaults', '2027']) });
+    for (const side of sides) servers.push({ side, system: await side.start([], []) });
     progress.step('patterns: warm-up');
     for (const server of servers) await measureRate(server, 'plain', PLAIN, 0, warmUpSecondsOf(scale));
     for (const [name, pattern] of loads)

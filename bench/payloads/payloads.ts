@@ -37,7 +37,7 @@ export const LATENCY = { p50Ms: `${ROWS.latency}, median`, p99Ms: `${ROWS.latenc
 
 const BENCHMARK = 'payloads';
 const APPLICATION = fileURLToPath(new URL('./application.js', import.meta.url));
-const SETTINGS = ['--defaults', '2027', ...CRON_SETTINGS];
+const SETTINGS = CRON_SETTINGS;
 const SECONDS = 10;
 const WARM_UP_SECONDS = 8;
 const OVERTIME_MS_MAX = 180_000;

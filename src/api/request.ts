@@ -246,11 +246,6 @@ export interface ApiRequest {
    * heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
    */
   readonly isCommandLine?: boolean;
-  /**
-   * The caller is a later CLI, up to 0.13.0, which refuses the job field `defaults`. Over NATS, its reads have a
-   * deadline and a caller of the form user@host, but no user agent.
-   */
-  readonly refusesDefaults?: boolean;
   /** The caller is a CLI up to 0.15.0, which drops the `description` of a job that it updates. */
   readonly dropsDescription?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */

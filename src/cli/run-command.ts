@@ -27,7 +27,7 @@ export async function runCommand(version: string): Promise<void> {
       'after',
       `
 Examples:
-  carillon dev --demo --defaults 2027
+  carillon dev --demo
   carillon job add report --schedule '0 3 * * *' --command ./report.sh
 
 Client commands print an error and exit with status 125 if the request fails.`,

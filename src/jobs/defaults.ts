@@ -4,7 +4,7 @@
  */
 import { OLD_DEFAULTS } from './fields/defaults-field.ts';
 import type { Job } from './job.ts';
-import { suitsPipefail } from './options/pipefail-default.ts';
+import { changesOnlyVerdict } from './options/pipefail-effect.ts';
 import { type ShellDefaults, shellDefaults } from './options/shell-defaults.ts';
 import { lineForShell } from './options/shell-syntax.ts';
 import { countBits } from './schedule/cron/bits.ts';
@@ -26,7 +26,7 @@ export function withoutImplied(document: JsonMap): JsonMap {
   return withoutValues(withoutDstRule(document), {
     ...(!hasTagCount(document) && { targets: 1 }),
     // A command that tests a pipeline must keep its explicit choice.
-    ...(pipefail && suitsPipefail(shellLineOf(document)) && { pipefail }),
+    ...(pipefail && changesOnlyVerdict(shellLineOf(document)) && { pipefail }),
     ...(errexit && { errexit }),
   });
 }
@@ -104,5 +104,3 @@ function withoutValues(own: JsonMap, values: JsonMap): JsonMap {
 function mapOf(value: Json = null): JsonMap {
   return isJsonMap(value) ? value : {};
 }
-
-export const RELEASED_DEFAULTS = OLD_DEFAULTS;

@@ -41,8 +41,6 @@ export interface JobCheckContext extends TimingContext {
   readonly programs?: ReadonlyMap<string, ExecutorKind>;
   /** The live nodes that can execute jobs. Null if unknown, which disables the placement warnings. */
   readonly nodes: readonly LiveNode[] | null;
-  /** The cluster setting `default-targets`. */
-  readonly defaultTargets: number | 'all';
 }
 
 export interface LiveNode extends HasExecutors, HasTypes {
@@ -189,7 +187,7 @@ function placementWarnings(
   job: Job,
   { conditions, count }: ParsedTags,
   schedule: Schedule | null,
-  { nodes, defaultTargets }: JobCheckContext,
+  { nodes }: JobCheckContext,
 ): string[] {
   if (nodes === null) return [];
   const wanted = Object.entries(conditions);
@@ -203,17 +201,8 @@ function placementWarnings(
     const requirement = matching.length === 0 ? tagged : `${able}${describeRequirements(job.executor)}`;
     return [`no live node ${requirement}: ${fate}`];
   }
-  if (count !== null && count > 1 && job.targets === 1)
-    return [`runs on one node, although its tags ask for ${count}: remove targets`];
-  if (eligible.length < 2 || count !== null || job.targets !== null || defaultTargets !== 'all') return [];
-  if (wanted.length > 0 && triggersOf(job).isOnBoot) return [];
-  if (wanted.length > 0)
-    return [
-      `runs on all ${eligible.length} nodes with the tags ${shown(wanted)}; set targets to 1 for one of them, or to all`,
-    ];
-  const servers = eligible.filter(({ isServer }) => isServer).length;
-  const known = servers === 0 ? '' : `, ${servers} of them servers`;
-  return [`no tags: runs on all ${eligible.length} nodes${known}; set targets to 1 for one of them`];
+  const isCapped = count !== null && count > 1 && job.targets === 1;
+  return isCapped ? [`runs on one node, although its tags ask for ${count}: remove targets`] : [];
 }
 
 function olderNodeWarnings(job: Job, { conditions }: ParsedTags, { nodes }: JobCheckContext): string[] {

@@ -4,7 +4,7 @@
  */
 import { decidingFields, hasTagCount, isBlank, shellDefaultsOf, shellLineOf, withValues } from './defaults.ts';
 import type { Job } from './job.ts';
-import { suitsPipefail } from './options/pipefail-default.ts';
+import { changesOnlyVerdict } from './options/pipefail-effect.ts';
 import { isJoin } from './triggers.ts';
 import type { JsonMap } from './values/field-types.ts';
 
@@ -73,6 +73,6 @@ export function withPreviousMeaning(document: JsonMap, hasDefaultTargets: boolea
   );
   const values = Object.fromEntries(previous.map(([field, { value }]) => [field, value]));
   // Where it changes only the verdict, `pipefail` is on.
-  const pipefail = 'pipefail' in values && { pipefail: suitsPipefail(shellLineOf(document)) };
+  const pipefail = 'pipefail' in values && { pipefail: changesOnlyVerdict(shellLineOf(document)) };
   return withValues(document, { ...values, ...pipefail });
 }

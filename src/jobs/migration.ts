@@ -6,7 +6,7 @@ import { decidingFields, hasFixedHours, hasTagCount, RUN_ONCE, shellDefaultsOf, 
 import { CURRENT_DEFAULTS, OLD_DEFAULTS } from './fields/defaults-field.ts';
 import type { Job } from './job.ts';
 import { keptValuesOf } from './kept-values.ts';
-import { suitsPipefail } from './options/pipefail-default.ts';
+import { changesOnlyVerdict } from './options/pipefail-effect.ts';
 
 /** The cluster settings under which the job has run. */
 export interface MigrationSettings {
@@ -40,7 +40,7 @@ function oldDefaultsChanges(job: Job, { defaultTargets }: MigrationSettings): Pa
   return {
     ...(runsOnAllNodes && { targets: 'all' }),
     ...(hasFixedHours(document) && { clockChange: { ...RUN_ONCE, ...job.clockChange } }),
-    ...(shellDefaultsOf(document).pipefail && suitsPipefail(shellLineOf(document)) && { pipefail: true }),
+    ...(shellDefaultsOf(document).pipefail && changesOnlyVerdict(shellLineOf(document)) && { pipefail: true }),
   };
 }
 

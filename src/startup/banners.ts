@@ -3,7 +3,6 @@
 import { isLoopbackHost } from '../api/transports/http-guard.ts';
 import { URL_DEFAULT } from '../client/addresses.ts';
 import { redactUrl } from '../client/client.ts';
-import { LATEST_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { shellQuote } from '../jobs/options/split-words.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { splitHostPort } from './nats/managed-nats-config.ts';
@@ -103,7 +102,6 @@ function commandFor(kind: 'server' | 'agent', settings: Shown): string {
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
   if (encryption !== 'required') words.push('--encryption', encryption);
-  if (kind === 'server' && settings.defaults === LATEST_DEFAULTS) words.push('--defaults', String(LATEST_DEFAULTS));
   if (cluster !== 'carillon') words.push('--cluster', cluster);
   if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));
   return words.join(' ');

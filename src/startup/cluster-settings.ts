@@ -14,7 +14,8 @@ type OwnSettings = SharedSettings & Pick<ServerSettings, 'given'>;
 export function firstSettings({ defaultZone, defaultTargets, keepFiresMs, given }: OwnSettings): SharedSettings {
   return {
     defaultZone,
-    defaultTargets,
+    // Unless it is set, each job stores its own `targets`, so that a later change does not move existing jobs.
+    defaultTargets: given.has('default-targets') ? defaultTargets : 'all',
     keepFiresMs,
     defaults: PUBLIC_DEFAULTS,
     ...(defaultTargets === 'all' && given.has('default-targets') && { isAllExplicit: true }),

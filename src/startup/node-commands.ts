@@ -27,7 +27,7 @@ export function devCommand(version: string): Command {
   return nodeCommand(
     'dev',
     'start a single-node cluster; NATS is optional, and nats-server is started if installed',
-    'carillon dev --demo --defaults 2027\n  carillon dev --data-dir ./data --tag my_role=web',
+    'carillon dev --demo\n  carillon dev --data-dir ./data --tag my_role=web',
     (first, load, options) => {
       const hasDemo = options['demo'] === true && isNewDirectory(first.settings.dataDir);
       const hasSample = options['sample'] === true || hasDemo;
@@ -57,7 +57,7 @@ export function serverCommand(version: string): Command {
     'server',
     'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
     'carillon cluster key carillon.key     # once; copy it to the servers\n' +
-      '  carillon server --join s1 --cluster-key-file carillon.key --defaults 2027   # on each',
+      '  carillon server --join s1 --cluster-key-file carillon.key   # on each',
     (first, load) => {
       const { settings } = first;
       const preload = () => import('./server-node.ts');

@@ -194,7 +194,7 @@ export class Scene {
 
   job(fields: object = {}, name = 'work') {
     const schedule = 'after' in fields ? {} : { schedule: '@manually' };
-    return this.ok('POST /v1/jobs', { name, command: 'true', defaults: 2027, ...schedule, ...fields });
+    return this.ok('POST /v1/jobs', { name, command: 'true', ...schedule, ...fields });
   }
 
   run(name = 'work', body?: object) {

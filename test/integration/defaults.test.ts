@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { promisify } from 'node:util';
 import { connect } from 'nats';
 import { carillon } from '../cli/cli.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
-import { releasedMain } from '../helpers/released-build.ts';
 import { startWebReceiver, type WebReceiver } from '../helpers/web-receiver.ts';
 
 const ONCE = { missing: 'next', repeated: 'once' };
@@ -38,7 +35,7 @@ async function fileWith(content: unknown) {
   return file;
 }
 
-describe('a cluster of two executing nodes that was formed with --defaults 2027', () => {
+describe('a cluster of two executing nodes', () => {
   let cluster: Cluster;
   let node: DevNode;
   let site: WebReceiver;
@@ -51,7 +48,7 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     cluster = await Cluster.create({ expect: 1 });
     const smtp = ['--mail-host', '127.0.0.1', '--mail-port', String(mail.port), '--mail-from', 'jobs@example.org'];
     [node] = await Promise.all([
-      cluster.startServer('s1', ['--defaults', '2027', '--slots', '4', '--tag', 'role=batch', ...smtp]),
+      cluster.startServer('s1', ['--slots', '4', '--tag', 'role=batch', ...smtp]),
       cluster.startAgent('a1', ['--tag', 'role=batch']),
     ]);
     await cluster.untilMembers(2);
@@ -59,34 +56,6 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
   after(() => Promise.all([cluster.close(), site.close(), mail.close()]));
 
   const save = (job: object) => call(node, 'POST', '/jobs', job);
-
-  test('the CLI of 0.13.0 receives no defaults field, and its edits and copies keep the defaults', async () => {
-    await save({ name: 'old-cli', ...MANUAL, command: 'true' });
-    const headers = { 'User-Agent': 'carillon' };
-    const read = async (path: string) => JSON.parse((await node.call('GET', path, { headers })).text);
-
-    const job = await read('/v1/jobs/old-cli?consistent=true');
-    const listed: object[] = await read('/v1/jobs');
-
-    assert.ok([job, ...listed].every((shown) => !('defaults' in shown)));
-    assert.equal((await save({ ...job, retries: 1 })).defaults, 2027);
-    assert.equal((await save({ ...job, name: 'old-cli-copy' })).defaults, 2027);
-    assert.equal(JSON.parse((await cli(node, 'job', 'get', 'old-cli', '--json')).out).defaults, 2027);
-    for (const name of ['old-cli', 'old-cli-copy']) await call(node, 'DELETE', `/jobs/${name}`);
-  });
-
-  test('over NATS, the CLI of 0.13.0 can save a job that it has read, and the current one sees the defaults', async () => {
-    await save({ name: 'old-nats', ...MANUAL, command: 'true' });
-    const target = ['--url', cluster.nats.url, '--cluster', cluster.name, '--json'];
-    const main = await releasedMain('887c6b13');
-    const oldCli = (...args: string[]) => promisify(execFile)(process.execPath, [main, ...args, ...target]);
-
-    const job = JSON.parse((await oldCli('job', 'get', 'old-nats')).stdout);
-    await oldCli('job', 'put', await fileWith({ ...job, name: 'old-nats-copy' }));
-
-    assert.equal(JSON.parse((await carillon(['job', 'get', 'old-nats-copy', ...target])).out).defaults, 2027);
-    for (const name of ['old-nats', 'old-nats-copy']) await call(node, 'DELETE', `/jobs/${name}`);
-  });
 
   const savers: Record<string, (jobs: readonly Record<string, unknown>[]) => Promise<unknown>> = {
     http: (jobs) => Promise.all(jobs.map(save)),
@@ -142,7 +111,6 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
       ['yes | head -1; false | cat', 'failed', 'y\nexit status 1\n'],
       ['yes | head -1 && echo next', 'succeeded', 'y\nnext\n'],
       ['set -e; yes | head -1; echo next', 'succeeded', 'y\nnext\n'],
-      ['if yes | grep -q y; then echo found; fi', 'succeeded', 'found\n'],
       ['grep x /dev/null | sort || true', 'succeeded', ''],
     ]) {
       await save({ name: 'pipeline', ...MANUAL, command });
@@ -151,25 +119,9 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     }
   });
 
-  test('a pipeline whose failure stays hidden, or whose SIGPIPE counts, names a remedy that works', async () => {
-    const tryOut = async (command: string, fields = {}) => {
-      const { warnings = [] } = await save({ name: 'remedy', ...MANUAL, command, ...fields });
-      const { state, executions } = await run(node, 'remedy');
-      return `${state} ${warnings} ${executions[0].output}`;
-    };
-    assert.match(await tryOut('false | cat; echo done'), /^succeeded .*\nset -e/);
-    assert.match(await tryOut('set -e; false | cat; echo done'), /^failed {2}/);
-    assert.match(await tryOut("bash -c 'false | cat'"), /^succeeded .*-o pipefail/);
-    assert.match(await tryOut("bash -o pipefail -c 'false | cat'"), /^failed {2}/);
-    assert.match(await tryOut('date | cat && seq 999999 | head -1'), /^failed .*SIGPIPE.*pipefail to false/s);
-    assert.match(await tryOut('date | cat && seq 999999 | head -1', { pipefail: false }), /^succeeded/);
-  });
-
-  test('an implied value does not silently outlive the schedule or command that it was for', async () => {
+  test('an implied value does not silently outlive the schedule that it was for', async () => {
     const read = await save({ name: 'edited', schedule: '0 2 29 2 *', command: 'date | cat' });
-    const condition = 'if yes | grep -q y; then echo found; fi';
 
-    assert.equal((await run(node, 'edited', { command: condition })).executions[0].output, 'found\n');
     assert.match(String((await save({ ...read, schedule: '*/30 * 29 2 *' })).warnings), /clock_change was a default/);
   });
 
@@ -189,28 +141,23 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     assert.deepEqual([state, executions.length], ['succeeded', 2]);
   });
 
-  test('a job with the 2026 defaults keeps them when it is saved again, copied, reverted or restored', async () => {
-    const job = { name: 'old', ...MANUAL, command: 'false | cat', tags: { role: 'batch' } };
+  test('a job from Dkron keeps its nodes and commands when it is saved again, copied or restored', async () => {
+    const job = { name: 'old', ...MANUAL, command: 'false; true', tags: { role: 'batch' } };
     const assertOld = async (name: string) => {
       const { state, executions } = await run(node, name);
       assert.deepEqual([state, executions.length], ['succeeded', 2]);
     };
-    await save({ ...job, defaults: 2026 });
-    const exported = await save(job);
-    assert.match(exported.warnings.join(), /runs on all 2 nodes with the tags role=batch/);
+    await call(node, 'POST', '/restore', [job]);
+    await cli(node, 'apply', '-f', await fileWith([{ ...job, retries: 1 }]));
     await assertOld('old');
-    await save({ ...exported, name: 'copy' });
+    await cli(node, 'job', 'copy', 'old', 'copy');
     await assertOld('copy');
-    await call(node, 'POST', '/restore', [{ ...job, name: 'dkron' }]);
-    await assertOld('dkron');
 
     const backup = join(await temporaryDirectory(), 'backup');
     await cli(node, 'backup', backup, '--jobs-only');
-    const [{ version }] = await call(node, 'GET', '/jobs/old/versions');
-    await save({ ...job, defaults: 2027 });
-    await call(node, 'POST', `/jobs/old/versions/${version}/restore`);
-    await assertOld('old');
-    await save({ ...job, defaults: 2027 });
+    await cli(node, 'job', 'update', 'old', '--reset', 'targets', '--errexit', '--retries', '0');
+    const { state, executions } = await run(node, 'old');
+    assert.deepEqual([state, executions.length], ['failed', 1]);
     await call(node, 'DELETE', '/jobs/copy');
     await cli(node, 'restore', backup, '--jobs-only', '--replace');
     await assertOld('old');

@@ -22,7 +22,7 @@ test('each task of a first week succeeds with the guess, or with the command tha
   await writeFile(rules, JSON.stringify({ receivers: { ops: { type: 'webhook', url: site.url } } }), { mode: 0o600 });
   const flags = `--join ${natsAddress} --bootstrap-expect 1 --cluster-key-file ${key} --notifications-file ${rules}`;
   const node = await startNode('server', {
-    args: [...HTTP, ...shellWords(`${flags} --node-name a --tag role=batch --defaults 2027`)],
+    args: [...HTTP, ...shellWords(`${flags} --node-name a --tag role=batch`)],
     environment: { PATH: `${join(await findNatsServer(), '..')}:/usr/bin:/bin` },
   });
   t.after(() => node.stop().finally(() => site.close()));

@@ -21,7 +21,7 @@ let node: DevNode;
 before(async () => {
   await Promise.all([kubernetes.start(), once(site.listen(0, '127.0.0.1'), 'listening')]);
   const environment = { KUBECONFIG: kubernetes.kubeconfig, REGION: 'eu' };
-  node = await startDevNode({ args: ['--defaults', '2027'], environment });
+  node = await startDevNode({ environment });
   await cli(['secret', 'set', SECRET.name], SECRET.value);
 });
 after(async () => {

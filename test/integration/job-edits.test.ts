@@ -28,12 +28,12 @@ async function start(options: DevNodeOptions = {}) {
 
 const { node, cli, ok, fields } = await start();
 
-test('`job add` uses the 2027 defaults, needs no schedule, and never overwrites', async () => {
+test('`job add` uses the defaults, needs no schedule, and never overwrites', async () => {
   await ok("job add dump --command 'true | cat' --run-on-create");
 
   for (const line of ['job add dump --command date', 'job copy dump dump'])
     assert.match((await cli(line)).error, /already exists.*carillon job update dump\n/);
-  assert.deepEqual(await fields('dump', 'defaults targets pipefail schedule'), [2027, 1, true, '@manually']);
+  assert.deepEqual(await fields('dump', 'targets pipefail schedule'), [1, true, '@manually']);
   assert.match(await ok('run list --job dump'), /\n.*dump/);
 });
 
@@ -125,53 +125,36 @@ test('`job update` does not overwrite a change that was made after it read the j
 });
 
 test('a copy and an export keep the defaults and values of a job, whatever the cluster settings', async () => {
-  await ok("job put --name old --schedule '0 2 1 6 *' --command 'true | cat' --env A=no --env B=1.10");
+  await ok("job put --name old --schedule '0 2 1 6 *' --targets all --command 'true | cat' --env A=no --env B=1.10");
   await ok("job add off --command 'true | cat' --no-pipefail --inputs v=1.10 --retry delay=3s --notify after=1");
   await ok(`job add keys --executor function --executor-config module=a.mjs --executor-config 'input={"2":1,"1":2}'`);
   await ok('queue create mail');
-  await ok('cluster set --defaults 2027 --default-targets all');
+  await ok('cluster set --default-targets all');
 
   await ok('job copy old new');
   await ok('job update off --retries 1');
 
-  const yaml = 'name: new\nschedule: 0 2 1 6 *\ncommand: true | cat\nenv:\n  A: "no"\n  B: "1.10"\ndefaults: 2026\n';
+  const yaml = 'name: new\nschedule: 0 2 1 6 *\ncommand: true | cat\ntargets: all\nenv:\n  A: "no"\n  B: "1.10"\n';
   assert.equal(await ok('job export new'), yaml);
   assert.deepEqual(await fields('off', 'targets pipefail'), [1, false]);
   for (const line of ['job export', 'job export --json'])
     assert.match(await ok('plan -f -', await ok(line)), /^no change/);
 });
 
-test('`job update --all --defaults 2027` shows and adopts the defaults of more jobs than fit in a request', async () => {
+test('`job update --all` shows and changes more jobs than fit in a request', async () => {
   const { ok, fields } = await start();
   const command = `echo ${'x'.repeat(10_000)}`;
   const jobs = Array.from({ length: 60 }, (_, n) => ({ name: `j${n}`, schedule: '@manually', command }));
   await ok('job put -', JSON.stringify(jobs));
   await ok('exec -- true');
-  await ok('job update j1 j2 --defaults 2027');
+  await ok('job update j1 j2 --retries 1');
 
-  const shown = await ok('job update --all --defaults 2027 --dry-run');
-  const adopted = await ok('job update --all --defaults 2027');
+  const shown = await ok('job update --all --retries 1 --dry-run');
+  const adopted = await ok('job update --all --retries 1 --defaults 2027');
 
-  assert.match(shown, /^~ j0\n +targets +- -> 1\n +defaults +2026 -> 2027\n.*\n58 jobs would be updated, 2 unch/s);
+  assert.match(shown, /^~ j0\n +retries +0 -> 1\n.*\n58 jobs would be updated, 2 unch/s);
   assert.match(adopted, /\n58 jobs updated, 2 unchanged\n$/);
-  assert.deepEqual(await fields('j9', 'defaults targets'), [2027, 1]);
-});
-
-test('on a cluster that holds level 13, `job add` and `update` set the defaults that they can, and name the others', async () => {
-  const { node, cli, ok, fields } = await start({ args: ['--hold-feature-level', '13'] });
-
-  const plain = await cli("job add dump --schedule '0 2 * * *' --command 'true | cat'");
-  const post = await cli(`job add post --http-url ${node.url} --method POST`);
-  const again = await cli('job update post --defaults 2027');
-  await ok('job copy dump copy');
-
-  assert.match(plain.error, /^warning: job dump: defaults is not stored until [^"\n]*\n$/);
-  assert.equal((await cli('job update copy --retries 1')).error, '');
-  for (const { error } of [post, again]) assert.match(error, /^warning: job post: .*POST into a GET[^\n]*\n$/);
-  assert.deepEqual(await fields('copy', 'targets pipefail clock_change.missing retries'), [1, true, 'next', 1]);
-  assert.match(String(await fields('post', 'executor_config.expectCode')), /^200,201/);
-  assert.match((await cli('job add dump --command date')).error, /already exists/);
-  assert.match(await ok('plan -f -', await ok('job export')), /^no change/);
+  assert.deepEqual(await fields('j9', 'retries targets'), [1, 1]);
 });
 
 test('a change to jobs or their calendar warns once if it skips their next scheduled time', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withDefaultValues, withoutImplied } from '../../src/jobs/defaults.ts';
-import { suitsPipefail } from '../../src/jobs/options/pipefail-default.ts';
+import { changesOnlyVerdict } from '../../src/jobs/options/pipefail-effect.ts';
 
 const resolve = (fields: object) => withDefaultValues({ ...fields }, false);
 const POST = { executor: 'http', executor_config: { method: 'POST', url: 'http://localhost/' } };
@@ -27,32 +27,27 @@ test('a value of the wrong type is left for validation', () => {
   assert.deepEqual(resolve(job), job);
 });
 
-test('pipefail suits a pipeline unless it could change which commands run', () => {
-  for (const [command, suits] of [
-    ['a || b', false],
-    ['a | b && c && ls | head', true],
-    ['yes | ./install', true],
-    ['yes | ./install && b', false],
-    ['if diff a b | grep x; then c; fi', false],
-    ['! a | grep x', false],
-    ['a | sudo grep -q x || b', false],
-    ['up() { a | grep -q x; }\nup || b', false],
-    ['status | grep dead && restart', false],
-    ['status 2>&1 | grep "up|ok" > /dev/null 2>&1 || start', false],
-    ['status | grep up\n[ $? = 0 ] || start', false],
-    ["a | grep -E 'x|y' -q || b", false],
-    ['a | zgrep -q x || b', false],
-    ['dump | grep x > file && b', true],
-    ['dump | grep x | gzip && b', true],
-    ['dump 2>&1 | grep -v noise && b', true],
-    ['a | grep x || true', true],
-    ['a | gzip && b', true],
-    ['cd x && a | /usr/bin/head -n 3 |\n sort\n', true],
-    ["a | sed 1q | awk '{print; exit}'", true],
-    ['f="$(ls | head -1)"\ndump | gzip && b', true],
-    ['if a | grep -iq x\nthen b; fi', false],
-    ['a | head \\\n || b', false],
-    ['#!/bin/bash -eu\na | head\nb', false],
-  ] as const)
-    assert.equal(suitsPipefail(command), suits, command);
+test('pipefail changes only the verdict unless something reads the status of a pipeline', () => {
+  for (const command of [
+    'dump | gzip > file',
+    'cd x && a | head -n 3 |\n sort\n',
+    'a | b; c',
+    'set -e\ncd x\ndump | gzip\n',
+    'list | while read name; do remove $name; done',
+  ])
+    assert.equal(changesOnlyVerdict(command), true, command);
+  for (const command of [
+    'a || b',
+    'a | b && c',
+    'a | b || c',
+    'a | head \\\n || b',
+    'if\n a | grep x\nthen c; fi',
+    '! a | grep x',
+    'up() { a | grep -q x; }\nup',
+    'status | grep up\n[ $? = 0 ]',
+    'set -e; a | b; c',
+    '#!/bin/bash -eu\na | head\nb',
+    'trap undo ERR; a | b',
+  ])
+    assert.equal(changesOnlyVerdict(command), false, command);
 });

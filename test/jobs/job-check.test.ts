@@ -13,7 +13,6 @@ const context: JobCheckContext = {
   defaultZone: 'UTC',
   executors: ['shell', 'http', 'function'],
   nodes: [true, true, true, false, false].map((isServer) => ({ isServer, tags: { my_role: 'web' } })),
-  defaultTargets: 'all',
   nowMs: Date.UTC(2026, 0, 1),
 };
 
@@ -137,24 +136,6 @@ test('redirectToGet gets a warning while an older node could run the job', () =>
   ]);
 });
 
-test('a job that implicitly runs on all nodes gets a warning', () => {
-  const expected = ['no tags: runs on all 5 nodes, 3 of them servers; set targets to 1 for one of them'];
-
-  assert.deepEqual(checkJob(job({ tags: null }), context).warnings, expected);
-  assert.deepEqual(checkJob(job({ tags: {} }), context).warnings, expected);
-  assert.deepEqual(checkJob(job({ tags: null, targets: 1 }), context).warnings, []);
-  assert.deepEqual(checkJob(job({ tags: null, targets: 'all' }), context).warnings, []);
-  assert.deepEqual(checkJob(job({ tags: null }), { ...context, defaultTargets: 1 }).warnings, []);
-});
-
-test('queue workers are not counted among the nodes of a shell job', () => {
-  const nodes = [
-    { isServer: true, tags: {} },
-    { isServer: false, tags: {}, executors: ['worker'] },
-  ];
-  assert.deepEqual(checkJob(job({ tags: null }), { ...context, nodes }).warnings, []);
-});
-
 const WAIT_TEXT = 'wait until one comes, but a scheduled run is missed at the next scheduled time';
 const NO_NODE_TEXT = `manual runs are refused; other runs ${WAIT_TEXT}`;
 
@@ -252,33 +233,6 @@ test('an expression whose day fields classic cron would combine differently is a
     if (days === null) assert.equal(warnings, '', schedule);
     else assert.match(warnings, new RegExp(`fires on days that match ${days} of .*as in Dkron: cron uses`), schedule);
   }
-});
-
-test('a daily time that DST skips or repeats is accepted with a warning', () => {
-  const table: readonly (readonly [string, string, string | null])[] = [
-    ['30 2 * * *', 'Europe/Berlin', 'does not fire on 2026-03-29 and fires twice on 2026-10-25'],
-    ['0 3 * * *', 'Europe/Berlin', null],
-    ['30 1 * * *', 'Europe/London', 'does not fire on 2026-03-29 and fires twice on 2026-10-25'],
-    ['0 0 * * 5', 'Africa/Cairo', 'does not fire on 2026-04-24'],
-    ['30 2 * * 1-5', 'Europe/Berlin', null],
-    ['30 * * * *', 'Europe/Berlin', null],
-    ['30 2 * * *', 'UTC', null],
-  ];
-  for (const [schedule, timezone, days] of table) {
-    const [warning] = checkJob(job({ schedule, timezone }), context).warnings;
-
-    const expected = `the schedule ${days}, when the clock of ${timezone} changes; to fire once, as cron does, set clock_change to missing=next and repeated=once`;
-    assert.equal(warning, days === null ? undefined : expected, schedule);
-  }
-  // Only DST changes between starts_at and expires_at matter.
-  const berlin = { schedule: '30 2 * * *', timezone: 'Europe/Berlin' };
-  const expiringJob = job({ ...berlin, expiresAtMs: Date.UTC(2026, 2, 28) });
-  const lateStartingJob = job({ ...berlin, startsAtMs: Date.UTC(2026, 3, 1) });
-  assert.deepEqual(checkJob(expiringJob, context).warnings, []);
-  assert.match(
-    checkJob(lateStartingJob, context).warnings.join(),
-    /^the schedule fires twice on 2026-10-25 and does not fire on 2027-03-28/,
-  );
 });
 
 test('a schedule that never fires is accepted with a warning', () => {

@@ -1,4 +1,4 @@
-/** The 2027 defaults in the job form, and the warnings about the 2026 defaults, in a real browser. */
+/** The defaults in the job form, in a real browser. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -67,9 +67,9 @@ test('a minimal shell job from the form fails with its pipeline, and has one tar
   for (const [part, value] of Object.entries(DST_RULE))
     assert.equal(await (await addOption(tab, `clock_change.${part}`)).inputValue(), value);
 
-  const { defaults, targets, clock_change: rule } = await save(tab, 'dump');
+  const { targets, clock_change: rule } = await save(tab, 'dump');
 
-  assert.deepEqual([defaults, targets, rule, await firstOutcome('dump')], [2027, 1, DST_RULE, 'failed']);
+  assert.deepEqual([targets, rule, await firstOutcome('dump')], [1, DST_RULE, 'failed']);
 });
 
 test('a minimal HTTP job from the form fails with status 500, and has one target and the DST rule', async () => {
@@ -96,41 +96,29 @@ test('an edit keeps explicit values, also through a conflict, and resolves the i
   await tab.getByRole('button', { name: 'Save selection' }).click();
   await tab.getByText('Owner: Dana').waitFor();
 
-  const { defaults, pipefail, targets, clock_change: rule } = (await node.call('GET', '/v1/jobs/lenient')).body;
-  assert.deepEqual([defaults, pipefail, targets, rule], [2027, false, null, { ...DST_RULE, missing: 'skip' }]);
+  const { pipefail, targets, clock_change: rule } = (await node.call('GET', '/v1/jobs/lenient')).body;
+  assert.deepEqual([pipefail, targets, rule], [false, null, { ...DST_RULE, missing: 'skip' }]);
 });
 
-test("a job's pages say that an error status counted as success, until the job adopts the 2027 defaults", async () => {
-  const body = { name: 'green', schedule: '@manually', executor: 'http', executor_config: { method: 'GET', url } };
-  await node.call('POST', '/v1/jobs', { body });
-  await firstOutcome('green');
-  const page = await openTab('jobs/green');
-  await page.getByText(/An error status counted as success.*job update green --defaults 2027/).waitFor();
-  await page.locator('.history a').click();
-  await page.getByText(/On .*: status 500 counted as success/).waitFor();
+test('an edit can turn on a field whose stored value a save would keep', async () => {
+  await node.call('PUT', '/v1/jobs/kept', { body: { schedule: '@manually', command: 'false | cat', pipefail: false } });
+  const tab = await openForm('jobs/kept/edit', {});
 
-  const tab = await openForm('jobs/green/edit', {});
-  await untilPlaceholder(tab, 'Statuses that are a success', 'any');
-  await tab.getByLabel('Defaults').selectOption('2027');
-  await save(tab, 'green');
+  await tab.getByLabel(PIPEFAIL, { exact: true }).click();
 
-  await tab.locator('.history').getByText('status 500 counted as success').waitFor();
-  await tab.getByText('An error status').waitFor({ state: 'detached' });
+  assert.equal((await save(tab, 'kept'))['pipefail'], true);
 });
 
-test("a copy keeps its original's defaults, and a new job shows the cluster's default-targets", async (context) => {
-  const own = await startDevNode({ args: ['--defaults', '2027', '--default-targets', 'all'] });
+test("a copy keeps its original's values, and a new job shows the cluster's default-targets", async (context) => {
+  const own = await startDevNode({ args: ['--default-targets', 'all'] });
   context.after(() => own.stop());
-  await own.call('PUT', '/v1/jobs/old', { body: { schedule: '@daily', command: 'false | cat', defaults: 2026 } });
+  await own.call('PUT', '/v1/jobs/old', { body: { schedule: '@daily', command: 'false | cat', pipefail: false } });
   await own.call('PUT', '/v1/jobs/one', { body: { schedule: '@daily', command: 'true', targets: 1 } });
 
   const old = await save(await openForm('new?from=old', { Name: 'old-copy' }, own), 'old-copy', own);
   const one = await save(await openForm('new?from=one', { Name: 'one-copy' }, own), 'one-copy', own);
 
-  assert.deepEqual(
-    [old['defaults'], old['pipefail'], one['defaults'], one['targets']],
-    [undefined, undefined, 2027, 1],
-  );
+  assert.deepEqual([old['pipefail'], one['targets']], [false, 1]);
   await untilPlaceholder(await openForm('new', {}, own), 'Number of nodes', 'all');
 });
 
@@ -145,24 +133,11 @@ test("a job's page shows the warning about its command once, also right after sa
   assert.match(String(await tab.locator('.command-warning').textContent()), /add --fail/);
 });
 
-test('a new schedule of a queue with the 2027 defaults is shown as inheriting', async () => {
-  await node.call('PUT', '/v1/queues/mail', { body: { defaults: 2027 } });
+test('a new schedule of a queue is shown as inheriting', async () => {
+  await node.call('PUT', '/v1/queues/mail', { body: {} });
   const tab = await openTab('queues/mail');
 
   await tab.getByRole('button', { name: 'Add schedule' }).click();
 
   await tab.locator('label:has(:checked)', { hasText: 'Inherit' }).waitFor();
-});
-
-test('while level 13 is held, the form sets the defaults that it can, and names the others', async (context) => {
-  const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
-  context.after(() => held.stop());
-  const tab = await openForm('new', { Name: 'bill', Schedule: '@daily', URL: url }, held);
-  await tab.getByLabel('Method').selectOption('POST');
-
-  const { targets } = await save(tab, 'bill', held);
-
-  await tab.getByText(/cannot set .*POST into a GET/).waitFor();
-  assert.deepEqual([targets, await firstOutcome('bill', held)], [1, 'failed']);
-  assert.equal((await save(await openForm('jobs/bill/edit', { Owner: 'Dana' }, held), 'bill', held))['owner'], 'Dana');
 });

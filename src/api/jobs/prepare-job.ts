@@ -70,11 +70,11 @@ export async function prepareJob(
   assumed?: { readonly limits: readonly SharedLimit[]; readonly schedules: Schedules },
 ): Promise<PreparedJob> {
   const { backend, zones, executors: own, programs, clock, messages } = context;
-  const { defaultZone, defaultTargets, nodes, executors: others, level } = backend.cluster.facts();
+  const { defaultZone, nodes, executors: others, level } = backend.cluster.facts();
   const executors = [...new Set([...own, ...others])];
   const known = programs === undefined ? {} : { programs };
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
-  const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
+  const checking = { ...known, ...stored, zones, executors, defaultZone, nodes, nowMs: clock.now() };
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const resolved = await withJobDefaults(context, request, document);
   const { job: given, warnings } = readJobDocument(

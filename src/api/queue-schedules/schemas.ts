@@ -36,7 +36,7 @@ export const TIMING = {
   catch_up_within: asInJob('catch_up_within'),
 };
 
-export const INHERIT_MEANING =
+const INHERIT_MEANING =
   "follow the queue's time zone, calendars, DST rule, jitter and catch-up policy, except for those set here; if the queue's concurrency is forbid, skip a time while this schedule's previous run is active. On by default";
 
 const KEY = text('identifies the schedule within its queue: any text of up to 255 bytes');

@@ -36,17 +36,7 @@ export const CONNECTION_HEADINGS: Headings = {
 };
 
 const JOB: Headings = {
-  Job: [
-    'name',
-    'displayname',
-    'description',
-    'owner*',
-    'metadata',
-    'disabled',
-    'ephemeral',
-    'defaults',
-    'run-on-create',
-  ],
+  Job: ['name', 'displayname', 'description', 'owner*', 'metadata', 'disabled', 'ephemeral', 'run-on-create'],
   'What runs': ['command', 'executor*', 'env', 'inputs', 'pipefail', 'errexit', 'background'],
   'HTTP request': ['http-url', 'method', 'header', 'body', 'expect-*'],
   Schedule: ['schedule', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'max-runs'],
@@ -72,17 +62,7 @@ const RUN: Headings = {
 };
 
 const QUEUE_SCHEDULE: Headings = {
-  Schedule: [
-    'schedule',
-    'inherit',
-    'no-inherit',
-    'timezone',
-    'clock-change',
-    'jitter',
-    'starts-at',
-    'expires-at',
-    'catch-up*',
-  ],
+  Schedule: ['schedule', 'no-inherit', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'catch-up*'],
   Calendars: ['calendars', 'on-closed'],
   Runs: [
     'payload*',

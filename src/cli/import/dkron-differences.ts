@@ -1,6 +1,5 @@
 /** The Dkron behaviours that imported jobs do not reproduce. Many jobs share them, so each gets one note. */
 
-import { hasFixedHours } from '../../jobs/defaults.ts';
 import type { Note } from '../../jobs/import/import.ts';
 import { withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { parseGoBool } from '../../jobs/options/option-reader.ts';
@@ -25,10 +24,6 @@ const DIFFERENCES: readonly Difference[] = [
   {
     affects: (job) => withPreviousMeaning(job as JsonMap, false)['pipefail'] === true,
     text: 'a failure inside a pipeline fails the run, but Dkron checks only the last command: set pipefail: false for that',
-  },
-  {
-    affects: (job) => !/^(?:UTC)?$/.test(String(job['timezone'] ?? '')) && hasFixedHours(job as JsonMap),
-    text: 'a local time runs once when daylight saving time starts or ends, but Dkron skips or repeats it',
   },
   {
     affects: ({ schedule, parent_job: parent, catch_up: catchUp }) =>

@@ -34,5 +34,3 @@ export const DEFAULTS_FIELD = field({
 export function parseDefaults(text: string): number | undefined {
   return year.read(text, '', []);
 }
-
-export const LATEST_DEFAULTS = PUBLIC_DEFAULTS;

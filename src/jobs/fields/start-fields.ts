@@ -107,7 +107,7 @@ export const START_FIELDS = {
     json: 'clock_change',
     kind: objectOf({ missing: choice('skip', 'next'), repeated: choice('twice', 'once') }),
     standard: null,
-    standardText: '`skip`, `twice`',
+    standardText: '`next`, `once`; for a schedule of every hour: `skip`, `twice`',
     meaning:
       'daylight saving time (DST) policy: `missing` times are skipped or run right after the gap, and `repeated` times run twice or once',
   }),

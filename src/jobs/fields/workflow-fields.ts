@@ -9,6 +9,7 @@ export const WORKFLOW_FIELDS = {
     json: 'after_match',
     kind: choice('newest', 'date'),
     standard: 'newest',
+    standardText: '`date` for independent parents that run equally often, at most daily; otherwise `newest`',
     meaning:
       'how the jobs in `after` are matched if they are not part of the same [workflow run](../workflows.md). `newest`: the newest run of each. `date`: runs with the same logical date',
   }),

@@ -28,8 +28,8 @@ export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): 
   ];
 }
 
-function checkDefaults({ defaults, given }: Partial<NodeSettings>): ValidationError[] {
-  if (defaults !== OLD_DEFAULTS || given?.has('defaults') !== true) return [];
+function checkDefaults({ defaults }: Partial<NodeSettings>): ValidationError[] {
+  if (defaults !== OLD_DEFAULTS) return [];
   const message = `is no longer supported: ${OLD_DEFAULTS_REMEDY}`;
   return [{ field: 'defaults', value: defaults, allowed: 'none', message }];
 }

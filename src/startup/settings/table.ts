@@ -282,11 +282,10 @@ export const SETTINGS = {
   defaults: {
     key: 'defaults',
     placeholder: 'YEAR',
-    standards: forServers('2026'),
+    standards: forServers(DEFAULTS_SYNTAX),
     allowed: DEFAULTS_SYNTAX,
-    help: 'set of defaults for jobs and payloads; use 2027 for a new cluster',
-    meaning:
-      'the [set of defaults](../defaults.md) for new jobs, stored when the cluster is created. 2027 is recommended, and implies `literal-payloads`',
+    help: 'has no effect',
+    isHidden: true,
     read: parseDefaults,
   },
   'default-zone': {
@@ -301,7 +300,7 @@ export const SETTINGS = {
   'default-targets': {
     key: 'defaultTargets',
     placeholder: 'N',
-    standards: forServers('all'),
+    standards: forServers('1'),
     allowed: 'all, or 1 to 1000',
     help: 'default number of nodes that a job runs on; applies only when the cluster is created',
     read: (text) => oneOf(['all'])(text) ?? integer(1, 1_000)(text),

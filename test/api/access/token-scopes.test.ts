@@ -5,7 +5,6 @@ import { matchesGlob } from '../../../src/api/access/scope.ts';
 import { hashOfToken } from '../../../src/api/access/token-format.ts';
 import type { Backend } from '../../../src/api/backend.ts';
 import { API } from '../../../src/api/dispatch.ts';
-import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../../src/jobs/defaults.ts';
 import { fullJob, type Job, type ShortJob } from '../../../src/jobs/job.ts';
 import { blockedByChild } from '../../../src/scheduler/state/model/parent-refusal.ts';
 import type { TokenLimits } from '../../../src/scheduler/state/model/record-rows.ts';
@@ -152,21 +151,21 @@ for (const [label, change, status] of [
   });
 }
 
-test("a scoped token's save keeps its own job's defaults, and is refused alike whatever defaults another team's job has", async () => {
-  const saveOver = async (defaults: Job['defaults']) => {
+test("a scoped token's save keeps its own job's targets, and is refused alike whatever targets another team's job has", async () => {
+  const saveOver = async (targets: Job['targets']) => {
     const { send, backend } = setupScoped(DB_SCOPE);
-    store(backend, { name: 'backup-a', metadata: { team: 'db' }, tags: { role: 'db' }, defaults });
-    store(backend, { name: 'backup-web', metadata: { team: 'web' }, tags: { role: 'db' }, defaults });
+    store(backend, { name: 'backup-a', metadata: { team: 'db' }, tags: { role: 'db' }, targets });
+    store(backend, { name: 'backup-web', metadata: { team: 'web' }, tags: { role: 'db' }, targets });
     const { status, text } = await send('POST', '/v1/jobs', { ...IN_SCOPE, name: 'backup-web' });
     assert.equal((await send('POST', '/v1/jobs', IN_SCOPE)).status, 201);
-    return { kept: backend.stored.get('backup-a')?.job.defaults, refusal: { status, text } };
+    return { kept: backend.stored.get('backup-a')?.job.targets, refusal: { status, text } };
   };
 
-  const [released, latest] = [await saveOver(RELEASED_DEFAULTS), await saveOver(LATEST_DEFAULTS)];
+  const [all, one] = [await saveOver('all'), await saveOver(1)];
 
-  assert.deepEqual([released.kept, latest.kept], [RELEASED_DEFAULTS, LATEST_DEFAULTS]);
-  assert.equal(latest.refusal.status, 403);
-  assert.deepEqual(latest.refusal, released.refusal);
+  assert.deepEqual([all.kept, one.kept], ['all', 1]);
+  assert.equal(one.refusal.status, 403);
+  assert.deepEqual(one.refusal, all.refusal);
 });
 
 test('a bulk save rejects both an attempt to overwrite an out-of-scope job and a job that depends on that job', async () => {

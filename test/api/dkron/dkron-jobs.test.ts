@@ -15,7 +15,6 @@ const CONTEXT = {
   defaultZone: 'UTC',
   executors: Object.keys(EXECUTORS),
   nodes: null,
-  defaultTargets: 'all',
   nowMs: NOW_MS,
 } as const;
 

@@ -70,7 +70,7 @@ test('defaults, and fields that one of the triggers uses, cause no warning', asy
   assert.deepEqual(await schedule({}), []);
 });
 
-test("saving schedules warns once about each of the queue's fields that they ignore, unless all set their own", async () => {
+test('saving schedules warns only if the settings that they inherit conflict', async () => {
   const { warningsOf, schedule } = await setup();
   await warningsOf('PUT', '/v1/queues/mail', {
     calendars: 'weekends',
@@ -81,39 +81,21 @@ test("saving schedules warns once about each of the queue's fields that they ign
   });
   const own = { calendars: ['weekends'], catch_up: 'newest', concurrency_key: 'c' };
 
-  assert.deepEqual(await schedule(own, {}, {}), [
-    "the queue's concurrency has no effect on queue schedules: set inherit or concurrency_key in each schedule",
-    "the queue's catch_up has no effect on queue schedules: set inherit or catch_up in each schedule",
-    "the queue's calendars has no effect on queue schedules: set inherit or calendars in each schedule",
-  ]);
   assert.deepEqual(await schedule(own, own), []);
-  assert.deepEqual(await schedule(own, { inherit: true, catch_up: 'none' }), []);
-  assert.match(String(await schedule({ inherit: true })), /^catch_up: all with concurrency: forbid skips/);
+  assert.deepEqual(await schedule(own, { catch_up: 'none' }), []);
+  assert.match(String(await schedule({})), /^catch_up: all with concurrency: forbid skips/);
 });
 
-test('a field that is added to a queue after its schedules causes a warning too', async () => {
-  const { warningsOf, schedule } = await setup();
-  await warningsOf('PUT', '/v1/queues/mail', {});
-  await schedule({});
-
-  const warnings = await warningsOf('PUT', '/v1/queues/mail', { calendars: 'weekends' });
-
-  assert.match(
-    warnings.join(),
-    /^calendars has no effect on manual or enqueued runs, or on queue schedules without inherit/,
-  );
-});
-
-test("a queue's calendars cause no warning while all of its schedules inherit them", async () => {
+test("a queue's concurrency: forbid causes no warning while all of its schedules inherit it", async () => {
   const { warningsOf, schedule } = await setup();
   // Saving an unchanged queue never warns.
-  const save = (retries: number) => warningsOf('PUT', '/v1/queues/mail', { calendars: 'weekends', retries });
+  const save = (retries: number) => warningsOf('PUT', '/v1/queues/mail', { concurrency: 'forbid', retries });
   await save(1);
 
-  await schedule({ inherit: true });
+  await schedule({});
   assert.deepEqual(await save(2), []);
-  await schedule({ inherit: true }, {});
-  assert.match(String(await save(3)), /^calendars has no effect/);
+  await schedule({}, { inherit: false });
+  assert.match(String(await save(3)), /^concurrency has no effect/);
 });
 
 test('a backfill warns only if its runs can overlap although the job forbids that', async () => {

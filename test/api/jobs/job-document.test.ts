@@ -14,7 +14,6 @@ const CONTEXT = {
   defaultZone: 'UTC',
   executors: ['shell', 'http', 'function'],
   nodes: null,
-  defaultTargets: 'all',
   nowMs: NOW_MS,
 } as const;
 

@@ -19,6 +19,7 @@ test("a basic Dkron job document is stored and returned in Dkron's format", asyn
   assert.deepEqual(reply.json, {
     id: 'job_name',
     name: 'job_name',
+    defaults: 2027,
     displayname: '',
     timezone: '',
     schedule: '@every 2m',
@@ -123,7 +124,11 @@ test('a job field set to null gets its default value', async () => {
   const reply = await call('POST', '/v1/jobs', { ...nulls, ...DOCUMENT });
 
   assert.equal(reply.status, 201);
-  assert.deepEqual(backend.stored.get('job_name')?.job, { ...jobView('job_name').job, tags: { my_role: 'web:1' } });
+  assert.deepEqual(backend.stored.get('job_name')?.job, {
+    ...jobView('job_name').job,
+    tags: { my_role: 'web:1' },
+    defaults: 2028,
+  });
 });
 
 test('a warning header escapes what is not printable ASCII', async () => {
@@ -132,14 +137,6 @@ test('a warning header escapes what is not printable ASCII', async () => {
   const reply = await call('GET', `/v1/jobs?${encodeURIComponent('größe\n')}=1`);
 
   assert.equal(reply.headers['carillon-warning'], 'unknown query fields were ignored: gr%C3%B6%C3%9Fe%0A');
-});
-
-test('a job without tags is stored with a warning that it runs everywhere', async () => {
-  const { call } = setup();
-
-  const reply = await call('POST', '/v1/jobs', { ...DOCUMENT, tags: null });
-
-  assert.match(String(reply.headers['carillon-warning']), /runs on all 2 nodes, 1 of them servers/);
 });
 
 test('an unknown parent is reported as a validation error', async () => {

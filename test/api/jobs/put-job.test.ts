@@ -41,20 +41,20 @@ test('validating a job without saving it takes existing jobs into account', asyn
   assert.deepEqual([orphan.status, at(orphan.json, 'errors.0.field')], [400, 'parent_job']);
 });
 
-test('a server asks the leader to check the defaults of a job that specifies none', async () => {
+test('a server asks the leader to check the values that it assumes a job to keep', async () => {
   const { call, backend } = setup();
 
-  await call('POST', '/v1/jobs', JOB);
+  await call('POST', '/v1/jobs', { ...JOB, name: 'kept', targets: 'all' });
   await call('PUT', '/v1/jobs', [
     { ...JOB, name: 'listed' },
-    { ...JOB, name: 'explicit', defaults: 2026 },
+    { ...JOB, name: 'kept' },
   ]);
 
   const saved = backend.submissions.flatMap(({ intent }): readonly object[] =>
     intent.type === 'put-jobs' ? intent.jobs : [intent],
   );
   assert.deepEqual(
-    saved.map((desired) => at(desired, 'assumesDefaults')),
-    [true, true, undefined],
+    saved.map((desired) => at(desired, 'assumesKept')),
+    ['', '', 'targets'],
   );
 });

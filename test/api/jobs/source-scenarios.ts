@@ -55,7 +55,7 @@ export const SCENARIOS: Scenarios = [
   ],
   ['calendars', { value: 'sun' }],
   ['onClosed', { value: 'previous', base: { calendars: 'mon' }, cron: '0 3 * * mon' }],
-  ['clockChange', { value: { missing: 'next' }, cron: '30 2 * * *' }],
+  ['clockChange', { value: { missing: 'skip' }, cron: '30 2 * * *' }],
   ['jitterMs', { value: '12h' }],
   ['maxRuns', { value: 1, secondDay: {} }],
   ['gatherMs', { value: '1h' }],

@@ -49,10 +49,18 @@ test('a listed schedule has every field that was saved, and saving it again chan
   const listed = await get('', 'items');
   const replies = [created, await put(listed), await put([DAILY])];
 
-  assert.deepEqual(listed, [{ ...allFields, next: '2040-01-03T23:00:00Z' }]);
+  assert.deepEqual(listed, [{ ...allFields, zone: 'Asia/Tokyo', inherit: true, next: '2040-01-03T23:00:00Z' }]);
   assert.deepEqual(pluck(replies, 'json.schedules.0.outcome'), ['created', 'unchanged', 'updated']);
-  assert.deepEqual(Object.keys((await get('', 'items.0')) as object), ['key', 'schedule', 'timezone', 'next']);
-  assert.equal(await get('', 'items.0.timezone'), 'Europe/Berlin');
+  assert.deepEqual(Object.keys((await get('', 'items.0')) as object), [
+    'key',
+    'inherit',
+    'schedule',
+    'clock_change',
+    'timezone',
+    'zone',
+    'next',
+  ]);
+  assert.equal(await get('', 'items.0.zone'), 'Europe/Berlin');
   assert.deepEqual(pluck((await send('GET', '/v1/jobs')).json, 'name'), ['mail']);
 });
 
@@ -66,6 +74,7 @@ test('an exported schedule keeps inheriting, and keeps the defaults with which i
     jitter: '1m',
   });
   const plain = { ...DAILY, inherit: true, starts_at: '2040-01-07T00:00:00Z' };
+  const implied = { timezone: '', zone: 'Asia/Tokyo', clock_change: { missing: 'next', repeated: 'once' } };
   const own = { ...plain, key: 'b', calendars: [], catch_up: 'newest', jitter: '0s' };
 
   const saved = await put([plain, own]);
@@ -73,8 +82,8 @@ test('an exported schedule keeps inheriting, and keeps the defaults with which i
 
   assert.deepEqual([saved.status, saved.headers['carillon-warning']], [200, undefined], saved.text);
   assert.deepEqual(listed, [
-    { ...plain, timezone: '', zone: 'Asia/Tokyo', next: '2040-01-08T23:00:00Z' },
-    { ...own, timezone: '', zone: 'Asia/Tokyo', next: '2040-01-07T23:00:00Z' },
+    { ...plain, ...implied, next: '2040-01-08T23:00:00Z' },
+    { ...own, ...implied, next: '2040-01-07T23:00:00Z' },
   ]);
   assert.deepEqual(pluck(at((await put(listed)).json, 'schedules'), 'outcome'), ['unchanged', 'unchanged']);
   for (const typo of [{ inherit: 'false' }, { inherits: true }, { zone: 'Asia/Tokyo' }])
@@ -213,15 +222,6 @@ test('a request that needs several log entries is not applied again when it is r
   assert.deepEqual([second.json, await get('', 'total')], [first.json, 449]);
 });
 
-test('a time that DST skips causes one warning for all schedules that share it', async () => {
-  const { put } = await setup();
-
-  const [unaffected, inDstGap] = [await put([DAILY]), await put(manySchedules(3, { schedule: '30 2 * * *' }))];
-
-  assert.equal(unaffected.headers['carillon-warning'], undefined);
-  assert.match(String(inDstGap.headers['carillon-warning']), /^schedule 'k0': .*Europe\/Berlin changes[^']*$/);
-});
-
 test("a queue schedule's history and explanation give the run for each scheduled time, or the reason why it did not run", async () => {
   const { cluster, send, put, get } = await setup({ command: 'cat' });
   await put([{ ...FREQUENT, timezone: 'Asia/Tokyo', payload: 7 }]);
@@ -337,15 +337,4 @@ test('a schedule has no next time after the year 9999', async () => {
   await put([{ ...DAILY, starts_at: '9999-12-31T23:59:59Z' }]);
 
   assert.deepEqual([await get('', 'items.0.next'), await get('/why?key=a', 'next')], [null, null]);
-});
-
-test('the 2027 defaults add a DST rule only to a schedule that inherits from its queue', async () => {
-  const { put, get } = await setup({ defaults: 2027 });
-
-  await put([
-    { ...DAILY, inherit: false },
-    { ...DAILY, key: 'b' },
-  ]);
-
-  assert.deepEqual(pluck(await get('', 'items'), 'clock_change'), [undefined, { missing: 'next', repeated: 'once' }]);
 });

@@ -36,13 +36,13 @@ test('cluster settings can be read and partially updated', async () => {
   const { call } = setup();
 
   const { status, json } = await call('GET', '/v1/settings');
-  const changed = await call('PATCH', '/v1/settings?default_zone=Europe/Berlin&default_targets=1');
+  const changed = await call('PATCH', '/v1/settings?default_zone=Europe/Berlin&default_targets=2');
   const retentionReply = await call('PATCH', '/v1/settings?keep_fires=48h');
 
   const retention = { keep_fires: '9600h0m0s', keep_audit: '2160h0m0s' };
-  const defaults = { cluster: 'dev', default_zone: 'UTC', default_targets: 'all', defaults: 2026, ...retention };
+  const defaults = { cluster: 'dev', default_zone: 'UTC', default_targets: 1, defaults: 2027, ...retention };
   assert.deepEqual([status, json], [200, defaults]);
-  const updatedSettings = { ...defaults, default_zone: 'Europe/Berlin', default_targets: 1 };
+  const updatedSettings = { ...defaults, default_zone: 'Europe/Berlin', default_targets: 2 };
   assert.deepEqual([changed.status, changed.json], [200, updatedSettings]);
   assert.deepEqual([retentionReply.status, retentionReply.json], [200, { ...updatedSettings, keep_fires: '48h0m0s' }]);
 });

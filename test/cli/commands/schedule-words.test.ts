@@ -4,7 +4,7 @@ import { test } from '../../helpers/slow.ts';
 import { virtualCli } from '../virtual-cli.ts';
 
 const SLOW = { slow: true } as const;
-const JOB = { name: 'digest', schedule: 'weekdays at 9am New York time', command: 'true', defaults: 2027 };
+const JOB = { name: 'digest', schedule: 'weekdays at 9am New York time', command: 'true' };
 
 test('a job file with words stores an expression, says so once, and then plans no change', SLOW, async () => {
   const { cli, ok } = await virtualCli();
@@ -50,13 +50,11 @@ test('a single word is previewed as a schedule unless a job has that name', SLOW
   assert.match(await ok('schedule preview daily'), /^0 \* \* \* \*: /);
 });
 
-test("a preview follows the DST rule of the cluster's defaults", SLOW, async () => {
-  const { call, ok } = await virtualCli();
+test('a preview follows the DST rule of a new job', SLOW, async () => {
+  const { call } = await virtualCli();
   const query = new URLSearchParams({ schedule: 'daily at 2:30am Berlin time', from: '2031-03-29T12:00:00Z' });
   const firstTime = async () => JSON.parse((await call('GET', `/v1/schedule/preview?${query}`)).text).times[0].utc;
 
-  assert.equal(await firstTime(), '2031-03-31T00:30:00Z');
-  await ok('cluster set --defaults 2027');
   assert.equal(await firstTime(), '2031-03-30T01:00:00Z');
 });
 

@@ -34,7 +34,7 @@ const MAILTO = 'MAILTO=ops@example.org';
 const MAILS = /cron mails any output/;
 
 const CRONTAB: readonly Example[] = [
-  cron('machine', '@daily echo a', { fields: { targets: 1, defaults: 2026 }, output: /^a\n$/ }),
+  cron('machine', '@daily echo a', { fields: { targets: 1 }, output: /^a\n$/ }),
   cron('machine', '@daily a', { flags: ['--host', 'web1'], warnings: [/any one node.*--tag/] }),
   cron('machine', '@daily a', { flags: ['--host', 'web1', '--tag', 'at=web1'], fields: { tags: { at: 'web1' } } }),
   cron('`@reboot`', '@reboot a', { warnings: [/every node.*--tag/] }),
@@ -54,7 +54,9 @@ const CRONTAB: readonly Example[] = [
     output: /^\/usr\/bin:\/bin b, c ops@example.org \+0900\n$/,
   }),
   cron('`SHELL`', 'SHELL=/bin/bash\n@daily echo {1..3}', { output: /^1 2 3\n$/ }),
-  cron('pipelines', '@daily /bin/false | wc -l', { output: /^0\n$/ }),
+  cron('pipelines', '@daily /bin/true | wc -l', { fields: { pipefail: true } }),
+  cron('pipelines', '@daily /bin/false | wc -l && echo next', { output: /^0\nnext\n$/ }),
+  cron('scripts', '@daily /bin/false; echo next', { fields: { errexit: false }, output: /^next\n$/ }),
   cron('directory', '@daily pwd; echo ~', { flags: ['--home', '/usr'], output: /^\/usr\n\/usr\n$/ }),
   cron('directory', '@daily cd /usr && ./bin/env pwd', { output: /^\/usr\n$/ }),
   cron('directory', '@daily cd /usr && ~/a', { warnings: [/--home/] }),
@@ -103,7 +105,7 @@ const SET_SECRET = /carillon secret set work\.db\.login$/;
 const MOUNTS = { volumeMounts: [{ name: 'v', mountPath: '/data', subPath: 'shop' }] };
 
 const KUBERNETES: readonly Example[] = [
-  cronJob('time zone', { spec: { timeZone: 'Asia/Tokyo' } }, { fields: { timezone: 'Asia/Tokyo', defaults: 2026 } }),
+  cronJob('time zone', { spec: { timeZone: 'Asia/Tokyo' } }, { fields: { timezone: 'Asia/Tokyo' } }),
   cronJob('`Forbid`', { spec: { concurrencyPolicy: 'Forbid' } }, { fields: { concurrency: 'queue' } }),
   cronJob(
     '`Forbid`',
@@ -198,7 +200,7 @@ const OUTAGE = /outage.*catch_up: none/;
 const PARENT = { retries: 1, dependent_jobs: ['child'] };
 
 const DKRON: readonly Example[] = [
-  dkron('nodes', {}, { fields: { targets: undefined, defaults: 2026 }, output: /^$/ }),
+  dkron('nodes', {}, { fields: { targets: 'all' }, output: /^$/ }),
   dkron(
     'time zone',
     { schedule: '@daily', timezone: 'Asia/Tokyo' },
@@ -206,7 +208,9 @@ const DKRON: readonly Example[] = [
   ),
   dkron('DST', { schedule: '0 0 9 * * *', catch_up: 'none' }, { fields: { clock_change: undefined }, output: /^$/ }),
   dkron('outages', { schedule: '@every 1h' }, { warnings: [OUTAGE] }),
-  dkron('pipelines', shell('/bin/false | wc -l'), { output: /^0\n$/ }),
+  dkron('pipelines', shell('/bin/true | wc -l'), { fields: { pipefail: true }, warnings: [/pipefail: false/] }),
+  dkron('pipelines', shell('/bin/false | wc -l && echo next'), { output: /^0\nnext\n$/ }),
+  dkron('scripts', shell('/bin/false; echo next'), { fields: { errexit: false }, output: /^next\n$/ }),
   dkron('environment', shell('echo "[$REGION]"'), { warnings: [/--inherit-env/], output: /^\[\]\n$/ }),
   dkron('environment', shell('B=b; echo $A $B $ENV_JOB_NAME', { env: 'A=a' }), { output: /^a b \S+\n$/ }),
   dkron('`timeout`', shell('true', { timeout: '9s' }), { warnings: [/SIGTERM/] }),

@@ -18,10 +18,10 @@ function read(text: string, options: Partial<CrontabOptions> = {}) {
 function jobOf(text: string, options: Partial<CrontabOptions> = {}): Readonly<Record<string, unknown>> {
   const { jobs, notes } = read(text, options);
   assert.equal(jobs.length, 1, JSON.stringify(notes));
-  const { defaults, targets, catch_up: catchUp, env, ...job } = jobs[0]?.document ?? { name: '' };
+  const { targets, catch_up: catchUp, env, ...job } = jobs[0]?.document ?? { name: '' };
   const { PATH, SHELL, ...customEnv } = env as Readonly<Record<string, string>>;
   // cron does not catch up on missed runs.
-  assert.deepEqual([defaults, targets, catchUp], [2026, 1, job['schedule'] === '@reboot' ? undefined : 'none']);
+  assert.deepEqual([targets, catchUp], [1, job['schedule'] === '@reboot' ? undefined : 'none']);
   assert.ok(PATH !== undefined && SHELL !== undefined);
   return Object.keys(customEnv).length === 0 ? job : { ...job, env: customEnv };
 }

@@ -47,9 +47,7 @@ function read(jobs: readonly object[], serverZones: readonly string[] = ['UTC', 
 function jobOf(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const { jobs, notes } = read([dkronJob(fields)]);
   assert.equal(jobs.length, 1, JSON.stringify(notes));
-  const { defaults, ...job } = jobs[0]?.document ?? { name: '' };
-  assert.equal(defaults, 2026);
-  return job;
+  return jobs[0]?.document ?? {};
 }
 
 test('a job whose time has passed is imported as a disabled job, and one with a misspelt option is reported', () => {
@@ -134,7 +132,7 @@ test('jobs from early Dkron versions keep their environment variables and get va
       },
       { name: 'after', displayname: 'After', parent_job: 'backup-db-2', command: 'date; ls' },
       { name: 'backup-db', schedule: '@daily', timezone: 'UTC', command: 'a' },
-    ].map((job) => ({ ...job, defaults: 2026 })),
+    ].map((job) => ({ targets: 'all', ...job })),
     JSON.stringify(notes),
   );
   assert.match(jobs[0]?.notes.join() ?? '', /Dkron calls it Backup DB.*were dropped: last_host/);

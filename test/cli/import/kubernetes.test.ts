@@ -66,7 +66,6 @@ test('a simple CronJob becomes a job with plain `kubernetes` executor options in
     },
     targets: 1,
     grace: '30s',
-    defaults: 2026,
   });
 });
 

@@ -29,15 +29,13 @@ async function openTab(path: string): Promise<Tab> {
 
 async function openDraft(job: object): Promise<Tab> {
   const tab = await openTab('new');
-  await (await openText(tab, 'JSON')).fill(
-    JSON.stringify({ name: 'draft', schedule: '@manually', defaults: 2027, ...job }),
-  );
+  await (await openText(tab, 'JSON')).fill(JSON.stringify({ name: 'draft', schedule: '@manually', ...job }));
   await click(tab, 'Summary');
   return tab;
 }
 
 test('the form shows the options that are set, fits on two screens, and removes an option', async () => {
-  const options = { retries: 3, retry: { delay: '5s' }, priority: 4, max_backlog: 500, defaults: 2027 };
+  const options = { retries: 3, retry: { delay: '5s' }, priority: 4, max_backlog: 500 };
   await node.call('POST', '/v1/jobs', { body: { name: 'summed', schedule: '@daily', command: 'true', ...options } });
 
   const tab = await openTab('jobs/summed/edit');

@@ -8,7 +8,7 @@ import { FIXED_FIELDS, optionsOf } from '../../../web/editor/options.ts';
 test('the editor offers every job field', () => {
   const offered = new Set([...FIXED_FIELDS, ...optionsOf({}).map(({ path }) => path.split('.')[0])]);
 
-  assert.deepEqual([...offered].sort(), DOCUMENT_FIELDS.map(({ json }) => json).sort());
+  assert.deepEqual([...offered].sort(), DOCUMENT_FIELDS.flatMap(({ json, isHidden }) => (isHidden ? [] : json)).sort());
 });
 
 test('each option of each executor is the first result for its label', () => {

@@ -69,7 +69,7 @@ function createKey(file: string | undefined): string {
   }
   return (
     `${file} is your cluster key. Copy it to the servers, and keep a safe copy: backups do not contain it.\n` +
-    `Then start three servers, each with:  carillon server --join HOST --cluster-key-file ${file} --defaults 2027\n` +
+    `Then start three servers, each with:  carillon server --join HOST --cluster-key-file ${file}\n` +
     'HOST is the name or address of the first one, the same on all machines.\n'
   );
 }

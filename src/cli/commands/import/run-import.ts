@@ -199,7 +199,6 @@ export function checkJobs(
     // Accept every executor that the jobs use: an unknown one may be a custom executor installed on the nodes.
     executors: [...new Set([...Object.keys(EXECUTORS), ...jobs.flatMap(({ document }) => executorOf(document))])],
     nodes: null,
-    defaultTargets: 'all',
   };
   const good: ImportedJob[] = [];
   const found: Note[] = [];

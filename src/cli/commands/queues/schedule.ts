@@ -1,7 +1,6 @@
 /** `carillon queue schedule`: saves one schedule from flags, or any number from a file. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import {
-  INHERIT_MEANING,
   type QueueSchedules,
   type SavedSchedules,
   SCHEDULES_MAX,
@@ -45,8 +44,8 @@ export function addQueueSchedule(queue: Command): void {
     .argument('<name>', 'queue name')
     .argument('[key]', 'any text that identifies the schedule')
     .option('-f, --file <file>', 'read schedules as JSON, one per line, from a file, or from standard input with -')
-    .option('--inherit', INHERIT_MEANING)
-    .option('--no-inherit', "ignore the queue's schedule settings")
+    .addOption(new Option('--inherit').hideHelp())
+    .option('--no-inherit', "ignore the queue's calendars, jitter, catch-up policy and concurrency")
     .option('--payload <text>', 'payload of each run')
     .option('--payload-file <file>', 'read the payload from a file, or from standard input with -');
   addJobOptions(schedule, Object.keys(TIMING));
@@ -56,7 +55,7 @@ export function addQueueSchedule(queue: Command): void {
     'after',
     `
 Examples:
-  carillon queue schedule reports customer-7 --inherit --schedule '0 8 * * *' --timezone Asia/Tokyo --payload '{"customer": 7}'
+  carillon queue schedule reports customer-7 --schedule '0 8 * * *' --timezone Asia/Tokyo --payload '{"customer": 7}'
   echo '{"key": "customer-8", "schedule": "@daily", "payload": {"customer": 8}}' | carillon queue schedule reports -f -
   carillon queue schedules reports --limit 10000 --json | carillon queue schedule reports-v2 -f -`,
   );

@@ -36,7 +36,8 @@ function migrateJob(applying: ApplyContext, { uid, modifiedIndex, changes, repla
   const row = jobRow(state, uid) as JobRow;
   if (replan !== undefined && row.generation === before.generation) return;
   const job = { ...row.job, ...changes, defaults: CURRENT_DEFAULTS };
-  const after = { ...row, job, modifiedIndex: index, made: lastChangeOf(before) };
+  const edited = Object.keys(changes).length > 0 && { modifiedIndex: index, made: lastChangeOf(before) };
+  const after = { ...row, job, ...edited };
   state.put(keys.job(uid), after);
   noteQueueEdit(applying, row, after);
 }

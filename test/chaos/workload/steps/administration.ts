@@ -86,18 +86,18 @@ export const ADMINISTRATION_STEPS: Steps = {
   },
   defaults: {
     async run(team) {
-      const job = { ...temporaryJob(team), targets: null };
+      const job = { ...temporaryJob(team), targets: undefined };
       const save = (fields: object) =>
-        team.write<{ defaults?: number; targets?: number }>('POST /v1/jobs', edit(job.name), { ...job, ...fields });
-      const created = await save({ defaults: 2027 });
+        team.write<{ targets?: number | 'all' }>('POST /v1/jobs', edit(job.name), { ...job, ...fields });
+      const created = await save({ defaults: 2027, targets: 'all' });
       const hadOldNodes = team.world.hasOldNodes;
       const { outcome, body } = await save({ displayname: 'saved again' });
       if (outcome === 'accepted' && created.outcome === 'accepted')
         team.world.ledger.comparisons.push({
           rule: 'effect',
-          subject: `the defaults of ${job.name}`,
-          actual: [body.defaults, body.targets],
-          expected: [2027, created.body.targets],
+          subject: `the kept targets of ${job.name}`,
+          actual: body.targets,
+          expected: 'all',
           circumstances: hadOldNodes ? ['previous-release'] : [],
         });
       await team.write(`DELETE /v1/jobs/${job.name}`, edit(job.name));

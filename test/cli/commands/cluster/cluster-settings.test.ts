@@ -9,18 +9,19 @@ test('`cluster set` changes the settings given as flags, and prints the settings
   const shown = await cli(['cluster', 'set']);
   const invalid = await cli(['cluster', 'set', '--default-targets', 'some']);
 
-  assert.match(changed.out, /^default-zone +Asia\/Tokyo\ndefault-targets +all\nkeep-fires +48h0m0s$/m);
+  assert.match(changed.out, /^default-zone +Asia\/Tokyo\ndefault-targets +1\nkeep-fires +48h0m0s$/m);
   assert.equal(shown.out, changed.out);
   assert.equal(invalid.code, 125);
   assert.match(invalid.error, /default_targets "some": is not allowed; allowed: all, or 1 to 1000/);
 });
 
-test('`cluster set` shows that the 2027 defaults run a job on one node, unless `all` was chosen', async () => {
+test('`cluster set` shows that a job runs on one node, unless `all` was chosen', async () => {
   const { cli } = await serve();
 
   const implied = await cli(['cluster', 'set', '--defaults', '2027']);
   const chosen = await cli(['cluster', 'set', '--default-targets', 'all']);
 
-  assert.match(implied.out, /^default-targets +1 \(all for jobs with the 2026 defaults\)$/m);
+  assert.match(implied.out, /^default-targets +1$/m);
+  assert.doesNotMatch(implied.out, /^defaults/m);
   assert.match(chosen.out, /^default-targets +all$/m);
 });

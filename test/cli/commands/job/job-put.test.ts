@@ -94,7 +94,7 @@ test('`job put` reads a job from a file, overrides its fields with flags, and pr
   ]);
 
   assert.equal(code, 0);
-  assert.match(error, /^warning: job a: no tags: runs on all 2 nodes/);
+  assert.equal(error, '');
   const job = backend.stored.get('a')?.job;
   assert.deepEqual([job?.schedule, job?.retries, job?.metadata], ['@daily', 2, { team: 'core' }]);
 });
