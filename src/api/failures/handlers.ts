@@ -122,23 +122,22 @@ async function retryFailures(context: ApiContext, request: ApiRequest): Promise<
     ...repeatWarnings(`run ${run}`, tally.repeats),
     ...selection.review.warnings,
   ]);
-  return { status: 200, headers, body: { job: request.name, ...own, ...writeProgress(context, selection, tally) } };
+  return { status: 200, headers, body: { job: request.name, ...own, ...writeProgress(selection, tally) } };
 }
 
 async function discardFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const selection = await readSelection(context, request, 'queue-discard');
   const tally = await settleAll(context, request, selection);
-  const body = { job: request.name, discarded: tally.done, ...writeProgress(context, selection, tally) };
+  const body = { job: request.name, discarded: tally.done, ...writeProgress(selection, tally) };
   return { status: 200, headers: {}, body };
 }
 
 function writeProgress(
-  context: ApiContext,
-  { filter, view }: Selection,
+  { filter }: Selection,
   { error, remaining, next }: Tally,
 ): Readonly<Record<string, JsonOut | undefined>> {
   return {
-    resolved_until: writeResolvedEnd(filter.untilMs, wallClockIn(context, view.zone).zone),
+    resolved_until: writeResolvedEnd(filter.untilMs),
     problem: error && { code: error.code, detail: error.message },
     remaining,
     next: next && writeFailureCursor(next),

@@ -25,8 +25,7 @@ const SUPERSEDED = {};
 export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   await backend.catchUp();
-  const clock = await jobWallClock(context, request.query['job']);
-  const filter = readRunsQuery({ state: FAILED, ...request.query }, clock);
+  const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
   if (filter.states?.some((state) => !isFinished(state)) !== false)
     throw new CodedError('invalid', 'only finished runs can be retried, but state includes an unfinished state');
   const page = await backend.runs.list(filter);
@@ -81,7 +80,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
     body: {
       items,
       next,
-      resolved_until: writeResolvedEnd(filter.untilMs, clock.zone),
+      resolved_until: writeResolvedEnd(filter.untilMs),
       ...(dropped.length === 0 ? {} : { dropped }),
     },
   };

@@ -78,7 +78,7 @@ for (const [timing, expected] of [
     const { send, get, days } = await setup();
     const schedules = [{ key: 'a', ...timing }];
     // A job from a backup has the read-only fields of a response.
-    await send('POST', '/v1/jobs', { ...JOB, ...timing, id: 'pay', success_count: 0 });
+    const first = await send('POST', '/v1/jobs', { ...JOB, ...timing, id: 'pay', success_count: 0 });
     await send('PUT', SCHEDULES, { keep_next: true, schedules });
 
     const plan = await send('POST', '/v1/plan', [{ ...JOB, ...timing }]);
@@ -88,7 +88,8 @@ for (const [timing, expected] of [
     assert.match(plan.text, /"unchanged"/);
     assert.deepEqual(await days(3), expected);
     await send('POST', '/v1/jobs', { ...JOB, schedule: '@daily' });
-    assert.equal(at((await send('POST', '/v1/jobs/pay/versions/1/restore')).json, 'schedule'), timing.schedule);
+    await send('POST', `/v1/jobs/pay/versions/${at(first.json, 'modified_index')}/restore`);
+    assert.equal(await get('/v1/jobs/pay', 'schedule'), timing.schedule);
     assert.equal(await get(SCHEDULES, 'items.0.schedule'), timing.schedule);
     assert.match(String(await get(SCHEDULES, 'items.1.schedule')), /from 2037-01-05$/);
   });

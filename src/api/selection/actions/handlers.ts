@@ -122,8 +122,8 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     skipped_because: skippedBecause,
     sample: shown,
     until: isPreview ? writeInstant(Math.min(untilMs, given.nowMs)) : undefined,
-    resolved_until: writeResolvedEnd(given.selector.untilMs, given.zone),
-    resolved_due_until: writeResolvedEnd(given.selector.due?.untilMs, given.zone),
+    resolved_until: writeResolvedEnd(given.selector.untilMs),
+    resolved_due_until: writeResolvedEnd(given.selector.due?.untilMs),
     ...(dropped.length > 0 && { dropped }),
   };
   // A job whose cancelled runs have all been dropped has no match.

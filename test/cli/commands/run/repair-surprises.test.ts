@@ -153,7 +153,7 @@ for (const isKeyed of [false, true])
         };
         await put('calendars/bank', { closed: [day(3)] });
         const timing = { schedule: '0 6 * * *', calendars: ['bank'], catch_up: 'none', starts_at: day(2) };
-        await save({ ...timing, expires_at: day(5) }, { disabled });
+        await save({ ...timing, expires_at: day(4) }, { disabled });
         cluster.crash(cluster.server);
         cluster.jump(5 * DAY_MS);
         await cluster.start();
