@@ -9,7 +9,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['timeout', 'set it on the queue, or attempt_timeout on the run; signal limits the call'],
 ]);
 
-/** A server only warns about unknown fields, so BullMQ's `add(name, data)` would enqueue the name and lose the data. */
+/** Also catches BullMQ's `add(name, data)`, whose data would pass for options. */
 export function checkOptions(method: string, options: object, known: readonly string[], owner?: OptionOwner): void {
   const [name] = Object.entries(options).find(([key, value]) => value !== undefined && !known.includes(key)) ?? [];
   if (name === undefined) return;

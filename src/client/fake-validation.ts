@@ -1,4 +1,5 @@
 /** Foresees the refusals that depend neither on a server's state nor on its clock. Python and Go apply the same rules. */
+import { OPERATIONS } from '../api/operation-table.ts';
 import type { ValidationError } from '../base/errors.ts';
 import { equivalentOf } from '../base/text/foreign-names.ts';
 import type { Json } from '../jobs/job.ts';
@@ -23,6 +24,8 @@ interface Rule {
   /** Matches the whole text. `pattern` ignores case and surrounding spaces. */
   readonly exact?: string;
   readonly pattern?: string;
+  /** Must not match the whole text. */
+  readonly refuses?: string;
   /** For a map of strings: the largest number of entries, and the pattern of their names. */
   readonly entries?: number;
   readonly names?: string;
@@ -30,14 +33,15 @@ interface Rule {
 
 const { payload, inputs, type } = LIMITS.run;
 const TERMS = Object.fromEntries(RUN_TERMS.map((name) => [name, LIMITS.run[name]]));
+const RUN = { ...Object.fromEntries(Object.keys(OPERATIONS.run.fields).map((name) => [name, {}])), ...LIMITS.run };
 const FOLLOW_UP = { job: {}, payload, inputs, type, ...TERMS, only_if: { allowed: 'succeeded', exact: 'succeeded' } };
 
 /** Returns why a server would refuse the fields, if that can be foreseen. */
 export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {
   const owner = kind === 'queue' ? 'job' : kind === 'follow-up' ? 'run' : kind;
-  const rules: Readonly<Record<string, Rule>> = kind === 'follow-up' ? FOLLOW_UP : LIMITS[owner];
+  const rules: Readonly<Record<string, Rule>> = kind === 'follow-up' ? FOLLOW_UP : kind === 'run' ? RUN : LIMITS[owner];
   const unknown = Object.keys(fields).find((name) => !Object.hasOwn(rules, name.toLowerCase()));
-  if (unknown !== undefined && kind !== 'job' && kind !== 'run') {
+  if (unknown !== undefined) {
     const ours = kind === 'follow-up' ? undefined : equivalentOf(owner, unknown);
     return `${unknown}: is not a field of a ${kind}${ours === undefined ? '' : `; use ${ours}`}`;
   }
@@ -45,6 +49,8 @@ export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unk
     const value = fields[name] ?? '';
     if (value !== '' && rule.excludes !== undefined && fields[rule.excludes])
       return `${name}: cannot be used together with ${rule.excludes}`;
+    if (Array.isArray(value) && name !== 'payload' && Object.hasOwn(LIMITS.run, name))
+      return `${name}: is a list; allowed: ${rule.allowed}`;
     const problem = value === '' ? rule.missing : problemOf(rule, value);
     if (problem !== undefined) return `${name}: ${problem}; allowed: ${rule.allowed}`;
   }
@@ -72,7 +78,8 @@ function problemOf(rule: Rule, value: NonNullable<unknown>): string | undefined 
   return entries.length > rule.entries ? `has ${entries.length} entries` : undefined;
 }
 
-function fits({ range, ms, exact, pattern }: Rule, text: string): boolean {
+function fits({ range, ms, exact, pattern, refuses }: Rule, text: string): boolean {
+  if (refuses !== undefined && matches(refuses, text)) return false;
   if (isOutside(Number(text), range) || isOutside(parseDuration(text) ?? Number.NaN, ms)) return false;
   return matches(exact, text) && matches(pattern, text.trim().toLowerCase());
 }

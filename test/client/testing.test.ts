@@ -191,6 +191,15 @@ test("a handler gets the caller's traceparent unless the server sends one", asyn
   );
 });
 
+test('a fake refuses unknown fields, and a list where one value belongs', async () => {
+  const carillon = new FakeCluster().connect();
+
+  await assert.rejects(carillon.start('mail', { customer: 7 } as object), /customer: is not a field of a run/);
+  await assert.rejects(carillon.start('mail', { key: ['ada', 'order-2'] }), /key: is a list/);
+  await assert.rejects(carillon.put({ name: 'a', ...{ time_zone: 'UTC' } }), /time_zone: is not a field of a job/);
+  await carillon.start('mail', { payload: [1], tags: { region: 'eu' } });
+});
+
 test('a fake refuses what a server would refuse, and cannot be told otherwise', async () => {
   for (const cluster of [new FakeCluster(), new FakeCluster({ strict: true })]) {
     await assert.rejects(cluster.connect().getQueue('emailQueue').enqueue(1), { code: 'invalid' });

@@ -21,6 +21,7 @@ type rule struct {
 	Bytes, Entries             int
 	Range, Ms                  []float64
 	Exact, Pattern, Names      *pattern
+	Refuses                    *pattern
 }
 
 type pattern struct{ whole *regexp.Regexp }
@@ -63,7 +64,7 @@ func (c *Cluster) validate(kind, name string, fields map[string]any) *carillon.E
 func refusalOf(kind string, fields map[string]any) *carillon.Error {
 	rules := limits()[kind]
 	for name := range fields {
-		if _, known := rules[strings.ToLower(name)]; !known && (kind == "queue" || kind == "schedule") {
+		if _, known := rules[strings.ToLower(name)]; !known && kind != "run" {
 			if ours := equivalents()[kind][separators.Replace(strings.ToLower(name))]; ours != "" {
 				return invalid("%s: is not a field of a %s; use %s", name, kind, ours)
 			}
@@ -126,7 +127,7 @@ func (r rule) problem(value any) string {
 			return fmt.Sprintf("has %d entries", len(entries))
 		}
 	}
-	if isOutside(text, r.Range) || isOutside(strings.TrimSuffix(text, "ms"), r.Ms) ||
+	if (r.Refuses != nil && r.Refuses.matches(text)) || isOutside(text, r.Range) || isOutside(strings.TrimSuffix(text, "ms"), r.Ms) ||
 		!r.Exact.matches(text) || !r.Pattern.matches(strings.ToLower(strings.TrimSpace(text))) {
 		return fmt.Sprintf("%.200q is not allowed", text)
 	}

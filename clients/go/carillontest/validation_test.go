@@ -12,9 +12,13 @@ import (
 )
 
 func TestAClusterRefusesWhatAServerWouldRefuse(t *testing.T) {
-	_, err := carillon.OpenQueue[int, int](t.Context(), carillontest.NewCluster().Client(), "emailQueue", nil)
+	client := carillontest.NewCluster().Client()
 
-	equal(t, errors.Is(err, carillon.ErrInvalid), true)
+	_, badName := carillon.OpenQueue[int, int](t.Context(), client, "emailQueue", nil)
+	badField := client.PutJob(t.Context(), carillon.Job{Name: "a", Fields: map[string]any{"time_zone": "UTC"}})
+
+	equal(t, errors.Is(badName, carillon.ErrInvalid), true)
+	equal(t, errors.Is(badField, carillon.ErrInvalid), true)
 }
 
 func TestWaitingForAnOmittedResultFailsWithTheReason(t *testing.T) {

@@ -13,6 +13,12 @@ class ValidationTest(unittest.TestCase):
             self.assertEqual(cluster.enqueued(), [])
         self.assertRaisesRegex(ValueError, "remove the option strict", FakeCluster, strict=False)
 
+    def test_a_fake_refuses_an_unknown_job_field_and_a_list_where_one_value_belongs(self):
+        client = FakeCluster().client()
+
+        self.assertRaisesRegex(CarillonError, "not a field of a job", client.put_job, "a", time_zone="UTC")
+        self.assertRaisesRegex(CarillonError, "key: is a list", client.queue("mail").enqueue, [1], key=["a", "b"])
+
     def test_reading_an_omitted_result_raises_with_the_reason(self):
         cluster = FakeCluster()
         mail = cluster.client().queue("mail")

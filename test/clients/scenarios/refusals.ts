@@ -1,6 +1,6 @@
 /** One set of valid and invalid calls, for a server and for the fake of each library. */
 import assert from 'node:assert/strict';
-import { IS_LIBRARY_BEFORE_17, LIBRARY_VERSION } from '../driver-programs.ts';
+import { IS_LIBRARY_BEFORE_17, IS_RELEASED_LIBRARY, LIBRARY_VERSION } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 type Call = readonly [op: string, fields: object];
@@ -53,6 +53,12 @@ const REFUSED_SINCE_17: readonly Call[] = [
   ['queue', { fields: { retry: { jitter: 2 } } }],
 ];
 
+/** The fakes of the previous release accept these. */
+const MISREAD: readonly Call[] = [
+  ['queue', { fields: { keep_runs_for: '3M' } }],
+  ...['@every 3M', '0 9 ? * 2-6 *', '0 9 1 * ? *'].map((text) => schedule(text)),
+];
+
 const REFUSED: readonly Call[] = [
   ...['emailQueue', 'a.b', 'a'.repeat(256)].map((queue): Call => ['queue', { queue }]),
   ...[{ priority: 10 }, { on_lost: 'again' }, { timeout: '30' }, { retrys: 1 }].map(
@@ -90,11 +96,12 @@ export const REFUSAL_SCENARIOS: Scenarios = {
       const refused = [
         ...REFUSED,
         ...REFUSED_SINCE_17,
+        ...(name === 'fake' && IS_RELEASED_LIBRARY ? [] : MISREAD),
         ...(isFakeOf('0.15.0') ? IN_WORDS : []),
         ...(isFakeOf('0.15.0', '0.16.0') ? CYCLES : []),
       ];
       const newer = IS_LIBRARY_BEFORE_17 ? [] : [...ACCEPTED_SINCE_17, ...REFUSED_SINCE_17];
-      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED, ...newer]) {
+      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED, ...MISREAD, ...newer]) {
         const { error } = await driver.try(call[0], { queue, ...call[1] });
         if (error?.code !== (refused.includes(call) ? 'invalid' : undefined))
           wrong.push(`${name}: ${JSON.stringify(call).slice(0, 150)}: ${JSON.stringify(error) ?? 'accepted'}`);

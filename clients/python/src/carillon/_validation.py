@@ -24,7 +24,8 @@ def check_fields(kind: str, fields: Mapping[str, Any]) -> None:
     """Checks the JSON values of a `run`, `job`, `queue` or `schedule`."""
     owner = "job" if kind == "queue" else kind
     rules = LIMITS[owner]
-    for name in fields if kind in ("queue", "schedule") else ():
+    # `format_run_options` has checked the names of a run's options.
+    for name in fields if kind != "run" else ():
         if name.lower() not in rules:
             raise CarillonError(f"{name}: is not a field of a {kind}{equivalent_hint(owner, name)}", "invalid", 400)
     for name, rule in rules.items():
@@ -33,6 +34,8 @@ def check_fields(kind: str, fields: Mapping[str, Any]) -> None:
             problem = rule.get("missing")
         elif "excludes" in rule and fields.get(rule["excludes"]):
             raise CarillonError(f"{name}: cannot be used together with {rule['excludes']}", "invalid", 400)
+        elif isinstance(value, list) and name != "payload" and name in LIMITS["run"]:
+            problem = "is a list"
         else:
             problem = _problem(rule, value)
         if problem:
@@ -69,6 +72,8 @@ def _fits(rule: Mapping[str, Any], text: str) -> bool:
         number = name in rule and re.fullmatch(rf"(-?[0-9]+(\.[0-9]+)?){unit}", text)
         if number and not rule[name][0] <= float(number[1]) <= rule[name][1]:
             return False
+    if "refuses" in rule and re.fullmatch(rule["refuses"], text):
+        return False
     if "exact" in rule:
         return bool(re.fullmatch(rule["exact"], text))
     return "pattern" not in rule or bool(re.fullmatch(rule["pattern"], text.strip().lower()))
