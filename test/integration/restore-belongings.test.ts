@@ -160,6 +160,50 @@ test('restore-version continues in the stream where the job stopped, also in a r
   await job.ran('a', 'b', 'c', 'd');
 });
 
+test('a recreated job continues in its stream, unless a new starts_at asks for a replay', async () => {
+  const job = await readingJob('again', node);
+  const replay = { starts_at: '2020-01-01T00:00:00Z' };
+  const recreate = async (payload: string, create: () => Promise<unknown>) => {
+    await cli('job delete again --yes');
+    await job.publish('eu', payload);
+    await create();
+  };
+
+  await recreate('c', () => job.put());
+  await job.ran(...'abc');
+  await recreate('d', () => cli('job add again --schedule @yearly --command true').then(() => job.put()));
+  await job.ran(...'abcd');
+  await recreate('e', () => job.put(replay));
+  await job.ran(...'abcd', ...'abcde');
+  await recreate('f', () => job.put(replay));
+  await job.ran(...'abcd', ...'abcdef');
+  await job.hasRanges();
+});
+
+test('--jobs-only continues in the stream from the backup, or from a later deletion', async (t) => {
+  const args = ['--nats-url', nats.url, '--cluster', 'target'];
+  const [source, target] = await Promise.all([otherNode(t), startDevNode({ args })]);
+  t.after(() => target.stop());
+  const [job, file] = [await readingJob('moved', source), join(directory, 'moved.gz')];
+  await cli('job pause moved', source);
+  await cli(`backup --jobs-only ${file}`, source);
+  await cli('job delete moved --yes', source);
+  await job.publish('eu', 'c');
+  job.server = target;
+
+  const overNats = await target.cli('restore', file, '--jobs-only', '--url', nats.url, '--cluster', 'target');
+  assert.match(overNats.error, /position of job moved cannot be restored over NATS: use an http/);
+  await cli(`restore ${file} --jobs-only`, target);
+  await cli('job resume moved', target);
+  await job.ran(...'abc');
+
+  await cli('job delete moved --yes', target);
+  await job.publish('eu', 'd');
+  await cli(`restore ${file} --jobs-only`, target);
+  await cli('job resume moved', target);
+  await job.ran(...'abcd');
+});
+
 test('restore-version warns of the messages whose runs were deleted, and a later restore runs them once', async () => {
   const job = await readingJob('bills', node);
   await cli('job pause bills');

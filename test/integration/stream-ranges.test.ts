@@ -460,7 +460,7 @@ describe('stream ranges', { concurrency: true }, () => {
     assert.deepEqual([...sizes], [8, 256]);
   });
 
-  test("a leaf node reads the hub's domain, and `restore --jobs-only` warns that messages run again", async (t) => {
+  test("a leaf node reads the hub's domain", async (t) => {
     const leaf = await startNatsServer({
       config: `jetstream { store_dir: "${await temporaryDirectory()}", domain: edge }
         leafnodes { remotes [{ url: "nats://leaf:leaf@${leafAddress}" }] }`,
@@ -469,16 +469,12 @@ describe('stream ranges', { concurrency: true }, () => {
       args: ['--nats-url', leaf.url, '--cluster', 'edge', '--jetstream-domain', 'hub'],
     });
     t.after(() => edge.stop().then(() => leaf.stop()));
-    const [job, file] = [await setUp('remote', {}, edge), join(directory, 'edge.gz')];
+    const job = await setUp('remote', {}, edge);
     await job.publish('eu', '1');
+
     await job.put();
+
     await job.ran('1');
     await job.acknowledged(1);
-    await edge.cli('backup', file);
-    await edge.call('DELETE', '/v1/jobs/remote');
-
-    const { error } = await edge.cli('restore', '--jobs-only', file);
-
-    assert.match(error, /job remote in stream remote, so stored messages run again.*starts_at/);
   });
 });

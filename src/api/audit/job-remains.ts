@@ -4,6 +4,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { hasPauseEnded, type Pause, reasonSuffix } from '../../jobs/pause.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { resumedPosition } from '../../scheduler/state/jobs/kept-position.ts';
 import type { JobRemains } from '../../scheduler/state/model/audit-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { type ApiContext, clusterNow } from '../request.ts';
@@ -66,11 +67,5 @@ function streamOf({ backend }: ApiContext, { versions, version }: VersionRestore
   const stream = versions
     .map(({ deleted }) => deleted?.stream)
     .find((one) => one?.cursor.stream === version.job.natsStream);
-  if (!stream?.ledger) return stream;
-  const { cursor, ledger } = stream;
-  const { source } = ledger;
-  // If the cluster has been restored since, its predecessor may have run later messages.
-  const restoredMs = backend.jobs.restoredMs();
-  const unknownUntilMs = source.restoredMs === restoredMs ? (source.unknownUntilMs ?? 0) : restoredMs;
-  return { cursor, ledger: { ...ledger, source: { ...source, unknownUntilMs } } };
+  return stream && resumedPosition(stream, backend.jobs.restoredMs());
 }

@@ -1,5 +1,6 @@
 import { integer, listOf, object, oneOf, optional, text } from '../../base/json/shape.ts';
 import { ATTENTION_KINDS } from '../../jobs/attention.ts';
+import type { StreamPosition } from '../../jobs/runs/stream-cursor.ts';
 import { pageOf } from '../common-schemas.ts';
 import {
   CHECK,
@@ -50,6 +51,19 @@ export const PUT_PARAMS = {
   keep_next: param(yesOrNo, "`true`: an `@every` interval is aligned with the time in the job's `next`"),
 };
 
+export const POSITION_PARAMS = {
+  stream_position: param(
+    {
+      allowed: 'a sequence number, @ and ms since 1970, such as 42@1798000000000',
+      read(text: string): StreamPosition | undefined {
+        const [, sequence, storedMs] = /^(\d{1,15})@(\d{1,14})$/.exec(text) ?? [];
+        return sequence === undefined ? undefined : { sequence: Number(sequence), storedMs: Number(storedMs) };
+      },
+    },
+    'for a restore: the last message that the job has read in its `nats_stream`. A job that has a position keeps it',
+  ),
+};
+
 const WITH_SCHEDULES = { queue_schedules: param(yesOrNo, 'adds the field `queue_schedules`') };
 
 export const JOB_OPERATIONS = {
@@ -74,7 +88,7 @@ export const JOB_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/jobs', 'PATCH /v1/jobs', 'PUT /v1/jobs/:job'],
     nats: 'job.put',
-    query: PUT_PARAMS,
+    query: { ...PUT_PARAMS, ...POSITION_PARAMS },
     body: JOB_DOCUMENT,
     answer: PUT_JOB,
     status: 201,

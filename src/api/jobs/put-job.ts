@@ -23,6 +23,7 @@ import {
   warningsOf,
 } from './prepare-job.ts';
 import { writePreview } from './preview-schedule.ts';
+import { restoredPosition } from './restored-position.ts';
 
 export function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   return saveJob(context, request);
@@ -40,7 +41,9 @@ export function putWithRemains(
 function saveJob(context: ApiContext, request: SaveRequest, remains?: JobRemains): Promise<ApiResponse> {
   let requestId: string | undefined;
   return retryOnStaleDefaults(context, async () => {
-    const prepared = { ...(await readPreparedJob(context, request)), ...(remains && { remains }) };
+    const read = await readPreparedJob(context, request);
+    const restored = remains ?? (await restoredPosition(context, request, read.full));
+    const prepared = { ...read, ...(restored && { remains: restored }) };
     requestId ??= requestIdOf(context, request);
     return withStoredJob(context, prepared.full.name, () => putPrepared(context, { ...request, requestId }, prepared));
   });

@@ -29,8 +29,9 @@ export function readStreams(world: World, random: Random, server: SimNode, event
     const [range] = runningRanges(view.streamLedger ?? null);
     // Only messages that had a run are redelivered.
     const afterRanges = (view.streamLedger?.ranges ?? []).map(({ last }) => last + 1);
-    const first =
-      range?.first ?? Math.max(1, ...afterRanges, (view.streamCursor?.sequence ?? 0) + 1 - randomInteger(random, 0, 2));
+    // The messages before a kept position ran in the deleted job.
+    const redelivered = range !== undefined || view.hasKeptPosition ? 0 : randomInteger(random, 0, 2);
+    const first = range?.first ?? Math.max(1, ...afterRanges, (view.streamCursor?.sequence ?? 0) + 1 - redelivered);
     const messages = Array.from({ length: randomInteger(random, 1, 5) }, (_, index): StreamMessage => {
       const sequence = first + index;
       const payload = `${EVENT_PREFIX}${uid}-${sequence}`;

@@ -5,7 +5,6 @@ import { rejectEmptySelectors } from '../../../api/selectors.ts';
 import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
 import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { type Feature, levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
@@ -19,6 +18,7 @@ import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, collect, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { addArchiveOptions, openBackupArgument } from './backup-argument.ts';
+import { requireFeature } from './require-feature.ts';
 import { requireNewCluster, usedCluster } from './require-new-cluster.ts';
 import type { JobRestoreFlags } from './restore-job.ts';
 import { startEmpty } from './start-empty.ts';
@@ -206,16 +206,6 @@ export async function restoreAll(
     note('delayed runs that are not due yet will run, even if they were cancelled or started early after the backup');
   }
   await warnUndecryptableSecrets(session);
-}
-
-/** Older servers would reject a part only after the restore has begun, and ignore an unknown field. */
-async function requireFeature(ask: Ask, feature: Feature, problem: string): Promise<void> {
-  const { feature_level: level, level_issues: issues } = answerOf(await ask({ operation: 'cluster' }));
-  if (level >= levelOf(feature)) return;
-  const why = issues?.join('; ') ?? 'upgrade all of them first';
-  throw new CodedError('conflict', `${problem}: ${why}`, {
-    reason: 'upgrade-pending',
-  });
 }
 
 /** Warns about secrets and receivers that cannot be decrypted: backups do not include the cluster key. */

@@ -26,6 +26,7 @@ import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
 import { firstTime } from './first-time.ts';
 import { restoreSchedules } from './restore-schedules.ts';
+import { streamPositions } from './stream-positions.ts';
 
 /** Keys of the backup rows needed to rebuild jobs and calendars. The `meta` row holds the limits and shared pauses. */
 const NEEDED = /^(?:job|status|name|calendar|schedules)\/|^meta$/;
@@ -53,9 +54,12 @@ export async function restoreJobs(
     session.warn(
       `--jobs-only omits ${pluralize(total, 'schedule')} of ${pluralize(summaries.length, 'queue')}: add --schedules to restore them`,
     );
-  await restoreLimits(session, limits, isReplacing);
   const stored = itemsOf(await fetchList(session, { operation: 'list' }, {}));
   const streams = new Map(stored.map((job) => [job.name, job.nats_stream]));
+  const positions = await streamPositions(session, rows, (name, stream) =>
+    isReplacing ? streams.get(name) !== stream : !streams.has(name),
+  );
+  await restoreLimits(session, limits, isReplacing);
   const createdMs = new Map(stored.map((job) => [job.name, Date.parse(job.created_at)]));
   const unpaused = new Set(stored.filter((job) => job.paused === null).map((job) => job.name));
   const documents: Document[] = [];
@@ -84,12 +88,7 @@ export async function restoreJobs(
       kept += 1;
       continue;
     }
-    const { name: job, natsStream } = row.job;
-    if (natsStream !== '' && streams.get(job) !== natsStream)
-      session.warn(
-        `--jobs-only omits the position of job ${job} in stream ${natsStream}, so stored messages run again from the oldest: set starts_at to skip them`,
-      );
-    hasGap ||= createdMs.get(job) !== row.createdMs && !isManualOnly(row.job);
+    hasGap ||= createdMs.get(row.job.name) !== row.createdMs && !isManualOnly(row.job);
     const first = firstTime(row.job.schedule, row.anchorMs);
     keepsNext ||= first !== undefined;
     documents.push({ ...document, ...first });
@@ -116,7 +115,12 @@ export async function restoreJobs(
   const code =
     documents.length === 0
       ? 0
-      : await putJobs(session, sortParentsFirst(documents), { runOnCreate: false, keepsNext, isPiped: false });
+      : await putJobs(session, sortParentsFirst(documents), {
+          runOnCreate: false,
+          keepsNext,
+          positions,
+          isPiped: false,
+        });
   if (hasSchedules) await restoreSchedules(session, backup, (uid) => source.get(keys.job(uid)), isReplacing);
   return code;
 }

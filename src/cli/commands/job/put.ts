@@ -10,7 +10,7 @@ import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { DEFAULT_RETRY, retryPolicy } from '../../../jobs/runs/retry.ts';
 import { relativeTime } from '../common/output.ts';
 import { pausedSuffix } from '../common/pause-text.ts';
-import { answerOf, cellText, type Document, itemsOf, type Session } from '../common/session.ts';
+import { answerOf, cellText, type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
 import { putPaused, withSharedPauses } from './carry-over-pauses.ts';
 import {
   conflictError,
@@ -29,6 +29,8 @@ const BYTES_PER_CALL = 384 * 1024;
 export interface PutOptions {
   readonly runOnCreate: boolean;
   readonly keepsNext?: boolean;
+  /** The `stream_position` of restored jobs, by name. */
+  readonly positions?: ReadonlyMap<unknown, string>;
   /** The input is piped, for example from `carillon job get`, and must not overwrite concurrent changes. */
   readonly isPiped: boolean;
 }
@@ -37,7 +39,7 @@ export interface PutOptions {
 export async function putJobs(
   session: Session,
   documents: readonly Document[],
-  { runOnCreate, keepsNext, isPiped }: PutOptions,
+  { runOnCreate, keepsNext, positions = new Map(), isPiped }: PutOptions,
 ): Promise<number> {
   const isRead = isPiped && documents.length > 1 && documents.some((document) => 'modified_index' in document);
   const context: PutContext = {
@@ -46,12 +48,14 @@ export async function putJobs(
     isLong: documents.length > LOOKUPS_MAX,
     ...(isRead ? { stored: await storedJobs(session, documents) } : {}),
     paused: await withSharedPauses(session, documents),
+    positions,
   };
+  const alone = new Set([...context.paused, ...documents.filter(({ name }) => positions.has(name))]);
   let stored = 0;
   let refused = 0;
   try {
     // Each batch fits in one Raft log entry and so is atomic. An error can then say exactly which jobs were stored.
-    for (const batch of batchesOf(documents, context.paused, JOBS_PER_ENTRY_MAX)) {
+    for (const batch of batchesOf(documents, alone, JOBS_PER_ENTRY_MAX)) {
       for (const outcome of await putKnown(session, batch, context)) {
         if (outcome instanceof CodedError) {
           if (documents.length === 1 || !isRequestError(outcome)) throw outcome;
@@ -116,6 +120,7 @@ interface PutContext {
   readonly isPiped: boolean;
   readonly isLong: boolean;
   readonly paused: ReadonlySet<Document>;
+  readonly positions: ReadonlyMap<unknown, string>;
   /** The cluster's current jobs. Set only if the piped documents carry a version (`modified_index`) to check. */
   readonly stored?: StoredJobs;
 }
@@ -202,7 +207,8 @@ async function resolveConflict(session: Session, document: Document, error: Code
 }
 
 async function putSingle(session: Session, document: Document, context: PutContext): Promise<Stored | CodedError> {
-  const { query = {}, isPiped, paused } = context;
+  const { query = {}, isPiped, paused, positions } = context;
+  const position = definedFields({ stream_position: positions.get(document['name']) });
   const isRead = isPiped && document['modified_index'] !== undefined;
   const stored = isRead || paused.has(document) ? await storedJob(session, document) : undefined;
   const ifMatch = isRead ? versionOf(document, stored) : undefined;
@@ -210,7 +216,10 @@ async function putSingle(session: Session, document: Document, context: PutConte
     const call = { operation: 'put', body: JSON.stringify(wanted), ifMatch } as const;
     try {
       // `putPaused` first saves a disabled copy of the job. Do not apply --run-on-create to that copy.
-      const reply = await session.ask({ ...call, query: wanted === document ? query : {} }, subjectOf(document));
+      const reply = await session.ask(
+        { ...call, query: { ...position, ...(wanted === document && query) } },
+        subjectOf(document),
+      );
       const isReplaced = reply.header('Carillon-Replaced') === 'true';
       return { job: session.isJson ? undefined : answerOf(reply), text: reply.text, isReplaced };
     } catch (error) {

@@ -58,6 +58,7 @@ import { removeJob } from '../runs/purge.ts';
 import { scheduleRetention } from '../runs/retention.ts';
 import { noteQueueEdit } from '../stores/queue-edits.ts';
 import { tooManyBootJobs } from './boot-jobs.ts';
+import { inheritPosition } from './kept-position.ts';
 
 /** Maximum children per job, since its status row lists them all. */
 export const CHILDREN_MAX = 1_000;
@@ -156,6 +157,8 @@ function putOne(
   if (known === undefined) openJob(applying, uid, job, opening);
   else if (!isNoOp && closing !== null)
     reopenJob(applying, uid, job, closing, opening, savedFlags(applying, job, before));
+  if (job.natsStream !== before?.job.natsStream)
+    inheritPosition(state, jobRow(state, uid) as JobRow, remains?.stream?.cursor);
   if (remains !== undefined) returnRemains(state, uid, remains, known === undefined);
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;

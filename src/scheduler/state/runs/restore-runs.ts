@@ -118,14 +118,20 @@ function isLost({ phase, retriedAs, supersededBy, wasPurged, isDiscarded }: RunR
   return phase === 'cancelled' && (retriedAs ?? supersededBy) === undefined && !(wasPurged && isDiscarded);
 }
 
-/** A recreated job that has read the stream keeps its own position. */
-function restoreStream(applying: ApplyContext, row: JobRow, { stream, reachesDeletion, backupMs }: RestoreRuns): void {
+/**
+ * A recreated job keeps its own position. One that the restore has created gets the backup's in place of the deletion's,
+ * because the messages between them have lost their runs and must be recorded.
+ */
+function restoreStream(applying: ApplyContext, row: JobRow, step: RestoreRuns): void {
   const { state } = applying;
-  if (stream === undefined || statusRow(state, row.uid).streamCursor !== null) return;
+  const { stream, reachesDeletion, backupMs, isMerged } = step;
+  const { streamCursor, hasKeptPosition } = statusRow(state, row.uid);
+  const isInherited = hasKeptPosition && !isMerged && row.job.disabled && hasFeature(state, 'corrected-defaults');
+  if (stream === undefined || (streamCursor !== null && !isInherited)) return;
   const { cursor, ledger } = stream;
   const unknownUntilMs = reachesDeletion ? 0 : deletionTime(applying, row, backupMs);
   const streamLedger = ledger && { ...ledger, source: { ...ledger.source, unknownUntilMs } };
-  patchStatus(state, row.uid, { streamCursor: cursor, streamLedger });
+  patchStatus(state, row.uid, { streamCursor: cursor, streamLedger, ...(isInherited && { hasKeptPosition: false }) });
   markSubjectsChanged(applying, row.job);
 }
 
