@@ -17,7 +17,6 @@ export function sectionFile(section: Section): string {
 export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/feature level|older version/, 'reference/upgrade-notes#older-feature-levels'],
   [/so the result may be incomplete/, 'statistics#incomplete-results'],
-  [/^keep_runs|^keep_results_for does not/, 'reference/limits#retention'],
   [/url is not replaced/, 'jobs-in-git#staging-and-production'],
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
   [/executor_config:/, 'reference/executors'],

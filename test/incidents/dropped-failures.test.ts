@@ -1,23 +1,11 @@
-/** `keep_runs` also limits a queue's kept failures, which must not come as a surprise. */
+/** `keep_failures` limits a queue's kept failures, which must not come as a surprise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BOTH_RECEIVERS, MINUTE_MS, Scene } from './scene.ts';
 
-test('a save warns only if keep_runs newly lowers the number of failures that a queue keeps', async () => {
-  const scene = await Scene.start();
-  await scene.queue();
-  const warns = async (fields: object) =>
-    JSON.stringify((await scene.call('PUT /v1/queues/work', fields)).headers).includes('also limits');
-  assert.equal(await warns({ keep_runs: 20 }), true);
-  assert.equal(await warns({ retries: 1 }), false);
-  assert.equal(await warns({ keep_runs: 30 }), false);
-  assert.equal(await warns({ keep_runs: 5, keep_failures_for: '336h' }), false);
-  assert.equal(await warns({ keep_failures_for: null }), true);
-});
-
 for (const [fields, counts] of [
-  [{}, { 'unretried-failures': 4, 'dropped-failures': 6 }],
-  [{ keep_failures_for: '336h' }, { 'unretried-failures': 10 }],
+  [{ keep_failures: 4 }, { 'unretried-failures': 4, 'dropped-failures': 6 }],
+  [{}, { 'unretried-failures': 10 }],
 ] as const)
   test(`the report of expired runs says whether any were dropped, with ${JSON.stringify(fields)}`, async () => {
     const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
@@ -30,7 +18,7 @@ for (const [fields, counts] of [
 
 async function queueAtItsLimit() {
   const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
-  await scene.queue({ command: 'true', retries: 0, keep_runs: 2 });
+  await scene.queue({ command: 'true', retries: 0, keep_failures: 4 });
   scene.errors.set('work', 'no database');
   await scene.enqueue(4);
   await scene.pass(1);
@@ -43,7 +31,7 @@ test('drops that start during an incident are reported once, also across a failo
 
   await scene.enqueue(3);
   await scene.pass(0.5);
-  assert.match(scene.texts()[1] ?? '', /work has been dropping failed runs.*3 dropped so far.*keep_failures_for/s);
+  assert.match(scene.texts()[1] ?? '', /work has been dropping failed runs.*3 dropped so far.*raise keep_failures/s);
   scene.cluster.crash(scene.cluster.server);
   await scene.cluster.start();
   for (let round = 0; round < 3; round += 1) {
@@ -60,7 +48,7 @@ test('drops that start during an incident are reported once, also across a failo
 
   assert.deepEqual(scene.open(), []);
   assert.equal(scene.reports().length, 4, scene.transcript());
-  for (const text of scene.texts().slice(2)) assert.match(text, /2 failed runs left to retry.*11 failed runs dropped/);
+  for (const text of scene.texts().slice(2)) assert.match(text, /4 failed runs left to retry.*9 failed runs dropped/);
   assert.match(scene.texts()[2] ?? '', /^Resolved: work has recovered/);
   assert.match(scene.texts()[3] ?? '', /^Closed for work, but the dropped runs cannot be retried/);
 });

@@ -93,7 +93,7 @@ test('a shorter retention frees full disks', OPTIONS, async (context) => {
   );
   await fillDisks();
 
-  await cluster.call('PUT', '/v1/queues/flood', { body: { keep_runs: 5 } });
+  await cluster.call('PUT', '/v1/queues/flood', { body: { keep_runs: 5, keep_results_for: '0s' } });
 
   await assertRecovers();
 });

@@ -132,7 +132,7 @@ describe('NATS triggers', { concurrency: true }, () => {
   test('deleting the JetStream consumer repeats no run, even after old runs are pruned, and recreating the stream loses no message', async () => {
     await addStream('again');
     await publish('again.a', '1', '2');
-    await put('again', { keep_runs: 1 });
+    await put('again', { keep_runs: 1, keep_results_for: '0s' });
     await assertRuns('again', '1', '2');
 
     await manager.consumers.delete('again', (await consumersOf('again'))[0]?.name ?? '');

@@ -158,7 +158,7 @@ test('a queue is created, filled, counted and drained through the client library
 });
 
 test("the follow-up job of a large batch reads all of the batch's results, even with `keep_runs: 1`", async () => {
-  const squares = await carillon.queue<number, number>('squares', { keep_runs: 1 });
+  const squares = await carillon.queue<number, number>('squares', { keep_runs: 1, keep_results_for: '0s' });
   const total = await carillon.queue('total');
   const workers = [
     squares.work((number) => number * number, { slots: 50 }),

@@ -25,20 +25,16 @@ async function openTab(path: string): Promise<Tab> {
   return tab;
 }
 
-test('the editor warns about keep_runs_for, and the job and queue pages say what is kept', async () => {
+test('the job and queue pages say what is kept', async () => {
   await node.call('PUT', '/v1/queues/pay', { body: { command: 'true', keep_runs_for: '35d' } });
   const sentence = describeRetention({ keep_runs_for: '35d' });
 
-  for (const [path, text] of [
-    ['jobs/pay/edit', /keep_runs_for 35d only shortens the history/],
-    ['jobs/pay', sentence],
-    ['queues/pay', sentence],
-  ] as const) {
+  for (const path of ['jobs/pay', 'queues/pay']) {
     const tab = await openTab(path);
 
-    await tab.getByText(text).first().waitFor();
+    await tab.getByText(sentence).first().waitFor();
   }
-  assert.match(sentence, /older than 35d/);
+  assert.match(sentence, /the last 35d/);
 });
 
 test('the job list searches commands and URLs on request', async () => {

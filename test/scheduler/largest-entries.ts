@@ -193,7 +193,7 @@ export const LARGEST: Entries = {
   },
   'settle-failures': (machine) => {
     addNodes(machine, 1);
-    machine.put({ name: 'job', keepRuns: 1, keepFailuresForMs: MINUTE_MS });
+    machine.put({ name: 'job', keepRuns: 1, keepResultsForMs: 0, keepFailuresForMs: MINUTE_MS });
     const runs = generate(COMMAND_ITEMS_MAX, (index) => {
       const run = startRun(machine, 'job', { key: String(index), keyForMs: MINUTE_MS, concurrencyKey: String(index) });
       machine.finish(`${run}-0-1`, 'failed');
@@ -203,7 +203,7 @@ export const LARGEST: Entries = {
   },
   'act-on-runs': (machine) => {
     addNodes(machine, 1);
-    machine.put({ name: 'job', keepRuns: 1 });
+    machine.put({ name: 'job', keepRuns: 1, keepResultsForMs: 0 });
     const runs = generate(COMMAND_ITEMS_MAX, (index) =>
       startRun(machine, 'job', { delayMs: MINUTE_MS, key: String(index), concurrencyKey: String(index) }),
     );
@@ -345,7 +345,7 @@ export const LARGEST: Entries = {
   'end-restore': ({ nowMs }) => ({ type: 'end-restore', nowMs }),
   finish: (machine) => {
     const finishes = createRunHistory(machine, { name: 'job', keepRuns: 1_000 });
-    machine.put({ name: 'job', keepRuns: 1 });
+    machine.put({ name: 'job', keepRuns: 1, keepResultsForMs: 0 });
     return { type: 'finish', nowMs: machine.nowMs, finishes };
   },
   'stage-result': (machine) => {

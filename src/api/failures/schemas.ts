@@ -49,7 +49,7 @@ export const KEPT_FAILURES = object(
     groups: listOf(FAILURE_GROUP, 'the matching failures by error, largest group first; empty on later pages'),
     items: listOf(KEPT_FAILURE, 'a page of the matching failures, newest first'),
     next: orNull(text('the `cursor` for the next page; null on the last page')),
-    dropped: integer('failures of the job that `keep_failures` or `keep_runs` has dropped, in total'),
+    dropped: integer('failures of the job that `keep_failures` has dropped, in total'),
     expired: integer('failures of the job that were dropped because of their age, in total'),
     dropped_results: integer('results of the job that `keep_results` has dropped early, in total'),
     evicted_payloads: optional(

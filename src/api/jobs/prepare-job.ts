@@ -39,7 +39,6 @@ import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { anchorOfNext, anchorWarnings } from './keep-next.ts';
 import { refuseMistakes, wasStoredBefore } from './mistakes.ts';
-import { retentionWarnings } from './retention-warnings.ts';
 import { withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
@@ -140,7 +139,6 @@ export async function prepareJob(
       ...ownerWarnings(job, messages),
       ...secretWarnings(context, job),
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
-      ...(await retentionWarnings(context, (assumed ?? backend).schedules, job)),
       ...(resolved.warnings ?? []),
       ...notRun,
       ...notKept,

@@ -21,7 +21,7 @@ const QUERY = PURGE_OPERATIONS['queue-purge'].query;
 /** A preview's sample is shorter if the search for it takes longer. */
 const SAMPLE_MS = 2_000;
 const KEPT_PAYLOADS =
-  'disk space is low, and cancelled runs keep their payloads: lower keep_runs to free them. A purge with --delete-payloads (delete_payloads=true) deletes them instead';
+  'disk space is low, and cancelled runs keep their payloads: set a short keep_runs_for to free them. A purge with --delete-payloads (delete_payloads=true) deletes them instead';
 
 async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { only = null, delete_payloads, preview } = readFields(QUERY, request.query);

@@ -285,7 +285,7 @@ export const DROPPED_FAILURES = optional(
       count: integer('how many it has dropped in total'),
       until: time('when the newest of them failed'),
     }),
-    'jobs whose `keep_failures` or `keep_runs` has dropped failed runs of the period before they were retried',
+    'jobs whose `keep_failures` has dropped failed runs of the period before they were retried',
   ),
 );
 

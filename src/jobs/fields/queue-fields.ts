@@ -77,7 +77,7 @@ export const QUEUE_FIELDS = {
     json: 'keep_failures_for',
     kind: duration(KEEP_MS_MAX),
     standard: null,
-    standardText: '14 days; if the job sets `keep_runs` or `keep_runs_for`, no longer than they allow',
+    standardText: '`keep_runs_for`, or else 14 days',
     meaning:
       'how long a failed or missed run that has a payload, key or parent is kept, unless it is retried or discarded',
   }),
@@ -91,7 +91,7 @@ export const QUEUE_FIELDS = {
     json: 'keep_results_for',
     kind: duration(KEEP_MS_MAX),
     standard: null,
-    standardText: '1 hour; none if the job sets `keep_runs` or `keep_runs_for`',
+    standardText: '1 hour, or `keep_runs_for` if that is shorter',
     meaning: 'how long an enqueued, manual or event run and its result stay available, even beyond `keep_runs`',
   }),
   keepResults: field({

@@ -106,7 +106,7 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'as long as `keep_runs` allows',
     meaning:
-      'a maximum age for the runs that `keep_runs` keeps; older ones are deleted as new runs finish. To keep more runs, raise `keep_runs` or set `keep_results_for`',
+      'how long finished runs are kept: up to 100,000 of them, unless `keep_runs` differs from its default. Older runs are deleted, except the newest',
   }),
   catchUp: field({
     json: 'catch_up',

@@ -1,28 +1,28 @@
-/** How long a job keeps the failures and results of enqueued runs, in addition to its history (`keep_runs`). */
+/** The three retention rules of a job: its history, the results of enqueued runs, and its kept failures. */
+import { KEEP_RUNS_MAX } from '../fields/run-fields.ts';
 import { JOB_DEFAULTS, type Job } from '../job-fields.ts';
 
 const FAILURES_FOR_MS = 14 * 86_400_000;
 const RESULTS_FOR_MS = 3_600_000;
 
 export interface RetentionPolicy {
+  /** The number of runs in the history, and of older failures. */
+  readonly keepRuns: number;
   readonly failuresForMs: number;
-  /** Whether a failure is kept after its run has left the history. */
-  readonly outlivesHistory: boolean;
   readonly resultsForMs: number;
 }
 
-/** A job that sets `keep_runs` or `keep_runs_for` keeps nothing beyond them, unless it sets the newer fields too. */
+/** `keep_runs_for` covers runs of every kind, so it replaces the defaults of the other fields, but not their values. */
 export function retentionPolicy({
   keepRuns,
   keepRunsForMs,
   keepFailuresForMs,
   keepResultsForMs,
 }: Job): RetentionPolicy {
-  const isDefault = keepRuns === JOB_DEFAULTS.keepRuns && keepRunsForMs === null;
   return {
+    keepRuns: keepRunsForMs !== null && keepRuns === JOB_DEFAULTS.keepRuns ? KEEP_RUNS_MAX : keepRuns,
     failuresForMs: keepFailuresForMs ?? keepRunsForMs ?? FAILURES_FOR_MS,
-    outlivesHistory: isDefault || keepFailuresForMs !== null,
-    resultsForMs: keepResultsForMs ?? (isDefault ? RESULTS_FOR_MS : 0),
+    resultsForMs: keepResultsForMs ?? Math.min(keepRunsForMs ?? RESULTS_FOR_MS, RESULTS_FOR_MS),
   };
 }
 

@@ -11,27 +11,31 @@ export function describeRetention(document: Readonly<Record<string, unknown>>): 
     Number(document[JOB_FIELDS[key].json] ?? JOB_DEFAULTS[key]);
   const periodOf = (key: 'keepRunsForMs' | 'keepResultsForMs' | 'keepFailuresForMs'): number | null =>
     parseDuration(String(document[JOB_FIELDS[key].json])) ?? null;
-  const [keepRuns, keepRunsForMs] = [countOf('keepRuns'), periodOf('keepRunsForMs')];
-  const { resultsForMs, failuresForMs, outlivesHistory } = retentionPolicy({
+  const keepRunsForMs = periodOf('keepRunsForMs');
+  const { keepRuns, resultsForMs, failuresForMs } = retentionPolicy({
     ...JOB_DEFAULTS,
-    keepRuns,
+    keepRuns: countOf('keepRuns'),
     keepRunsForMs,
     keepResultsForMs: periodOf('keepResultsForMs'),
     keepFailuresForMs: periodOf('keepFailuresForMs'),
   });
   const [count, runs] = [keepRuns.toLocaleString('en'), keepRuns === 1 ? 'run' : 'runs'];
-  const age = keepRunsForMs === null ? '' : `, but drops those older than ${periodText(keepRunsForMs)} as new runs end`;
+  const olderFailures = `up to ${count} older failed ${runs}`;
+  const history =
+    keepRunsForMs === null
+      ? `the last ${count} ${runs} and ${olderFailures}`
+      : `the runs of the last ${periodText(keepRunsForMs)} (at most ${count}, and ${olderFailures})`;
   const rule = (what: string, forMs: number, max: number): readonly string[] =>
     forMs === 0 ? [] : [`${what} for ${periodText(forMs)} (at most ${max.toLocaleString('en')})`];
   const others = [
     ...rule('enqueued, manual and event runs', resultsForMs, countOf('keepResults')),
-    ...rule('failed runs with a payload, key or parent', outlivesHistory ? failuresForMs : 0, countOf('keepFailures')),
+    ...rule('failed runs with a payload, key or parent', failuresForMs, countOf('keepFailures')),
   ];
   const also = others.length === 0 ? '' : `; it also keeps ${others.join(', and ')}`;
-  return `Keeps the last ${count} ${runs} and up to ${count} older failed ${runs}${age}${also}.`;
+  return `Keeps ${history}${also}.`;
 }
 
 /** Formats whole days as `35d` instead of `840h`. The result is a valid duration. */
-export function periodText(ms: number): string {
+function periodText(ms: number): string {
   return ms > 0 && ms % DAY_MS === 0 ? `${ms / DAY_MS}d` : shortDuration(ms);
 }

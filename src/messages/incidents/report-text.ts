@@ -168,7 +168,7 @@ function openTitle(change: IncidentChange, since: string, cluster: string): stri
   const subject = `${jobsOf(change)} ${jobs === 1 ? 'has' : 'have'}`;
   if (jobs === 0) return `Problem in cluster ${cluster} since ${since}: ${problemOf(change)}`;
   if (kind === DROPPED_FAILURES)
-    return `${subject} been dropping failed runs since ${since}: keep_runs or keep_failures is exceeded`;
+    return `${subject} been dropping failed runs since ${since}: keep_failures is exceeded`;
   if (!isFailing(change)) return `${subject} needed attention since ${since}: ${problemOf(change)}`;
   const verb = kind === 'stray-failures' ? 'failed now and then' : 'been failing';
   return `${subject} ${verb} since ${since}${change.cause === '' ? '' : `: ${change.cause}`}`;

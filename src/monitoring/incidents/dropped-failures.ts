@@ -6,7 +6,7 @@ import { straysOf } from '../../scheduler/state/notifications/failure-streak.ts'
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import type { JobAlert } from './failure-alerts.ts';
 
-const ADVICE = 'Retry the remaining failed runs. To keep more, set keep_failures_for, or raise keep_failures.';
+const ADVICE = 'Retry the remaining failed runs. To keep more, raise keep_failures.';
 /** A job at its limit drops a run with each stray failure, so its alert must outlast the gaps between them. */
 const AMID_STRAYS_MS = 6 * HOUR_MS;
 
@@ -40,7 +40,7 @@ export class DropWatch {
         key: DROPPED_FAILURES,
         kind: DROPPED_FAILURES,
         state: isAcknowledged ? 'acknowledged' : 'active',
-        summary: 'keep_runs or keep_failures dropped failed runs',
+        summary: 'keep_failures dropped failed runs',
         ...{ sinceMs: this.#sinceMs, count, cause: '', advice: ADVICE },
       },
     ];

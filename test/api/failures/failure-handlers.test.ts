@@ -137,7 +137,7 @@ test('`run again` replays failed runs that are no longer in the run history, exc
 });
 
 test('`run again` reports how many failed runs in the requested period were dropped by the retention limit', async () => {
-  const { call, fail, list, advance } = await setup({ keep_runs: 2 });
+  const { call, fail, list, advance } = await setup({ keep_runs: 2, keep_failures: 4, keep_results_for: '0s' });
   await fail(payloads(7));
   await advance(HOUR_MS);
 

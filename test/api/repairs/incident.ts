@@ -60,7 +60,10 @@ export class Incident {
     await startWithPast(cluster);
     const timing = { schedule: '30 12-15 * * *', catch_up: 'none' };
     const common = { command: 'true', timezone: 'UTC', targets: 1, retries: 0 };
-    const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures_for: '1d' }]) };
+    const fields = {
+      ...common,
+      ...pick(random, [{}, {}, { keep_runs: 1, keep_results_for: '0s', keep_failures_for: '1d' }]),
+    };
     this.log.push(JSON.stringify(fields));
     if (subject === 'job' || subject === 'workflow')
       await this.ok('POST', '/v1/jobs', { name: 'bill', ...fields, ...timing });

@@ -11,7 +11,10 @@ const warningOf = (reply: Reply | undefined) => String(reply?.headers['carillon-
 
 /** The job has run for `TIME`. */
 async function setup(outcome: 'failed' | 'succeeded', keptRuns = 1, level?: number) {
-  const fixture = await workflowFixture({ bill: { schedule: '30 * * * *', keep_runs: keptRuns } }, level);
+  const fixture = await workflowFixture(
+    { bill: { schedule: '30 * * * *', keep_runs: keptRuns, keep_results_for: '0s' } },
+    level,
+  );
   const { cluster, failing, call } = fixture;
   if (outcome === 'failed') failing.add('bill');
   cluster.crash(cluster.server);

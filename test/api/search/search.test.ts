@@ -80,7 +80,14 @@ test('a search with a page size of 1 returns each matching waiting, delayed or k
 test('search finds retained failed runs that are no longer in the run history, and filters them by job, state and period', async () => {
   const { cluster, fill, search } = await setup();
   cluster.fateOf = () => ({ runMs: 10, outcome: 'failed', outputBytes: 5 });
-  const fields = { executor: 'shell', command: 'false', retries: 0, keep_runs: 1, keep_failures_for: '1d' };
+  const fields = {
+    executor: 'shell',
+    command: 'false',
+    retries: 0,
+    keep_runs: 1,
+    keep_results_for: '0s',
+    keep_failures_for: '1d',
+  };
   await fill('old', Array(5).fill({ payload: 'ann' }), fields);
   await cluster.runFor(20_000);
   await fill('new', [{ payload: 'ann' }]);

@@ -60,7 +60,11 @@ test('run now keeps the due order across steps, and spares the runs that fail ag
 test('retry and discard reach failures that have left the history, and a repeated request spares failed retries', {
   slow: true,
 }, async () => {
-  const { act, get, enqueue, settle, started } = await setupActions({ keep_runs: 1, keep_failures_for: '1d' });
+  const { act, get, enqueue, settle, started } = await setupActions({
+    keep_runs: 1,
+    keep_results_for: '0s',
+    keep_failures_for: '1d',
+  });
   await enqueue(...makeRuns(8, (payload) => ({ payload })));
   const retry = () => act('retry?job=mail', { 'idempotency-key': 'once' });
 

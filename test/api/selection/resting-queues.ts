@@ -72,7 +72,13 @@ export async function startQueues() {
   const shell = { command: 'send', timezone: 'Asia/Kolkata', retries: 0, retry: { delay: '1h' } };
   await call('PUT', '/v1/queues/mail', { ...shell, metadata: { team: 'web' } });
   // The failures of `sms` leave its history, and `video` has no worker.
-  await call('PUT', '/v1/queues/sms', { ...shell, metadata: { team: 'app' }, keep_runs: 1, keep_failures_for: '1d' });
+  await call('PUT', '/v1/queues/sms', {
+    ...shell,
+    metadata: { team: 'app' },
+    keep_runs: 1,
+    keep_results_for: '0s',
+    keep_failures_for: '1d',
+  });
   await call('PUT', '/v1/queues/video', { metadata: { team: 'web' } });
   return {
     cluster,

@@ -186,7 +186,7 @@ test('a misspelt, empty or repeated field is refused instead of selecting other 
 
 test('the last response of a list says that retention has dropped runs during the scan', async () => {
   const { cluster, call, enqueue, follow } = await startQueues();
-  await call('PUT', '/v1/queues/push', { command: 'send', keep_runs: 3 });
+  await call('PUT', '/v1/queues/push', { command: 'send', keep_runs: 3, keep_results_for: '0s' });
   await enqueue('push', [{}, {}, {}]);
   await cluster.runFor(1_000);
   const first = (await call('GET', '/v1/runs/find?job=push&since=1h&limit=1')) as FoundRuns;

@@ -112,7 +112,7 @@ test('a burst of assignments with large payloads is sent to the node over severa
 });
 
 test("a retry shares the original run's stored payload, which is deleted with the last run that uses it", async () => {
-  const hook = webhookFixture({ keepRuns: 1 });
+  const hook = webhookFixture({ keepRuns: 1, keepResultsForMs: 0 });
   const body = noise(400_000);
   const { run } = await hook.deliver(body);
   hook.start(run);

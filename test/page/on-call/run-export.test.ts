@@ -72,7 +72,9 @@ test('an export repeats a failed request, and saves nothing if it cannot continu
 });
 
 test('an export says that retention has dropped runs of its period', async () => {
-  await node.call('PUT', '/v1/jobs/tick', { body: { schedule: '@manually', command: 'true', keep_runs: 1 } });
+  await node.call('PUT', '/v1/jobs/tick', {
+    body: { schedule: '@manually', command: 'true', keep_runs: 1, keep_results_for: '0s' },
+  });
   for (let count = 0; count < 3; count += 1) assert.equal((await node.cli('job', 'run', 'tick')).code, 0);
   await openDialog('job=tick&since=30d');
 

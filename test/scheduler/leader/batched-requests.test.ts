@@ -190,7 +190,7 @@ test('a request validated against an outdated version of its job is rejected, an
 });
 
 test('a repeated request returns the original run ID and creates no new run, even after retention has removed the run', () => {
-  const { server, submitTogether, statesOf } = setup({ job: { keepRuns: 1 } });
+  const { server, submitTogether, statesOf } = setup({ job: { keepRuns: 1, keepResultsForMs: 0 } });
   const request = { ...bulkEnqueue({}, {}), requestId: 'a' };
   const ids = idsOf(submitTogether(request));
   server.from({ type: 'finish', node: 'n1', boot: 1, finishes: ids.map((id) => makeFinish(`${id}-0-1`, 'succeeded')) });

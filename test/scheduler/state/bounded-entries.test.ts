@@ -18,7 +18,7 @@ function setup(): { readonly machine: Machine; readonly run: string; readonly ui
   const subscriptions = [{ happenings: ['started', 'failed', 'succeeded'], labels: {}, readers: 'people' }] as const;
   machine.apply({ type: 'note-wishes', nowMs: machine.nowMs, wishes: subscriptions });
   const nodes = Array.from({ length: TARGETS }, (_, index) => machine.node(`n${index}`));
-  const uid = machine.put({ name: 'everywhere', retries: ATTEMPTS - 1, keepRuns: 1 });
+  const uid = machine.put({ name: 'everywhere', retries: ATTEMPTS - 1, keepRuns: 1, keepResultsForMs: 0 });
   const response = machine.submit({ type: 'run-job', name: 'everywhere' });
   const run = response.type === 'run' ? response.run.id : '';
   for (let attempt = 1; attempt < ATTEMPTS; attempt += 1) {
@@ -74,7 +74,7 @@ for (const outcome of ['succeeded', 'failed'] as const)
       for (let ordinal = 0; ordinal < TARGETS; ordinal += 1)
         assertBounded(machine, 'finishing an attempt', () => machine.finish(`${id}-${ordinal}-1`, outcome));
     };
-    machine.put({ name: 'everywhere', keepRuns: 1 });
+    machine.put({ name: 'everywhere', keepRuns: 1, keepResultsForMs: 0 });
     // The newest run is kept, and the newest older one that failed.
     runAgain();
     runAgain();
@@ -93,7 +93,7 @@ for (const outcome of ['succeeded', 'failed'] as const)
 test('deleting a job while a large run is being purged does not rescan runs removed long ago', { slow: true }, () => {
   const machine = new Machine();
   const node = machine.node('n1');
-  const uid = machine.put({ retries: 250, keepRuns: 1 });
+  const uid = machine.put({ retries: 250, keepRuns: 1, keepResultsForMs: 0 });
   const startRun = () => {
     const response = machine.submit({ type: 'run-job', name: 'job' });
     return response.type === 'run' ? response.run.id : '';
@@ -106,7 +106,7 @@ test('deleting a job while a large run is being purged does not rescan runs remo
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run: large, ordinal: 0, targets: [node] }] });
   }
   machine.finish(`${large}-0-251`, 'failed');
-  machine.put({ keepRuns: 1 });
+  machine.put({ keepRuns: 1, keepResultsForMs: 0 });
   for (let runs = 0; runs < 3; runs += 1) machine.finish(`${startRun()}-0-1`, 'failed');
   assert.ok(machine.state.has(keys.purge(uid)));
 

@@ -106,7 +106,7 @@ export class DroppedFailures {
   warn(session: Session): boolean {
     for (const { job, count, until } of this.#byJob.values()) {
       const lost = `job ${job} has dropped ${pluralize(count, 'failed run')}, the last from ${until}`;
-      session.warn(`${lost}, which cannot be retried; see its keep_failures and keep_runs`);
+      session.warn(`${lost}, which cannot be retried; see its keep_failures`);
     }
     return this.#byJob.size > 0;
   }

@@ -224,7 +224,7 @@ function dropNotes({
   evicted_payloads: payloads = 0,
 }: KeptFailures): readonly string[] {
   const counts = [
-    [dropped, 'failed run', 'dropped by keep_failures or keep_runs'],
+    [dropped, 'failed run', 'dropped by keep_failures'],
     [expired, 'failed run', 'dropped by age (keep_failures_for)'],
     [results, 'result', 'dropped early by keep_results'],
     [payloads, 'failed run', 'payload evicted by the quota for large payloads'],

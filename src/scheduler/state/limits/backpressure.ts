@@ -53,7 +53,7 @@ export function refusalFor(state: State, { request, intent }: WriteCall): string
   if (storedResponse(state, request) !== undefined) return null;
   return (
     'nothing was done: no job is added, enabled or run while the servers have less disk space than min-free-mib ' +
-    `(free: ${shortageText(shortage)}). Free space, delete jobs, lower keep_runs, or purge with --delete-payloads; ` +
+    `(free: ${shortageText(shortage)}). Free space, delete jobs, set a short keep_runs_for, or purge with --delete-payloads; ` +
     '`carillon cluster disk` lists the largest jobs'
   );
 }

@@ -10,8 +10,9 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isProblem } from '../../../jobs/run.ts';
-import { failureRetentionMs, retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
+import { failureRetentionMs } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
+import { keepsUnlistedFailures, retentionRules } from '../core/retention-rules.ts';
 import { retentionTimeMs, retentionTimerMs } from '../core/retention-time.ts';
 import { setRetentionTimer } from '../core/retention-timer.ts';
 import type { State } from '../core/state.ts';
@@ -83,10 +84,11 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   // The newest run stays, however old it is.
   if (count <= (job.keepRunsForMs === null ? job.keepRuns : 1)) return null;
   const { listed, run, end } = oldestOf(state, uid, status);
-  const [nowMs, untilMs] = [retentionTimeMs(applying), resultUntilMs(job, status, end)];
+  const [nowMs, untilMs] = [retentionTimeMs(applying), resultUntilMs(state, job, status, end)];
   const isOld = isOlderThan(job.keepRunsForMs, end, nowMs);
   const isResult = untilMs > nowMs;
-  if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
+  const { keepRuns } = retentionRules(state, job);
+  if ((count <= keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
   // A cancelled repair must outlive the run that it was to repair, which would otherwise seem done.
   const isUndone = run?.phase === 'cancelled' && run.isRepair === true;
   const hasFailed = run !== undefined && (isProblem(stateOf(run)) || isUndone);
@@ -118,10 +120,10 @@ function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status:
   const key = keys.failed(uid, position);
   const run = listedRun(state, uid, key);
   const isOld = isOlderThan(job.keepRunsForMs, run, retentionTimeMs(applying));
-  if (count <= job.keepRuns && !isOld) return null;
+  if (count <= retentionRules(state, job).keepRuns && !isOld) return null;
   const failure = keptFailure(state, uid, status, run?.failure);
   const number = failure === undefined ? undefined : run?.failure;
-  if (number !== undefined && (failure?.isInterrupted === true || retentionPolicy(job).outlivesHistory)) {
+  if (number !== undefined && (failure?.isInterrupted === true || keepsUnlistedFailures(state, job))) {
     state.delete(key);
     patchFailure(state, uid, number, { isUnlisted: true });
     spend(applying, undefined);
@@ -245,11 +247,11 @@ function isOlderThan(ageMs: number | null, run: RunRow | End | undefined, nowMs:
 }
 
 /** Until when the run stays in the history beyond `keep_runs`, along with the runs that ended after it. */
-function resultUntilMs(job: Job, { batchHolds }: StatusRow, end: End | undefined): number {
+function resultUntilMs(state: State, job: Job, { batchHolds }: StatusRow, end: End | undefined): number {
   if (end?.isSubmitted !== true) return 0;
   const { finishedMs } = end;
   if (finishedMs >= (batchHolds?.sinceMs ?? NEVER_MS)) return NEVER_MS;
-  const { resultsForMs } = retentionPolicy(job);
+  const { resultsForMs } = retentionRules(state, job);
   // Without such a period only the count applies, which does not wait after a gap.
   return resultsForMs === 0 ? 0 : finishedMs + resultsForMs;
 }
@@ -268,15 +270,16 @@ export function scheduleRetention(
     setRetentionTimer(applying, row.uid, dueMs);
 }
 
-/** `keep_runs_for` is normally applied when the next run ends, but on a full disk there may be no next run. */
+/** Below feature level 18, `keep_runs_for` waits until the next run ends, unless the disk is full. */
 function ageExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): number {
-  if (job.keepRunsForMs === null || !isFreeingSpace(state)) return NEVER_MS;
+  if (job.keepRunsForMs === null || !(hasFeature(state, 'corrected-defaults') || isFreeingSpace(state)))
+    return NEVER_MS;
   const { finishedFirst, finishedNext, failedFirst, failedNext } = status;
   const end = finishedNext - finishedFirst > 1 ? oldestOf(state, uid, status).end : undefined;
   const failed = failedFirst < failedNext ? listedRun(state, uid, keys.failed(uid, failedFirst)) : undefined;
   const afterMs = job.keepRunsForMs + 1 + slackMs(job.keepRunsForMs);
   return Math.min(
-    Math.max((end?.finishedMs ?? NEVER_MS) + afterMs, resultUntilMs(job, status, end)),
+    Math.max((end?.finishedMs ?? NEVER_MS) + afterMs, resultUntilMs(state, job, status, end)),
     (failed?.finishedMs ?? NEVER_MS) + afterMs,
   );
 }
@@ -288,10 +291,10 @@ function slackMs(forMs: number): number {
 function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): number {
   const { finishedFirst, finishedNext, failedFirst, failedNext, oldestFailure, failedRuns } = status;
   const finished = finishedNext - finishedFirst;
-  const isExcess = finished > Math.max(job.keepRuns, job.keepResults) || failedNext - failedFirst > job.keepRuns;
+  const { keepRuns, resultsForMs } = retentionRules(state, job);
+  const isExcess = finished > Math.max(keepRuns, job.keepResults) || failedNext - failedFirst > keepRuns;
   if (isExcess || failedRuns - status.interruptedRuns > job.keepFailures) return 0;
-  if (finished <= job.keepRuns && oldestFailure === null) return NEVER_MS;
-  const { resultsForMs } = retentionPolicy(job);
+  if (finished <= keepRuns && oldestFailure === null) return NEVER_MS;
   const next = keptFailure(state, uid, status, afterInterrupted(state, uid, status));
   if (next?.isInterrupted === true) return 0;
   const expiryMs = (failure: FailureRow | undefined): number => {
@@ -303,7 +306,7 @@ function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): nu
   return Math.min(
     expiryMs(keptFailure(state, uid, status, oldestFailure)),
     expiryMs(next),
-    finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, status, result()) + slackMs(resultsForMs),
+    finished <= keepRuns ? NEVER_MS : resultUntilMs(state, job, status, result()) + slackMs(resultsForMs),
   );
 }
 

@@ -47,7 +47,7 @@ test('a restore prints a command that runs exactly the times of the deletion, on
 });
 
 test('no command is printed once retention may have dropped the runs that filled the gap', SLOW, async () => {
-  const { cli, ok, warnings } = await restored({ keep_runs: 1 });
+  const { cli, ok, warnings } = await restored({ keep_runs: 1, keep_results_for: '0s' });
   await ok(/passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings));
 
   const { error } = await cli('job missed a');
@@ -60,7 +60,7 @@ test('no command is printed once retention may have dropped the runs that filled
 
 for (const cause of ['retention', 'another deletion'])
   test(`the printed command repeats nothing after ${cause} has removed its runs`, SLOW, async () => {
-    const { cli, ok, warnings } = await restored(cause === 'retention' ? { keep_runs: 1 } : {});
+    const { cli, ok, warnings } = await restored(cause === 'retention' ? { keep_runs: 1, keep_results_for: '0s' } : {});
     const command = /passed.*: carillon (.*)/.exec(warnings)?.[1] ?? assert.fail(warnings);
     await ok(command);
     if (cause !== 'retention') {

@@ -50,7 +50,7 @@ for (const flags of ['--delete-payloads', '--only retrying', '--json'])
   });
 
 test('undoing a purge warns if keep_runs has dropped runs of the period', SLOW, async () => {
-  const { cli } = await purgedQueue(5, { keep_runs: 2 });
+  const { cli } = await purgedQueue(5, { keep_runs: 2, keep_results_for: '0s' });
 
   assert.match((await cli(`${UNDO} 1h --dry-run`)).error, WARNING);
   const { out, error } = await cli(`${UNDO} 1h`);
@@ -62,7 +62,7 @@ test('undoing a purge warns if keep_runs has dropped runs of the period', SLOW, 
 });
 
 test('an undo without --job warns of a job that has no cancelled run left', SLOW, async () => {
-  const { cli, enqueue, ok, settle } = await virtualCli({ keep_runs: 1 });
+  const { cli, enqueue, ok, settle } = await virtualCli({ keep_runs: 1, keep_results_for: '0s' });
   for (const tenant of ['dropped', 'kept']) {
     await enqueue({ delay: '3d', headers: { tenant } });
     await ok('queue purge mail --no-wait');

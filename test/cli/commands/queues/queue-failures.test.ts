@@ -73,7 +73,7 @@ test('`queue failures` shows failures grouped by error, the newest failed runs, 
   const { out, error } = await cli('queue', 'failures', 'mail');
 
   assert.match(out, /^abc +40 .* no user <n>$.*^r1 +abc .* k +no user 7\nand 39 more$/ms);
-  assert.match(error, /dropped by keep_failures or keep_runs so far: 5 failed runs/);
+  assert.match(error, /dropped by keep_failures so far: 5 failed runs/);
   assert.match(error, /payload evicted by the quota for large payloads so far: 2 failed runs/);
 });
 

@@ -144,7 +144,7 @@ test('other guesses at an export get advice', async () => {
 });
 
 test('an export and a JSON list warn once that retention has dropped runs of the period', { slow: true }, async () => {
-  const { cli, enqueue } = await virtualCli({ keep_runs: 5, keep_failures: 1 }, (url) =>
+  const { cli, enqueue } = await virtualCli({ keep_runs: 5, keep_failures: 1, keep_results_for: '0s' }, (url) =>
     url.replace(/limit=\d+/, 'limit=4'),
   );
   await enqueue(...makeRuns(150, () => ({})));

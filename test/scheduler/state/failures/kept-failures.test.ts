@@ -127,14 +127,39 @@ test('keep_results and keep_failures drop the oldest runs, and count the dropped
   assert.deepEqual([status().droppedFailures, status().droppedUntilMs], [20, machine.nowMs]);
 });
 
-test('an explicit `keep_runs` also limits the kept failures, and the dropped failures are counted', () => {
+test('`keep_runs` limits neither the kept failures nor the results', () => {
   const { finishMany, advance, countRetained, status } = setup({ keepRuns: 3 });
+
+  const [failed, succeeded] = [finishMany(10, 'failed'), finishMany(10, 'succeeded')];
+  advance(HOUR_MS - 1);
+  const results = countRetained(succeeded);
+  advance(13 * DAY_MS);
+
+  assert.deepEqual([results, countRetained(succeeded)], [10, 3]);
+  assert.deepEqual([countRetained(failed), status().failedRuns, status().droppedFailures], [10, 10, 0]);
+});
+
+test('below feature level 18, `keep_runs` also limits the kept failures', () => {
+  const { machine, finishMany, advance, countRetained, status } = setup({ keepRuns: 3 });
+  machine.state.meta = { ...machine.state.meta, featureLevel: 17 };
 
   const failed = finishMany(10, 'failed');
   advance(0);
 
   assert.deepEqual([countRetained(failed), status().failedRuns, status().droppedFailures], [6, 6, 4]);
 });
+
+for (const periodMs of [10 * MINUTE_MS, 35 * DAY_MS])
+  test(`a \`keep_runs_for\` of ${periodMs} ms keeps all runs that long, and then only the newest`, { slow: true }, () => {
+    const { finishMany, advance, countRetained } = setup({ keepRunsForMs: periodMs });
+    const runs = [...finishMany(250, 'failed'), ...finishMany(150, 'succeeded')];
+
+    advance(periodMs - 1);
+    const before = countRetained(runs);
+    advance(2 * MINUTE_MS);
+
+    assert.deepEqual([before, countRetained(runs)], [400, 1]);
+  });
 
 test('keep_failures_for keeps failures beyond an explicit keep_runs and keep_runs_for', () => {
   const { finishMany, advance, countRetained, status } = setup({
@@ -286,7 +311,7 @@ test('a discarded run with very many attempts is removed by later log entries', 
     }
     machine.finish(`${run}-0-${attempt}`, 'failed');
   }
-  put({ keepRuns: 1, keepFailuresForMs: DAY_MS });
+  put({ keepRuns: 1, keepResultsForMs: 0, keepFailuresForMs: DAY_MS });
   finishMany(3, 'failed');
 
   resolveFailures('discard', [run]);

@@ -147,7 +147,7 @@ function storedRuns({ machine }: Server): RunRow[] {
   return [...machine.rows().values()].filter((row) => row.type === 'run');
 }
 
-for (const retention of [{ keepRuns: 1 }, { keepRunsForMs: 2 * SECOND_MS }]) {
+for (const retention of [{ keepRuns: 1, keepResultsForMs: 0 }, { keepRunsForMs: 2 * SECOND_MS }]) {
   test(`on critically low disk space, ${JSON.stringify(retention)} removes runs although no run ends`, () => {
     const server = setupBacklog(10);
     errorCode(server, PURGE);

@@ -251,7 +251,10 @@ for (const [description, obstruct] of Object.entries(OBSTACLES))
   });
 
 test("a batch's results are kept until its follow-up job has succeeded, through a restart and a long wait, and then expire", () => {
-  const { machine, enqueue, end, advance, followUpRuns, followUp, countRetained } = setup({ keepRuns: 1 });
+  const { machine, enqueue, end, advance, followUpRuns, followUp, countRetained } = setup({
+    keepRuns: 1,
+    keepResultsForMs: 0,
+  });
   const { batch, ids } = enqueue(5);
   for (const id of ids) end(id);
 
@@ -277,7 +280,7 @@ test('keep_results bounds the results that are kept for a follow-up', () => {
 });
 
 test('the retry of a failed follow-up run still has access to the batch and its results', () => {
-  const { machine, enqueue, end, advance, followUpRuns, countRetained } = setup({ keepRuns: 1 });
+  const { machine, enqueue, end, advance, followUpRuns, countRetained } = setup({ keepRuns: 1, keepResultsForMs: 0 });
   const { batch, ids } = enqueue(3);
   for (const id of ids) end(id);
   advance();
@@ -295,7 +298,10 @@ test('the retry of a failed follow-up run still has access to the batch and its 
 });
 
 test('a week after a failed follow-up, nothing is left of the batch', () => {
-  const { machine, uid, enqueue, end, advance, followUpRuns, countRetained } = setup({ keepRuns: 1 });
+  const { machine, uid, enqueue, end, advance, followUpRuns, countRetained } = setup({
+    keepRuns: 1,
+    keepResultsForMs: 0,
+  });
   const { ids } = enqueue(3);
   for (const id of ids) end(id);
   advance();
@@ -309,7 +315,7 @@ test('a week after a failed follow-up, nothing is left of the batch', () => {
 
 for (const order of ['012', '021', '102', '120', '201', '210'])
   test(`overlapping batches keep their results until their own follow-ups end, in the order ${order}`, () => {
-    const { enqueue, end, advance, followUp, countRetained } = setup({ keepRuns: 1 });
+    const { enqueue, end, advance, followUp, countRetained } = setup({ keepRuns: 1, keepResultsForMs: 0 });
     const batches = [0, 1, 2].map(() => {
       const created = enqueue(2);
       for (const id of created.ids) end(id);

@@ -15,7 +15,7 @@ const LARGE = JSON.stringify('😀'.repeat(262_000));
 function setup(fields: Partial<Job> = {}) {
   const machine = new Machine();
   for (const name of ['n1', 'n2']) machine.node(name);
-  const uid = machine.put({ targets: 1, keepRuns: 1, ...fields });
+  const uid = machine.put({ targets: 1, keepRuns: 1, keepResultsForMs: 0, ...fields });
   return {
     start(): string {
       const started = machine.submit({ type: 'run-job', name: 'job' });

@@ -145,7 +145,7 @@ test('cancelling and retrying a workflow run applies to all its jobs, even if th
 });
 
 test('a root job keeps `keep_runs` successful workflow runs, which do not evict a failed workflow run', () => {
-  const { start, end, advance, machine } = graph({ a: { keepRuns: 2 }, b: 'a' });
+  const { start, end, advance, machine } = graph({ a: { keepRuns: 2, keepResultsForMs: 0 }, b: 'a' });
   const ids = (['failed', 'succeeded', 'succeeded', 'succeeded', 'succeeded'] as const).map((outcome) => {
     const id = start('a');
     end('a');
