@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { execUnderInit } from '../startup/pid-one.ts';
 import { execWithMemorySettings } from '../startup/system-memory-settings.ts';
 import { isClientCommand, registerClientCommand, registerClientCommands } from './commands/client-commands.ts';
-import { exitOnUsageError } from './exit-codes.ts';
+import { CLIENT_FAILED, exitOnUsageError } from './exit-codes.ts';
 import { arrangeHelp } from './help/arrange-help.ts';
 import { unknownTopicError } from './help/unknown-topic.ts';
 
@@ -41,10 +41,13 @@ Client commands print an error and exit with status 125 if the request fails.`,
   }
   if (!isNode)
     program.hook('preAction', async (_program: Command, command: Command): Promise<void> => {
-      const { failOnIncompleteOutput } = await import('./commands/common/session.ts');
-      const { refuseMonthFlags } = await import('./commands/common/month-flags.ts');
+      const { createReporter, failOnIncompleteOutput } = await import('./commands/common/session.ts');
+      const { monthFlagError } = await import('./commands/common/month-flags.ts');
       failOnIncompleteOutput(command.opts());
-      refuseMonthFlags(command);
+      const error = monthFlagError(command);
+      if (error === undefined) return;
+      createReporter(command.opts()['json'] === true).fail(error);
+      process.exit(CLIENT_FAILED);
     });
   arrangeHelp(program, process.argv.includes('-h'));
   await program.parseAsync();

@@ -1,6 +1,7 @@
 import type { ReasonCode } from '../jobs/execution.ts';
 import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED, WARNING_PREFIX } from '../jobs/execution.ts';
 import { capRetryDelayMs, delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
+import { hasAmbiguousUnit } from '../jobs/schedule/time/months.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {
@@ -90,5 +91,6 @@ export function warningLines(warnings: readonly string[] = []): string {
 }
 
 function readDelay(delay: unknown): RetryHint | undefined {
+  if (hasAmbiguousUnit(delay)) return undefined;
   return typeof delay === 'number' && delay >= 0 ? capRetryDelayMs(delay) : readRetryHint(delay);
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Command } from 'commander';
 import { registerClientCommands } from '../../src/cli/commands/client-commands.ts';
-import { refuseMonthFlags } from '../../src/cli/commands/common/month-flags.ts';
+import { monthFlagError } from '../../src/cli/commands/common/month-flags.ts';
 import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
 import { serve } from './cli.ts';
 
@@ -22,13 +22,8 @@ test('every flag with a duration in its help refuses 3M, unless the server check
       const help = `${option.flags} ${option.description} ${option.defaultValue}`;
       if (!option.required || !/\b\d+[smhd]\b|<duration/.test(help)) continue;
       command.setOptionValue(option.attributeName(), '3M');
-      try {
-        refuseMonthFlags(command);
-        if (!jobFlags.includes(option.name())) silent.add(`${command.name()} ${option.flags}`);
-      } catch (error) {
-        assert.ok(String(error).includes(`${option.long} 3M has a capital M`));
-        refused.add(option.name());
-      }
+      if (monthFlagError(command)?.message.startsWith(`${option.long} 3M has a capital M`)) refused.add(option.name());
+      else if (!jobFlags.includes(option.name())) silent.add(`${command.name()} ${option.flags}`);
       command.setOptionValue(option.attributeName(), undefined);
     }
 
@@ -41,6 +36,7 @@ test('a command with 3M in a flag does nothing, and names both corrections', asy
 
   const added = await cli(['job', 'add', 'a', '--schedule', '@daily', '--command', 'date', '--keep-runs-for', '3M']);
 
+  assert.equal(added.code, 125);
   assert.match(added.error, /--keep-runs-for 3M has a capital M.*: write 3m for minutes, or 90d for months\n$/);
   assert.match((await cli(['job', 'get', 'a'])).error, /there is no job/);
 });
