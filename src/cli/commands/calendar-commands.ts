@@ -39,7 +39,7 @@ export function calendarCommands(): Command {
       .addOption(
         new Option(
           '--observances <choice>',
-          "skip or keep the days that Google's holiday feeds mark as observances (default: keep, with a warning)",
+          "skip or keep the days that Google's holiday feeds mark as observances; required if the file has any",
         ).choices(EVENT_CHOICES),
       )
       .addOption(

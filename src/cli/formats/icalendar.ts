@@ -90,8 +90,9 @@ export async function closuresOf(
   });
   const observed = [...new Set(current.filter(isObservance).map(({ event }) => summaryOf(event)))];
   if (observed.length > 0 && observances === undefined)
-    warnings.push(
-      `the closed days include ${pluralize(observed.length, 'observance')}, such as '${observed[0]}', which is not a public holiday: pass --observances skip or keep, or set observances in the job file`,
+    throw new CodedError(
+      'invalid',
+      `${what} has ${pluralize(observed.length, 'observance')}, such as '${observed[0]}', which is not a public holiday: pass --observances skip or keep, or set observances in the job file`,
     );
   const regional = current.filter(({ event }) => REGIONAL.test(textOf(event, 'summary')));
   const regionalNames = [...new Set(regional.map(({ event }) => summaryOf(event)))];

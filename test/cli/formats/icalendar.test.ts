@@ -242,7 +242,7 @@ test('an observance of some regions is an observance, however many regions it li
     assert.deepEqual((await closuresOf(text, 'the file', options, { observances: 'skip' })).closed, [
       '2027-12-25 # Christmas',
     ]);
-    assert.match((await closuresOf(text, 'the file', options)).warnings.join(), /1 observance, such as 'Local day'/);
+    await assert.rejects(closuresOf(text, 'the file', options), /1 observance, such as 'Local day'/);
   }
 });
 

@@ -48,7 +48,7 @@ test("Dkron's forward: true is accepted", { slow: true }, async () => {
   assert.match((await cli('import dkron -', JSON.stringify([job]))).out, /forward/);
 });
 
-test('observances in a holiday feed get a warning, until they are skipped or kept', { slow: true }, async () => {
+test('a holiday feed with observances is refused, until they are skipped or kept', { slow: true }, async () => {
   const { cli, ok } = await virtualCli();
   const event = (day: string, name: string, kind: string): string =>
     `BEGIN:VEVENT\nDTSTART;VALUE=DATE:${new Date().getFullYear() + 1}${day}\nSUMMARY:${name}\nDESCRIPTION:${kind}\nEND:VEVENT\n`;
@@ -59,13 +59,14 @@ test('observances in a holiday feed get a warning, until they are skipped or kep
   writeFileSync(file, `BEGIN:VCALENDAR\n${events}END:VCALENDAR\n`);
   const document = `kind: calendar\nname: us\nfile: ${file}\nobservances: `;
 
-  for (const [line, input, isWarned, names] of [
-    [`calendar put us ${file}`, '', true, 'Tax Day,Christmas'],
-    [`calendar put us ${file} --observances skip`, '', false, 'Christmas'],
-    [`calendar put us ${file} --observances keep`, '', false, 'Tax Day,Christmas'],
-    ['apply -f -', `${document}skip`, false, 'Christmas'],
+  assert.match((await cli(`calendar put us ${file}`)).error, /1 observance, such as 'Tax Day'.*--observances skip/);
+  assert.doesNotMatch(await ok('calendar list'), /^us /m);
+  for (const [line, input, names] of [
+    [`calendar put us ${file} --observances skip`, '', 'Christmas'],
+    [`calendar put us ${file} --observances keep`, '', 'Tax Day,Christmas'],
+    ['apply -f -', `${document}skip`, 'Christmas'],
   ] as const) {
-    assert.equal(/1 observance, such as 'Tax Day'/.test((await cli(line, input)).error), isWarned, line);
+    assert.doesNotMatch((await cli(line, input)).error, /observance/, line);
     assert.equal((await ok('calendar show us')).match(/Tax Day|Christmas/g)?.join(), names, line);
   }
   assert.match((await cli('plan -f -', `${document}maybe`)).error, /must be skip or keep/);
