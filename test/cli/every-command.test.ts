@@ -162,7 +162,7 @@ test('escaped JSON keeps its value, and job output is unchanged in a pipe and ke
   assert.deepEqual(JSON.parse(escapeControls(`[\r\n${JSON.stringify(ESCAPE)}\r]`)), [ESCAPE]);
 });
 
-test('every command with --payload-file warns of malformed JSON with its position, and sends it as a string', {
+test('every command with --payload-file refuses malformed JSON with its position', {
   slow: true,
 }, async () => {
   const { cli, lineOf, home, run, requests } = await serveMarked();
@@ -176,10 +176,10 @@ test('every command with --payload-file warns of malformed JSON with its positio
 
     assert.match(
       error,
-      /^warning: .*order\.json is not JSON: line 3, column 1: .*remove the comma.*as a string\n/,
+      /^carillon: .*order\.json is not JSON: line 3, column 1: .*remove the comma.*as a JSON string\n/,
       path,
     );
-    assert.ok(requests.at(-1)?.includes(JSON.stringify(payload)), path);
+    assert.ok(!requests.some((request) => request.includes('customer')), path);
   }
 
   const errorOf = async (job: string, text: string) => (await cli(['job', 'run', job, '--payload', text])).error;
@@ -188,7 +188,8 @@ test('every command with --payload-file warns of malformed JSON with its positio
   for (const [job, text] of [
     ['mail', 'hello'],
     ['mail', '[1]'],
+    ['mail', '"[urgent] hello"'],
     ['dump', payload],
   ] as const)
-    assert.doesNotMatch(await errorOf(job, text), /warning/);
+    assert.doesNotMatch(await errorOf(job, text), /is not JSON/);
 });

@@ -8,7 +8,7 @@ import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { pairs } from './name-values.ts';
 import { readText } from './read-input.ts';
-import { collect, type Reporter } from './session.ts';
+import { collect } from './session.ts';
 
 export interface PayloadFlags {
   readonly payload?: string;
@@ -41,16 +41,16 @@ export function overridesOf(
 
 type Payload = RawJson | string | undefined;
 
-/** Only functions and workers take JSON; all other executors get the payload verbatim. Warns of malformed JSON. */
-export function payloadFor(executor: unknown, { payload, payloadFile }: PayloadFlags, warn: Reporter['warn']): Payload {
+/** Only functions and workers take JSON; all other executors get the payload verbatim. Refuses malformed JSON. */
+export function payloadFor(executor: unknown, { payload, payloadFile }: PayloadFlags): Payload {
   if (payload === undefined || !takesJson(String(executor))) return payload;
   try {
     parseJsonText(payload, (payloadFile ?? '-') === '-' ? 'the payload' : `the payload in ${payloadFile}`);
     return new RawJson(payload);
   } catch (error) {
     const isMeantAsJson = /^\s*[{[]/.test(payload) || /\.json$/i.test(payloadFile ?? '');
-    if (isMeantAsJson) warn(`${messageOf(error)}; it is sent as a string`);
-    return payload;
+    if (!isMeantAsJson) return payload;
+    throw new CodedError('invalid', `${messageOf(error)}; to send it as text, write it as a JSON string`);
   }
 }
 

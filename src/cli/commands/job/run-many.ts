@@ -97,5 +97,5 @@ async function followUpField(session: Session, flags: ManyFlags): Promise<string
   }
   const job = payload === undefined ? undefined : answerOf(await session.ask({ operation: 'get', name }));
   const given = { ...(payload === undefined ? {} : { payload }), ...(input === undefined ? {} : { input }) };
-  return `,"then":${overridesOf({ ...given, payload: payloadFor(job?.executor, given, session.warn) }, { job: name, ...definedFields({ type, only_if }) }).body}`;
+  return `,"then":${overridesOf({ ...given, payload: payloadFor(job?.executor, given) }, { job: name, ...definedFields({ type, only_if }) }).body}`;
 }

@@ -102,7 +102,7 @@ export async function runJob(session: Session, name: string, flags: RunFlags): P
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist || waitWorkflow);
   const job =
     isNamed || flags.payload !== undefined ? answerOf(await session.ask({ operation: 'get', name })) : undefined;
-  const given = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags, session.warn) }, terms);
+  const given = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags) }, terms);
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job?.delay);
   if (!flags.wait || (isLater && !waitWorkflow)) return enqueueRun(session, call, flags);

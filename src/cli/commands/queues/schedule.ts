@@ -70,7 +70,7 @@ Examples:
 
 /** Returns JSON texts, since parsing may round the numbers of a payload. */
 async function readSchedules(
-  { ask, note, warn }: Session,
+  { ask, note }: Session,
   name: string,
   key: string | undefined,
   flags: ScheduleFlags,
@@ -78,7 +78,7 @@ async function readSchedules(
   const { file, payload } = flags;
   const job = payload === undefined ? undefined : answerOf(await ask({ operation: 'get', name }));
   const fields = { ...(fieldsOf(flags) as JsonMap), ...enqueueFields(flags), key, inherit: flags.inherit };
-  const { body } = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags, warn) }, fields);
+  const { body } = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags) }, fields);
   if (file === undefined && key !== undefined && body !== undefined) return [body];
   if (file === undefined || body !== undefined)
     throw new CodedError('invalid', 'specify either a key with --schedule and other flags, or only --file');

@@ -77,8 +77,8 @@ Examples:
   });
 }
 
-async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags: RetryFlags): Promise<void> {
-  const payload = flags.payload === undefined ? undefined : payloadFor(await executorOf(ask, id), flags, warn);
+async function retryOne({ ask, isJson, print }: Session, id: string, flags: RetryFlags): Promise<void> {
+  const payload = flags.payload === undefined ? undefined : payloadFor(await executorOf(ask, id), flags);
   const reply = await ask({
     operation: 'run-retry',
     id,
