@@ -6,7 +6,7 @@ import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import type { DockerDaemon } from './docker-daemon.ts';
 
 const KEY = '/run/secrets/cluster-key';
-const PROBE = `id -un; grep CapPrm /proc/self/status; cat ${KEY}; ls /data; kill -0 $CARILLON_NODE_PID; stat -c %U /proc/$CARILLON_NODE_PID`;
+const PROBE = `set +e; id -un; grep CapPrm /proc/self/status; cat ${KEY}; ls /data; kill -0 $CARILLON_NODE_PID; stat -c %U /proc/$CARILLON_NODE_PID`;
 
 /** The arguments of `docker run`, and the mode of the key file, whose group is 1000. */
 const RUNTIMES = {

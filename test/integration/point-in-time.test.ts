@@ -102,7 +102,7 @@ test('--keep-waiting holds waiting, retrying and overdue runs, which then contin
   });
   const [backup, done, gate] = [join(folder, 'backup'), join(folder, 'done'), join(folder, 'gate')];
   const retry = { delay: '1h' };
-  const command = `read name; until test -e ${gate}; do test $name = a1 && exit 3; sleep 0.1; done; echo $name >>${done}`;
+  const command = `name=$(cat); until test -e ${gate}; do test $name = a1 && exit 3; sleep 0.1; done; echo $name >>${done}`;
   await source.call('PUT', '/v1/queues/bill', { body: { command, retry } });
   await source.call('PUT', '/v1/queues/mail', { body: { retry } });
   const runs = ['a1', 'b1', 'a2', 'b2', 'a3', 'b3'].map((payload) => ({ payload, concurrency_key: payload[0] }));

@@ -71,7 +71,7 @@ describe('a node with job-user', { skip: skipWithoutRoot }, () => {
   const run = async (config: object, fields: object = {}) => waitForRun(await launch(config, fields));
   const outputOf = async (config: object, fields: object = {}) => String((await run(config, fields))['output']);
   const sh = (command: string, options: object = {}, fields: object = {}) =>
-    outputOf({ shell: true, command, ...options }, fields);
+    outputOf({ shell: true, command, ...options }, { errexit: false, ...fields });
   const pidIn = (file: string) =>
     until(`${file} is written`, async () => {
       const path = join(fixture.jobs, file);
