@@ -100,7 +100,7 @@ test('the HTTP options change one header or option at a time, and mistakes chang
 
   assert.equal(await ok('job export'), before);
   assert.deepEqual(await fields('ping', 'executor_config'), [
-    { url: node.url, method: 'POST', body: 'x', headers: 'C: 3\na: 4', expectCode: '204', redirectToGet: 'false' },
+    { url: node.url, method: 'POST', body: 'x', headers: 'C: 3\na: 4', expectCode: '204' },
   ]);
   await ok('job update ping --executor shell --command date');
   assert.deepEqual(await fields('ping', 'executor_config'), [{ command: 'date', shell: 'true' }]);

@@ -229,6 +229,7 @@ describe('a node with job-user', { skip: skipWithoutRoot }, () => {
       existsSync(logs) ? readdirSync(logs).find((name) => name.endsWith('.log')) : undefined,
     );
     assert.deepEqual([readFileSync(join(logs, file), 'utf8'), statSync(join(logs, file)).uid], ['kept\n', NOBODY]);
+    for (const path of [logs, join(logs, file)]) assert.equal(statSync(path).mode & 0o027, 0, path);
     assert.equal(existsSync(join(fixture.data, 'logs')), false);
   });
 
