@@ -10,6 +10,7 @@ import {
   time,
   type ValueOf,
 } from '../../base/json/shape.ts';
+import { RESOLVED_UNTIL } from '../selection/resolved-ends.ts';
 
 export const FAILURE_GROUP = object(
   {
@@ -90,6 +91,7 @@ export const RETRYING_RUNS = object(
 export type RetryingRuns = ValueOf<typeof RETRYING_RUNS>;
 
 const PROGRESS = {
+  ...RESOLVED_UNTIL,
   problem: optional(
     as(
       object({ code: text('the error code'), detail: text('a human-readable explanation') }),

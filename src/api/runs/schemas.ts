@@ -21,6 +21,7 @@ import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.t
 import { retryParts } from '../../jobs/runs/retry.ts';
 import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
+import { RESOLVED_UNTIL } from '../selection/resolved-ends.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
 
@@ -293,6 +294,7 @@ export const REPEATED_RUNS = object({
   items: listOf(REPEATED_RUN),
   next: orNull(text('the `cursor` for the next page; null on the last page')),
   dropped: DROPPED_FAILURES,
+  ...RESOLVED_UNTIL,
 });
 export type RepeatedRuns = ValueOf<typeof REPEATED_RUNS>;
 

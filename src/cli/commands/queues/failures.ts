@@ -19,6 +19,7 @@ import { askIfSupported } from '../common/ask-if-supported.ts';
 import { AS_SCHEDULED, DRY_RUN, previewOfList, printPreview, retryQuery } from '../common/bulk-action.ts';
 import { oneLine, pastTime, relativeTime, tableWithTypes } from '../common/output.ts';
 import { everyItem } from '../common/pages.ts';
+import { notingResolvedEnds } from '../common/resolved-ends.ts';
 import { answerOf, type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 
@@ -173,7 +174,7 @@ async function settle<Answer extends RetriedFailures | DiscardedFailures>(
   call: ClientCall,
   describe: (total: Answer) => string,
 ): Promise<Answer> {
-  const ask: Ask = retrying(session.ask, session.retryPolicy);
+  const ask: Ask = retrying(notingResolvedEnds(session), session.retryPolicy);
   const total = await settleFailures<Answer>(ask, call, (part) => session.note(`${describe(part)} so far`));
   const text = `${describe(total)}; job ${total.job} keeps ${pluralize(total.remaining, 'failed run')}`;
   session.print(`${session.isJson ? JSON.stringify(total) : text}\n`);

@@ -22,7 +22,6 @@ import {
   withPayloadFile,
 } from '../common/override-flags.ts';
 import { everyItem, fetchPages } from '../common/pages.ts';
-import { notingResolvedEnds } from '../common/resolved-ends.ts';
 import { hasFilterBeyond, selectorQuery, stateQuery } from '../common/selector-flags.ts';
 import { answerOf, forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
@@ -147,7 +146,7 @@ async function noteOlder(session: Session, flags: RetryFlags, cursor: string): P
 async function retryNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
   const query = { ...selectorQuery(flags), ...retryQuery(flags) };
   const dropped = new DroppedFailures();
-  const ask = dropped.watch(notingResolvedEnds(session));
+  const ask = dropped.watch(session.ask);
   const { items: runs, next, text } = await fetchPages({ ask }, { operation: 'run-again', query }, limit);
   if (session.isJson) session.print(`${text}\n`);
   else if (runs.length === 0) session.print('no run fits\n');
