@@ -277,7 +277,7 @@ export class Attempt {
   #failureOf(error: unknown, log: (description: string) => void): string {
     try {
       if (isAttemptFailure(error)) {
-        for (const text of error.warnings ?? []) this.#warn({ kind: 'long delay', text });
+        for (const text of error.warnings ?? []) this.#warn({ kind: text.includes('shortened') ? 'long delay' : 'capital M', text });
         // The reason is shortened, so the output gets the whole text.
         if (error.message.length > REASON_CHARACTERS_MAX) this.#print(`${error.message}\n`);
         return deliberateFailure(error);
