@@ -91,7 +91,7 @@ test('the backup of an unencrypted cluster restores into an encrypted one, which
   cluster.wipe('s1');
 
   await cluster.startServer('s1', []);
-  const restored = await cluster.cli('restore', cluster.path('backup'), '--yes');
+  const restored = await cluster.cli('restore', cluster.path('backup'));
 
   assert.equal(restored.code, 0, restored.error);
   assert.equal(await requiresTls(cluster), true);

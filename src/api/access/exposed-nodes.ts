@@ -6,7 +6,7 @@ import type { CodedError } from '../../base/errors.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { isCandidate } from '../../jobs/placement/placement.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
-import type { Intent } from '../../scheduler/state/model/intent.ts';
+import type { DesiredJob, Intent } from '../../scheduler/state/model/intent.ts';
 import type { NodeView } from '../../scheduler/state/model/views.ts';
 import type { Backend } from '../backend.ts';
 import { effectsOf } from './scoped-processors.ts';
@@ -32,11 +32,24 @@ export function refuseExposure(check: ExposureCheck, intent: Intent): Promise<vo
   const overrides = overridesOf(intent).filter(([, change]) => (change?.executorConfig ?? change?.tags) !== undefined);
   const exposed = jobs.length + overrides.length === 0 ? undefined : check.exposedNodes();
   if (exposed === undefined || exposed.size === 0) return undefined;
-  return check.backend.cluster.members().then(async ({ items }) => {
-    const nodes = items.filter(({ node }) => exposed.has(node));
-    for (const { job } of jobs) await checkJob(check, nodes, fullJob(job));
-    for (const override of overrides) await checkOverride(check, nodes, override);
-  });
+  return checkWrite(check, exposed, jobs, overrides);
+}
+
+async function checkWrite(
+  check: ExposureCheck,
+  exposed: ReadonlySet<string>,
+  jobs: readonly DesiredJob[],
+  overrides: readonly Override[],
+): Promise<void> {
+  const { backend } = check;
+  // This server's copies of the jobs and nodes may be stale.
+  await backend.catchUp();
+  const nodes = (await backend.cluster.members()).items.filter(({ node }) => exposed.has(node));
+  for (const { job } of jobs) await checkJob(check, nodes, fullJob(job));
+  for (const [name, ofJob] of Map.groupBy(overrides, ([name]) => name)) {
+    const job = (await backend.jobs.get(name))?.job.job;
+    if (job !== undefined) for (const [, change] of ofJob) checkOverride(check, nodes, job, change);
+  }
 }
 
 function overridesOf(intent: Intent): readonly Override[] {
@@ -70,15 +83,8 @@ async function checkJob(check: ExposureCheck, nodes: readonly NodeView[], job: J
   refuseCandidates(check, nodes, stored === undefined ? job : { ...stored, tags: null });
 }
 
-async function checkOverride(
-  check: ExposureCheck,
-  nodes: readonly NodeView[],
-  [name, change = {}]: Override,
-): Promise<void> {
-  // This server's copy of the job may be stale.
-  await check.backend.catchUp();
-  const job = (await check.backend.jobs.get(name))?.job.job;
-  if (job === undefined || (change.tags === undefined && !changesCode(job, change))) return;
+function checkOverride(check: ExposureCheck, nodes: readonly NodeView[], job: Job, change: RunOverrides = {}): void {
+  if (change.tags === undefined && !changesCode(job, change)) return;
   refuseCandidates(check, nodes, { ...job, executor: change.executor ?? job.executor, tags: change.tags ?? job.tags });
 }
 

@@ -50,6 +50,10 @@ test('an operator cannot override a run to get a command onto such a node', asyn
   assertRefused(await operator('POST', '/v1/jobs/stored/run', { command: 'id' }), 'open');
   assertRefused(await operator('POST', '/v1/jobs/stored/run', { env: { BASH_ENV: 'file' } }), 'open');
   assertRefused(await operator('POST', '/v1/jobs/own/run', { tags: { role: 'open' } }), 'open');
+  assertRefused(await operator('POST', '/v1/exec', { command: 'id' }), 'open');
+  // A waiting run would keep its command.
+  const asWorkerJob = { name: 'own', schedule: '@manually', executor: 'worker', tags: { role: 'open' } };
+  assertRefused(await operator('POST', '/v1/jobs', asWorkerJob), 'open');
   assert.ok((await operator('POST', '/v1/jobs/stored/run', {})).status < 300);
   assert.ok((await operator('POST', '/v1/jobs/own/run', { command: 'id' })).status < 300);
 });
