@@ -10,7 +10,7 @@ type Settings = Pick<NodeSettings, 'natsPeers' | 'natsTlsCert' | 'encryption' | 
 const EXTERNAL =
   "join tokens need the built-in NATS (--join), and this server uses an external one: give agents that NATS's credentials and the cluster key";
 const PLAIN =
-  'join tokens need encryption, or they would cross the network in clear text: restart each server with --encryption optional, or with --encryption required in a new cluster';
+  'join tokens need encryption, or they would cross the network in clear text: restart each server with --encryption optional';
 
 /** Agents with an identity need TLS. Without it, a server accepts only frames that the cluster key has signed. */
 export function admitsIdentities({ natsPeers, natsTlsCert, encryption }: Settings): boolean {
