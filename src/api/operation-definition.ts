@@ -99,7 +99,7 @@ export function param<Value>(kind: QueryParser<Value>, meaning: string): Param<V
 
 export const LABELS: MapParam = { isMap: true, meaning: 'job labels to match' };
 
-/** Only for operations that 0.17 already refuses unknown fields for, so that it cannot take a preview for the write. */
+/** Only for operations whose unknown fields 0.17 refuses too, so that it cannot take a preview for the write. */
 export const PREVIEW = param(yesOrNo, '`true`: change nothing, and show what the request would affect');
 
 export const PAGE = {

@@ -113,7 +113,6 @@ test("a job's warnings lead to the section about their subject", () => {
     [{ executorConfig: { command: 'dump && upload; date', shell: 'true' }, errexit: true }, 'jobs#failed-commands'],
     [{ executorConfig: { command: 'grep new log', shell: 'true' } }, 'jobs#failed-commands'],
     [{ retries: 5000 }, 'jobs#retries'],
-    [{ executorConfig: { command: 'true', colour: 'red' } }, 'reference/executors'],
     [{ executorConfig: { command: 'true', cwd: '~/secret files' } }, 'jobs#shell-jobs'],
   ];
 

@@ -125,7 +125,7 @@ interface PutContext {
   readonly stored?: StoredJobs;
 }
 
-/** Like `putBatch`, but rejects jobs with unknown fields, which the server would silently drop. */
+/** Like `putBatch`, but rejects jobs with unknown fields, which a server of 0.17 would drop. */
 async function putKnown(
   session: Session,
   batch: readonly Document[],
