@@ -5,6 +5,7 @@ const MOVED_PAGES = {
   bullmq: 'migrate#from-bullmq-or-pg-boss',
   cluster: 'internals/cluster',
   concepts: 'guarantees#concepts',
+  defaults: 'jobs',
   deploy: 'production',
   dkron: 'migrate#from-dkron',
   encryption: 'networking#encryption',

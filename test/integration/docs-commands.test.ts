@@ -60,7 +60,6 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'cp deploy/roll.sh', skipped: NEEDS_DOCKER },
   ],
   'docs/monitoring.md': [{ prefix: 'carillon token create', before: 'carillon dev; until_up' }],
-  'docs/defaults.md': [{ prefix: 'carillon job put', before: 'carillon dev; until_up' }],
   'docs/statistics.md': [{ prefix: 'carillon job stats', before: 'carillon dev; until_up' }],
   'docs/nats-triggers.md': [{ prefix: 'carillon job add', before: 'carillon dev; until_up' }],
   'docs/first-job.md': [
