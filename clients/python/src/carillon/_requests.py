@@ -92,7 +92,7 @@ def run_failed(run_id: str, state: str, reason: str) -> RunFailedError:
 
 def result_of(run: Mapping[str, Any]) -> Any:
     """Returns the result of a run's successful attempt, if there is one. Raises `ResultOmittedError`."""
-    attempt = next((one for one in reversed(run["executions"]) if one["success"]), {})
+    attempt: Mapping[str, Any] = next((one for one in reversed(run["executions"]) if one["success"]), {})
     if attempt.get("result") is None and attempt.get("reason", "").startswith("result "):
         raise result_omitted(run["id"], attempt["reason"], attempt.get("output", ""))
     return attempt.get("result")

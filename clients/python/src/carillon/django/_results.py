@@ -14,7 +14,7 @@ from .._errors import ResultOmittedError
 from .._requests import result_of
 
 
-class _Result(TaskResult):  # type: ignore[misc]
+class _Result(TaskResult):
     """`_return_value` holds the error of an omitted result, because `refresh` copies only Django's own fields."""
 
     __slots__ = ()
