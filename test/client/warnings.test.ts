@@ -5,10 +5,10 @@ import type { Work } from '../../src/client/work/handler.ts';
 
 const outputOf = async (work: Work): Promise<string> => (await runHandler(work, null)).output;
 
-test("a delay above a day, or with a capital M, causes a warning in the run's output", async () => {
+test("a delay above a day causes a warning in the run's output, and a capital M is refused", async () => {
   assert.match(await outputOf((_, { snooze }) => snooze('3d')), /^carillon: .*(24h|one day)/);
   assert.match(await outputOf((_, { fail }) => fail('busy', { retry: 1e9 })), /^carillon: .*(24h|one day)/);
-  assert.match(await outputOf((_, { snooze }) => snooze('3M')), /^carillon: M in the snooze delay 3M means minutes/);
+  assert.match(await outputOf((_, { snooze }) => snooze('3M')), /the delay must be a duration/);
   assert.equal(await outputOf((_, { snooze }) => snooze('1d')), '');
 });
 
