@@ -24,9 +24,12 @@ type Schedule[P any] struct {
 	Timezone string `json:"timezone,omitempty"`
 	Payload  P      `json:"payload"`
 
-	// Inherit follows the queue's time zone, calendars, DST rule, jitter and catch-up policy, except for those set here.
+	// A schedule follows its queue's time zone, calendars, DST rule, jitter and catch-up policy, except for those set here.
 	// If the queue's concurrency is forbid, a time is skipped while this schedule's previous run is active.
-	Inherit bool `json:"inherit,omitempty"`
+	// NoInherit turns all of that off.
+	NoInherit bool `json:"-"`
+	// Deprecated: Inherit is the default.
+	Inherit bool `json:"-"`
 
 	// These fields have the same meaning as in a job.
 	Calendars     []string      `json:"calendars,omitzero"`
@@ -76,6 +79,7 @@ type wireSchedule[P any] struct {
 	CatchUpWithin  duration        `json:"catch_up_within,omitempty"`
 	AttemptTimeout duration        `json:"attempt_timeout,omitempty"`
 	StartWithin    duration        `json:"start_within,omitempty"`
+	Inherit        *bool           `json:"inherit,omitempty"`
 }
 
 // Schedule creates a schedule, or replaces the one with the same key. Saving an identical schedule changes nothing.
@@ -197,13 +201,21 @@ func encodeSchedule[P any](s Schedule[P]) ([]byte, error) {
 		return nil, err
 	}
 	s.Next = time.Time{}
+	var inherit *bool
+	if s.Inherit || s.NoInherit {
+		inherit = new(!s.NoInherit)
+	}
 	return attempt.Marshal(wireSchedule[P]{
 		s, payload, duration(s.Jitter), duration(s.CatchUpWithin), duration(s.AttemptTimeout), duration(s.StartWithin),
+		inherit,
 	})
 }
 
 func (w wireSchedule[P]) decode() (Schedule[P], error) {
 	s := w.Schedule
+	if w.Inherit != nil {
+		s.Inherit, s.NoInherit = *w.Inherit, !*w.Inherit
+	}
 	s.Jitter, s.AttemptTimeout = time.Duration(w.Jitter), time.Duration(w.AttemptTimeout)
 	s.CatchUpWithin, s.StartWithin = time.Duration(w.CatchUpWithin), time.Duration(w.StartWithin)
 	if len(w.Payload) > 0 {

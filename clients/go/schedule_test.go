@@ -16,6 +16,16 @@ func TestAScheduleSendsOnlyTheFieldsThatAreSet(t *testing.T) {
 	equal(t, string(encoded), `{"key":"k","schedule":"@daily","retries":0,"payload":0,"jitter":"1000ms"}`)
 }
 
+func TestAScheduleThatDoesNotInheritStaysSoWhenItIsReadAndSavedAgain(t *testing.T) {
+	schedule, err := decode[wireSchedule[int]](t, `{"key":"k","schedule":"@daily","inherit":false}`).decode()
+	must(t, err)
+
+	encoded, err := encodeSchedule(schedule)
+
+	must(t, err)
+	equal(t, string(encoded), `{"key":"k","schedule":"@daily","payload":0,"inherit":false}`)
+}
+
 func TestScheduleManyReturnsWhatWasSavedBeforeAnError(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		done := background(func() ([]ScheduleOutcome, error) {

@@ -21,7 +21,7 @@ export interface ScheduleOptions<Payload = unknown>
   readonly schedule: string;
   /** Such as `Asia/Tokyo`. Default: the time zone of the queue. */
   readonly timezone?: string | undefined;
-  /** Follow the queue's time zone, calendars, DST rule, jitter, catch-up policy and `concurrency: forbid`. */
+  /** Follow the queue's time zone, calendars, DST rule, jitter, catch-up policy and `concurrency: forbid`. Default: true. */
   readonly inherit?: boolean | undefined;
   /** The payload of each run. */
   readonly payload?: Payload;

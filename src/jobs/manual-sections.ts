@@ -43,10 +43,10 @@ export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/\bprocessors? /, 'notifications#processors'],
   [/\blimits\./, 'jobs#concurrency-limits'],
   [/\b(stream|consumer) /, 'reference/triggers#stream-and-consumer-settings'],
+  [/keeps its stored/, 'reference/jobs#kept-values'],
   [/pause/, 'jobs#pause-jobs'],
   [/\bretries\b/, 'jobs#retries'],
   [/\btimeout\b/, 'reference/job-fields#timeout'],
-  [/\bdefaults\b/, 'defaults'],
   [/starts_at|expires_at|jitter/, 'schedules#bounds-and-jitter'],
   [/\b(schedule|fires|zone|cron)\b|matches only/, 'schedules#syntax'],
 ];

@@ -47,7 +47,7 @@ export interface JobNotification {
     readonly nextMs: number | null;
     /** The job's `notify` field, if any. It applies in addition to the servers' rules. */
     readonly notify: Notify | null;
-    /** Absent for the 2026 defaults. */
+    /** Absent while the job has the old defaults. */
     readonly defaults?: number;
   };
   /** The scheduled time that the notification concerns (the last, if several), or null. */

@@ -3,7 +3,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from 'nats';
-import { carillon } from '../cli/cli.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
@@ -189,4 +188,11 @@ describe('a cluster of two executing nodes', () => {
     await cli(node, 'job', 'update', 'earlier', '--reset', 'targets');
     assert.equal((await run(node, 'earlier')).executions.length, 2);
   });
+});
+
+test('a server refuses the old set of defaults with the upgrade step, and accepts the flag for the current one', async () => {
+  const node = await startDevNode({ args: ['--defaults', '2027'] });
+  await node.stop();
+
+  await assert.rejects(startDevNode({ args: ['--defaults', '2026'] }), /set targets: all .*default-targets all/);
 });

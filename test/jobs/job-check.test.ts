@@ -119,11 +119,7 @@ test('all validation errors are reported together, without warnings', () => {
   assert.equal(check.schedule, null);
 });
 
-test('tags without a count, and a count that targets overrides, get a warning', () => {
-  assert.match(
-    checkJob(job({ tags: { my_role: 'web' } }), context).warnings.join(),
-    /all 5 nodes with the tags my_role=web/,
-  );
+test('a count that targets overrides gets a warning', () => {
   assert.match(checkJob(job({ tags: { my_role: 'web:3' }, targets: 1 }), context).warnings.join(), /tags ask for 3/);
 });
 
@@ -206,7 +202,7 @@ test('calendars that have no effect are accepted with a warning', () => {
   assert.equal(warningsOf({ onClosed: 'next' }), 'on_closed: next has no effect without calendars');
   assert.equal(
     warningsOf({ calendars, schedule: '', after: ['load'] }),
-    "calendars has no effect on runs triggered by parents: it applies only to the job's own schedule and backfills",
+    "calendars has no effect on runs triggered by parents: it applies only to the job's own schedule, queue schedules and backfills",
   );
   assert.equal(warningsOf({ calendars, onClosed: 'next' }), '');
 });

@@ -68,7 +68,7 @@ export const RUN_FIELDS = {
     json: 'targets',
     kind: countOr('all', 1, TARGETS_MAX),
     standard: null,
-    standardText: 'the cluster default, `all`; 1 for `worker` jobs and with the 2027 `defaults`',
+    standardText: '1, or the count in its tags, or the cluster setting `default-targets`',
     meaning:
       'how many of the matching nodes run the job. If `all` matches more than 5,000 nodes, the job does not run and its times are `missed: no-target`',
   }),

@@ -77,7 +77,7 @@ export class Migrator {
       for (const { key, row } of page) {
         if (row.type !== 'job' || isMigrated(row.job)) continue;
         this.#hasWork = true;
-        if (links > COMMAND_ITEMS_MAX) return this.#proposeJobs(nowMs, jobs, key);
+        if (jobs.length === MIGRATED_ROWS_MAX || links > COMMAND_ITEMS_MAX) return this.#proposeJobs(nowMs, jobs, key);
         const job = leader.quarantine.contain(row.uid, 'replan', () => this.#planJob(row.uid, nowMs));
         if (job === undefined) continue;
         jobs.push(job);

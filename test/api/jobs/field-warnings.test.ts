@@ -39,7 +39,7 @@ test('saving a job warns about each field that all of its triggers ignore', asyn
       "gather has no effect on the job's own schedule: it applies only to NATS messages, JetStream messages and webhooks",
     events: 'delay has no effect on NATS messages and webhooks: it applies only to manual or enqueued runs',
     child: "max_runs has no effect on runs triggered by parents: it applies only to the job's own schedule",
-    boot: "jitter has no effect on @reboot runs: it applies only to the job's own schedule",
+    boot: "jitter has no effect on @reboot runs: it applies only to the job's own schedule and queue schedules",
   });
 });
 
@@ -50,7 +50,10 @@ test('only a job with a schedule is warned that its overdue runs overlap', async
   const warnings = await put({ daily: { ...DAILY, ...fields }, hook: { ...WEBHOOK, ...fields } });
 
   assert.match(String(warnings['daily']), /most overdue runs are skipped/);
-  assert.equal(warnings['hook'], "catch_up has no effect on webhooks: it applies only to the job's own schedule");
+  assert.equal(
+    warnings['hook'],
+    "catch_up has no effect on webhooks: it applies only to the job's own schedule and queue schedules",
+  );
 });
 
 test('defaults, and fields that one of the triggers uses, cause no warning', async () => {

@@ -13,10 +13,9 @@ const ROOTS = {
   manual: {},
   child: { after: 'one' },
 };
-const MIXED_DAYS_WARNING = /^one and two are scheduled equally often .* runs of different days; set after_match: date$/;
 
-test('saving a job warns if it depends, directly or indirectly, on independently scheduled parents with the same period', async () => {
-  const { put } = await workflowFixture(ROOTS);
+test('a join of independent parents is paired by date, and gets a warning only if that cannot keep its runs together', async () => {
+  const { put, ok } = await workflowFixture(ROOTS);
 
   const warnings = await put({
     nights: { after: 'child, two' },
@@ -25,8 +24,9 @@ test('saving a job warns if it depends, directly or indirectly, on independently
     hours: { after: 'hourly, every' },
   });
 
-  assert.match(warnings['nights'] ?? '', MIXED_DAYS_WARNING);
-  assert.match(warnings['midnight'] ?? '', /set after_match: date and after_window: 2h$/);
+  assert.deepEqual(Object.keys(warnings), ['dated', 'hours']);
+  assert.equal(at(await ok('GET', '/v1/jobs/nights'), 'after_match'), 'date');
+  assert.equal(at(await ok('GET', '/v1/jobs/midnight'), 'after_window'), '2h0m0s');
   assert.match(warnings['dated'] ?? '', /either side of midnight.*set after_window: 2h$/);
   assert.match(warnings['hours'] ?? '', /give them a common parent$/);
 });
@@ -48,14 +48,14 @@ test('a job with several parents gets no warning if it cannot combine parent run
 
 test('the warning about independently scheduled parents appears in a plan with unsaved parents, and when a single job is saved', async () => {
   const { put, ok } = await workflowFixture({ manual: {} });
-  const join = { nights: { after: 'one, two' } };
+  const join = { hours: { after: 'hourly, every' } };
 
   const planned = await put({ ...ROOTS, ...join }, 'POST /v1/plan');
   await put(ROOTS);
   const stored = await ok('POST', '/v1/jobs', documentsOf(join)[0]);
 
-  assert.match(planned['nights'] ?? '', MIXED_DAYS_WARNING);
-  assert.match(String(at(stored, 'warnings')), MIXED_DAYS_WARNING);
+  assert.match(planned['hours'] ?? '', /common parent$/);
+  assert.match(String(at(stored, 'warnings')), /common parent$/);
 });
 
 test('`after_match`, `after_window` and `after_timeout` cause a warning where they have no effect', async () => {

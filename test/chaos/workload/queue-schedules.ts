@@ -43,7 +43,12 @@ export class QueueSchedules {
     await admin.require(`PUT ${QUEUE}`, queue);
     // The times before the start are skipped, which leaves some to backfill.
     this.#startsAtMs = Date.now() + 7_000;
-    const documents = SCHEDULES.map(({ key, schedule }) => ({ key, schedule, payload: payloadOf(key) }));
+    const documents = SCHEDULES.map(({ key, schedule }) => ({
+      key,
+      schedule,
+      payload: payloadOf(key),
+      inherit: false,
+    }));
     const schedules = documents.map((one) => ({ ...one, starts_at: new Date(this.#startsAtMs).toISOString() }));
     await admin.require(`PUT ${QUEUE}/schedules`, { schedules });
     // One schedule opts in, and then follows an edit of its queue.
