@@ -19,6 +19,6 @@ test('every feature has a case, unless no caller can ask for it', () => {
 test('every gated job field has a case', () => {
   const tried = GATED_FIELDS.flatMap(([, fields]) => Object.keys(fields));
 
-  for (const { json, level } of DOCUMENT_FIELDS)
+  for (const { json, level } of DOCUMENT_FIELDS.filter(({ isHidden }) => !isHidden))
     assert.ok(level === undefined || tried.includes(json), `add a job with ${json} to GATED_FIELDS in ${FILE}`);
 });

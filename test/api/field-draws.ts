@@ -58,7 +58,7 @@ export function jobFields({ random, name, id, duration, time }: Pools): FieldGen
     after_window: duration,
     after_timeout: duration,
     approve_within: duration,
-    defaults: () => one(2026, 2027),
+    defaults: () => one(2027, '2027'),
     description: () => one('Sends the invoices.', 'See https://example.org/runbook'),
     nats_encoding: () => one('text', 'base64'),
   };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from 'nats';
 import { Cluster } from '../helpers/cluster.ts';
-import { type DevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { startWebReceiver, type WebReceiver } from '../helpers/web-receiver.ts';
 

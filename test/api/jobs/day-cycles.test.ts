@@ -121,12 +121,12 @@ test('after an outage, the times of a cycle are counted, explained and backfille
   assert.equal(at((await send('POST', '/v1/jobs/pay/backfills', { from: '2026-01-01' })).json, 'total'), 7);
 });
 
-test('a run that a calendar moves does not shift the cycle, and the 2027 defaults cover a DST gap', async () => {
+test('a run that a calendar moves does not shift the cycle, and the defaults cover a DST gap', async () => {
   const { send, previewed } = await setup();
   await send('PUT', '/v1/calendars/holidays', { closed: ['2026-03-15'] });
   const schedule = 'every other Sunday at 2:30 from 2026-03-01';
 
-  await send('POST', '/v1/jobs', { ...JOB, schedule, defaults: 2027, calendars: ['holidays'], on_closed: 'next' });
+  await send('POST', '/v1/jobs', { ...JOB, schedule, calendars: ['holidays'], on_closed: 'next' });
 
   assert.deepEqual(await previewed('count=4'), [
     '2026-03-01T02:30:00+01:00',

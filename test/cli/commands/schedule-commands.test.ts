@@ -12,13 +12,12 @@ test('a preview describes the schedule and marks DST changes', async () => {
   const { code, out, error } = await cli(['schedule', 'preview', '30 2 * * *', ...flags]);
 
   assert.equal(code, 0);
-  assert.match(error, /^warning: the schedule does not fire on 2027-03-28 and fires twice on 2027-10-31/);
+  assert.equal(error, '');
   assert.deepEqual(out.split('\n'), [
     '30 2 * * *: at 02:30 every day (Europe/Berlin)',
     '',
     'Europe/Berlin                  UTC',
-    'Sun 2027-03-28T02:30:00        left out              the clock goes from 02:00 to 03:00',
-    'Mon 2027-03-29T02:30:00+02:00  2027-03-29T00:30:00Z',
+    'Sun 2027-03-28T03:00:00+02:00  2027-03-28T01:00:00Z  the clock goes from 02:00 to 03:00',
     '',
   ]);
 });

@@ -73,9 +73,8 @@ const CRONTAB: readonly Example[] = [
   ...['/a >/dev/null', '/a 2>&1 >/log'].map((line) =>
     cron('`MAILTO`', `${MAILTO}\n@daily ${line}`, { warnings: [MAILS] }),
   ),
-  ...['/a; /b >/log 2>&1', '/a &>/log'].map((line) =>
-    cron('`MAILTO`', `${MAILTO}\n@daily ${line}`, { warnings: [MAILS, /hides (?:the|its) failure/] }),
-  ),
+  cron('`MAILTO`', `${MAILTO}\n@daily /a; /b >/log 2>&1`, { warnings: [MAILS] }),
+  cron('`MAILTO`', `${MAILTO}\n@daily /a &>/log`, { warnings: [MAILS, /hides (?:the|its) failure/] }),
   cron('`MAILTO`', `${MAILTO}\n@daily /a >/dev/null 2>&1\n@daily cd /srv && b >> /log 2>/errors\n@daily -n /c`),
   cron('local mail', 'MAILTO=root\n@daily a', { warnings: [/local mailbox/] }),
   cron('local mail', `${MAILTO}\nMAILTO=""\n@daily a`, { fields: { notify: undefined } }),

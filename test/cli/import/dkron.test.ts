@@ -72,7 +72,13 @@ test('a job whose time has passed is imported as a disabled job, and one with a 
 });
 
 test('an imported Dkron job keeps its settings and omits default values', () => {
-  assert.deepEqual(jobOf({}), { name: 'backup', schedule: '0 30 2 * * *', command: 'date', timezone: 'UTC' });
+  assert.deepEqual(jobOf({}), {
+    name: 'backup',
+    schedule: '0 30 2 * * *',
+    command: 'date',
+    timezone: 'UTC',
+    targets: 'all',
+  });
   assert.deepEqual(
     jobOf({
       timezone: 'Asia/Tokyo',
@@ -130,7 +136,7 @@ test('jobs from early Dkron versions keep their environment variables and get va
         executor_config: { command: 'dump --all' },
         env: { A: '1', URL: 'http://x/?a=b' },
       },
-      { name: 'after', displayname: 'After', parent_job: 'backup-db-2', command: 'date; ls' },
+      { name: 'after', displayname: 'After', parent_job: 'backup-db-2', command: 'date; ls', errexit: false },
       { name: 'backup-db', schedule: '@daily', timezone: 'UTC', command: 'a' },
     ].map((job) => ({ targets: 'all', ...job })),
     JSON.stringify(notes),
