@@ -19,7 +19,7 @@ export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/so the result may be incomplete/, 'statistics#incomplete-results'],
   [/url is not replaced/, 'jobs-in-git#staging-and-production'],
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
-  [/executor_config:/, 'reference/executors'],
+  [/executor_config\.\S+ is not an option/, 'reference/executors'],
   [/pipefail|errexit| hides |fails the run|script continues|was not checked/, 'jobs#failed-commands'],
   [/\bsecrets?[ :]/, 'secrets#refer-to-a-secret'],
   [/executor_config\.mem/, 'reference/job-fields#memory'],
