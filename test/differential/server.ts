@@ -38,7 +38,8 @@ export const TIMEOUT_MS = 60_000;
 export async function startServer(main?: string): Promise<Server> {
   const nats = await startNatsServer();
   nats.unref();
-  const args = ['--nats-url', nats.url];
+  // The release needs the flag to have the defaults of the current build, which ignores it.
+  const args = ['--nats-url', nats.url, '--defaults', '2027'];
   const node = await startDevNode(main === undefined ? { args } : { args, command: [process.execPath, main] });
   const client = await connect({ port: nats.port, token: nats.token });
   const agent = new Agent({ keepAlive: true });

@@ -3,6 +3,7 @@
 import type { RetryOptions } from '../helpers/call-with-retry.ts';
 import type { ApiClient } from '../helpers/fires.ts';
 import { readPages } from './content.ts';
+import { migratedChanges } from './migration.ts';
 import { valueMismatches } from './shape.ts';
 
 type Item = Readonly<Record<string, unknown>>;
@@ -37,9 +38,9 @@ export async function adminMismatches(released: AdminContent, api: ApiClient): P
   const known = new Set(released.audit.map(({ id }) => id));
   // Ignore the entries that later requests have added.
   const audit = (await readPages(api, '/v1/audit?limit=1000')).filter(({ id }) => known.has(id));
-  compare('audit', audit, released.audit);
+  compare('audit', audit, released.audit.map(migratedChanges));
   for (const [job, versions] of Object.entries(released.versions))
-    compare(`versions of ${job}`, (await get(`/v1/jobs/${job}/versions`)).items, versions);
+    compare(`versions of ${job}`, (await get(`/v1/jobs/${job}/versions`)).items, versions.map(migratedChanges));
   for (const [job, versions] of Object.entries(released.version_jobs ?? {})) {
     for (const [version, document] of Object.entries(versions))
       compare(`version ${version} of ${job}`, (await get(`/v1/jobs/${job}/versions/${version}`)).body['job'], document);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { ApiClient, Fire } from '../helpers/fires.ts';
+import { hasNewDstRule, migratedFields, migratedSettings } from './migration.ts';
 import { valueMismatches } from './shape.ts';
 
 type Item = Readonly<Record<string, unknown>>;
@@ -83,19 +84,21 @@ export async function readAllFires(api: ApiClient, jobPath: string): Promise<rea
  * items, and their counters and latest times may advance.
  */
 export function differences(released: Content, current: Content, scheduledJobs: readonly string[]): readonly string[] {
-  const found = compareItems('jobs', released.jobs, current.jobs, ({ name }) => [
+  const found = compareItems('jobs', released.jobs, current.jobs, ({ name, ...job }) => [
+    ...migratedFields(job, jobOf(current, name)),
     ...(scheduledJobs.includes(String(name)) ? CHANGING_FIELDS : []),
     ...(hasExpired(released.lapses, `taken ${String(name)}`) ? ['taken'] : []),
     ...(hasExpired(released.lapses, 'joins') ? ['arrived'] : []),
   ]);
   for (const { name } of released.jobs) {
     const job = String(name);
+    const isReplanned = hasNewDstRule(jobOf(released, name), jobOf(current, name));
     for (const label of ['executions', 'runs', 'fires'] as const) {
       const [before, after] = [released[label][job] ?? [], current[label][job] ?? []];
-      const addedCount = scheduledJobs.includes(job) ? after.length - before.length : 0;
+      const mayGrow = scheduledJobs.includes(job) || (label === 'fires' && isReplanned);
+      const addedCount = mayGrow ? after.length - before.length : 0;
       // The newest range may have grown since.
-      const ignoredFields = (item: Item) =>
-        addedCount >= 0 && scheduledJobs.includes(job) && item === before[0] ? GROWING_FIELDS : [];
+      const ignoredFields = (item: Item) => (addedCount >= 0 && mayGrow && item === before[0] ? GROWING_FIELDS : []);
       found.push(
         ...compareItems(
           `${label} of ${job}`,
@@ -106,7 +109,9 @@ export function differences(released: Content, current: Content, scheduledJobs: 
       );
     }
   }
-  for (const label of ['settings', 'limits', 'given'] as const) {
+  if (released.settings !== undefined)
+    found.push(...valueMismatches(current.settings, migratedSettings(released.settings), 'settings'));
+  for (const label of ['limits', 'given'] as const) {
     if (released[label] !== undefined) found.push(...valueMismatches(current[label], released[label], label));
   }
   return found.slice(0, LINES_MAX);
@@ -125,6 +130,10 @@ const CHANGING_FIELDS = [
   'last_success',
   'last_error',
 ];
+
+function jobOf({ jobs }: Content, name: unknown): Item {
+  return jobs.find((job) => job['name'] === name) ?? {};
+}
 
 async function readList(api: ApiClient, path: string): Promise<readonly Item[]> {
   const reply = await api.call('GET', `${path}?consistent=true`);

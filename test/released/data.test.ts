@@ -39,6 +39,7 @@ import {
   drainLevel16,
   type Level16Content,
 } from './level-16-content.ts';
+import { untilMigrated } from './migration.ts';
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 import { startReceivers } from './stored-receivers.ts';
@@ -165,6 +166,7 @@ test('a new server restores the backup of release b4f45f00', async (t) => {
   const { code, error } = await server.cli('restore', join(released.folder, 'b4f45f00/backup.jsonl.gz'));
 
   assert.equal(code, 0, error);
+  await untilMigrated([server]);
   await assertRestored(content, apiClientOf(server));
   assert.equal((await server.stop()).code, 0);
 });

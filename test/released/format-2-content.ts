@@ -6,6 +6,7 @@ import { until } from '../helpers/dev-node.ts';
 import type { ApiClient } from '../helpers/fires.ts';
 import { assertDelivered, assertKeysHeld, digestOf, drain, type Task } from './backlog.ts';
 import { type ExpiryTimes, hasExpired, readPages } from './content.ts';
+import { migratedResponse } from './migration.ts';
 import { valueMismatches } from './shape.ts';
 
 type Item = Readonly<Record<string, unknown>>;
@@ -154,7 +155,8 @@ function assertTask(task: Task | undefined, expected: Item): void {
 }
 
 export async function assertResponse(api: ApiClient, path: string, expected: unknown): Promise<void> {
-  assertMatches(JSON.parse((await api.call('GET', path)).text), expected, path);
+  const response: unknown = JSON.parse((await api.call('GET', path)).text);
+  assertMatches(response, migratedResponse(path, expected, response), path);
 }
 
 export function assertMatches(value: unknown, expected: unknown, label: string): void {

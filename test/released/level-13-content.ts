@@ -112,10 +112,13 @@ async function backfillSchedules({ missed, rezoned }: SentWork, api: ApiClient):
   assertSameItems(times, missed.times);
 
   await api.call('PUT', '/v1/queues/digest', { body: { timezone: 'UTC' } });
-  await until('only the inheriting schedules have moved', async () => {
+  // Since the migration, `plain` inherits too: it gets the new zone and the calendar.
+  const { plain: _plain, ...expected } = rezoned;
+  await until('the schedules without a zone of their own have moved', async () => {
     const items = (await api.call('GET', '/v1/queues/digest/schedules')).body['items'] as Item[];
     const nextTimes = new Map(items.map(({ key, next }) => [key, next]));
-    return Object.entries(rezoned).every(([key, next]) => nextTimes.get(key) === next) || undefined;
+    const isPlainMoved = String(nextTimes.get('plain')).startsWith('2080-01-02T08:');
+    return (isPlainMoved && Object.entries(expected).every(([key, next]) => nextTimes.get(key) === next)) || undefined;
   });
 }
 

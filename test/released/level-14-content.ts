@@ -36,6 +36,9 @@ interface SentWork {
   readonly held: ByName<string>;
 }
 
+/** The old defaults took their failures for successes. */
+const CORRECTED_JOBS = ['old-pipe', 'old-status', 'old-redirect', 'chosen-old'];
+
 export const CREATED: RetryOptions = { status: 201 };
 export const ACCEPTED: RetryOptions = { status: 202 };
 
@@ -90,15 +93,12 @@ export async function drainLevel14(
 }
 
 async function assertDefaults({ outcomes }: SentWork, api: ApiClient, receivers: Receivers): Promise<void> {
-  for (const [job, state] of Object.entries(outcomes)) assertMatches(await runJob(api, job), { state }, job);
-  for (const [name, year] of Object.entries({ 'old-pipe': 2026, 'new-pipe': 2027, 'created-now': 2027 })) {
+  for (const [job, state] of Object.entries(outcomes))
+    assertMatches(await runJob(api, job), { state: CORRECTED_JOBS.includes(job) ? 'failed' : state }, job);
+  for (const name of ['old-pipe', 'new-pipe', 'created-now']) {
     const body = { name, schedule: '@manually', command: 'false | sort' };
-    const {
-      defaults = 2026,
-      pipefail = false,
-      targets = null,
-    } = (await api.call('POST', '/v1/jobs', { ...CREATED, body })).body;
-    assert.deepEqual([defaults, pipefail], [year, year === 2027], name);
+    const { pipefail = false, targets = null } = (await api.call('POST', '/v1/jobs', { ...CREATED, body })).body;
+    assert.equal(pipefail, true, name);
     // The cluster's explicit `default-targets` takes precedence.
     if (name === 'created-now') assert.equal(targets, null);
   }

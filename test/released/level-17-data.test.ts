@@ -9,6 +9,7 @@ import { startNatsServer } from '../helpers/nats-server.ts';
 import { drain } from './backlog.ts';
 import { type Content, differences, readAllFires, readContent, readPages } from './content.ts';
 import { assertMatches, assertResponse } from './format-2-content.ts';
+import { untilMigrated } from './migration.ts';
 import { printedBy, runAttempts } from './shell-outputs.ts';
 import { apiClientOf, isReady, READY_MS_MAX, type ReleasedData, unpack } from './unpack.ts';
 
@@ -73,6 +74,7 @@ for (const source of ['backups', 'backup.jsonl.gz'])
     const { code, error } = await server.cli('restore', join(released.folder, '997759ef7', source));
 
     assert.equal(code, 0, error);
+    await untilMigrated([server]);
     await api.call('POST', '/v1/resume?all=true');
     await assertSameTimes(content, api);
     await assertSameCommands(content.use_level_17.outputs, api);

@@ -1,6 +1,7 @@
 /** Unpacks a release's data set, and starts this build's nodes on it. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -14,6 +15,7 @@ import { freeJoinPort } from '../helpers/free-port.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import type { Content } from './content.ts';
+import { untilMigrated } from './migration.ts';
 
 export type Environment = Readonly<Record<string, string>>;
 
@@ -29,7 +31,7 @@ export interface ReleasedData {
   readonly needsNats: boolean;
   /** The address of the built-in NATS, if the set uses it. */
   readonly natsAddress: string;
-  /** Starts the nodes with the recorded commands, on free ports. */
+  /** Starts the nodes with the recorded commands, on free ports, and waits until their jobs are migrated. */
   start(natsUrl?: string, environment?: Environment, flags?: readonly string[]): Promise<readonly DevNode[]>;
 }
 
@@ -50,8 +52,12 @@ export async function unpack(name: string, script: 'start' | 'restore' = 'start'
     folder,
     natsAddress,
     needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
-    start: (natsUrl = '', environment = {}, flags = []) =>
-      Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags))),
+    async start(natsUrl = '', environment = {}, flags = []) {
+      const hasData = commands.some((line) => existsSync(join(folder, /--data-dir (\S+)/.exec(line)?.[1] ?? '')));
+      const nodes = await Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags)));
+      if (hasData && FORMAT.CARILLON_TEST_FORMAT_2 !== '0') await untilMigrated(nodes);
+      return nodes;
+    },
   };
 }
 
