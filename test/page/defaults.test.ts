@@ -72,6 +72,17 @@ test('a minimal shell job from the form fails with its pipeline, and has one tar
   assert.deepEqual([targets, rule, await firstOutcome('dump')], [1, DST_RULE, 'failed']);
 });
 
+test('the form can set pipefail to true for a command whose pipeline is a condition', async () => {
+  const tab = await openForm('new', { Name: 'tested', Schedule: '@manually', Command: '! ps ax | grep -q app' });
+  await tab.getByRole('button', { name: 'Save', exact: true }).click();
+  await tab.getByText('is a condition').waitFor();
+
+  await tab.getByRole('switch', { name: PIPEFAIL }).uncheck();
+  await tab.getByRole('switch', { name: PIPEFAIL }).check();
+
+  assert.equal((await save(tab, 'tested'))['pipefail'], true);
+});
+
 test('a minimal HTTP job from the form fails with status 500, and has one target and the DST rule', async () => {
   const tab = await openForm('new', { Name: 'ping', Schedule: '30 2 * * *', URL: url });
   await untilPlaceholder(tab, 'Statuses that are a success', '2xx');

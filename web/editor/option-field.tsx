@@ -97,7 +97,8 @@ function Control({ option, ...control }: ControlProps & { readonly option: Optio
         <PickerLink path={path} />
       </>
     );
-  if (type === 'boolean') return <Switch {...props} defaultValue={defaultValue} />;
+  // A command that tests a pipeline is refused until it sets `pipefail` either way.
+  if (type === 'boolean') return <Switch {...props} defaultValue={defaultValue} statesTrue={path === 'pipefail'} />;
   if (type === 'duration') return <QuantityInput {...props} scale={DURATIONS} />;
   if (type === 'size') return <QuantityInput {...props} scale={SIZES} />;
   if (type === 'RFC 3339') return <DateTimeInput {...props} />;

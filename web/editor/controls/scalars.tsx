@@ -10,8 +10,14 @@ interface DefaultedProps extends ControlProps {
   readonly defaultValue?: unknown;
 }
 
-export function Switch({ attributes, value, defaultValue, onChange }: DefaultedProps): ReactNode {
+interface SwitchProps extends DefaultedProps {
+  /** Switching it on writes `true`, even if that is the default. */
+  readonly statesTrue?: boolean;
+}
+
+export function Switch({ attributes, value, defaultValue, statesTrue, onChange }: SwitchProps): ReactNode {
   const isOn = isTrue(value ?? defaultValue);
+  const isOmitted = (checked: boolean): boolean => checked === isTrue(defaultValue) && !(checked && statesTrue);
   return (
     <input
       {...attributes}
@@ -19,7 +25,7 @@ export function Switch({ attributes, value, defaultValue, onChange }: DefaultedP
       role="switch"
       aria-checked={isOn}
       checked={isOn}
-      onChange={({ target }) => onChange(target.checked === isTrue(defaultValue) ? undefined : target.checked)}
+      onChange={({ target }) => onChange(isOmitted(target.checked) ? undefined : target.checked)}
     />
   );
 }
