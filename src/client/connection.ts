@@ -33,7 +33,7 @@ import { EnqueueChain } from './enqueue-chain.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
 import { hasLevel, newOptionOfRun, newOptionOfRuns, requireLevel } from './level-check.ts';
-import { losslessJson } from './lossless-json.ts';
+import { losslessJson } from '../base/json/lossless-json.ts';
 import { type Middleware, wrapHandler } from './middleware.ts';
 import {
   type CallOptions,

@@ -1,4 +1,4 @@
-import { losslessJson } from './lossless-json.ts';
+import { losslessJson } from '../base/json/lossless-json.ts';
 
 /** Fits into a NATS message, with room for the request's envelope. */
 export const REQUEST_BYTES_MAX = 900_000;

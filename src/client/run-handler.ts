@@ -2,7 +2,7 @@ import { SystemClock } from '../base/system-clock.ts';
 import { isAttemptFailure } from '../executors/attempt-failure.ts';
 import { RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
-import { losslessJson } from './lossless-json.ts';
+import { losslessJson } from '../base/json/lossless-json.ts';
 import { Attempt } from './work/attempt.ts';
 import { CheckpointWriter, type OpenCheckpoints } from './work/checkpoints.ts';
 import type { Handler, WorkContext } from './work/handler.ts';

@@ -8,7 +8,7 @@ import type { ValueOf } from '../base/json/shape.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import type { ClientCall } from './client.ts';
 import { newOptionOfCall } from './level-check.ts';
-import { losslessJson } from './lossless-json.ts';
+import { losslessJson } from '../base/json/lossless-json.ts';
 
 type Rows = typeof OPERATIONS;
 

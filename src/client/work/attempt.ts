@@ -13,7 +13,7 @@ import {
 import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { losslessJson } from '../lossless-json.ts';
+import { losslessJson } from '../../base/json/lossless-json.ts';
 import { oncePerKind, type Warn, type Warning, warnOfProgress } from '../warnings.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { describeError } from './describe-error.ts';
@@ -277,7 +277,8 @@ export class Attempt {
   #failureOf(error: unknown, log: (description: string) => void): string {
     try {
       if (isAttemptFailure(error)) {
-        for (const text of error.warnings ?? []) this.#warn({ kind: text.includes('shortened') ? 'long delay' : 'capital M', text });
+        for (const text of error.warnings ?? [])
+          this.#warn({ kind: text.includes('shortened') ? 'long delay' : 'capital M', text });
         // The reason is shortened, so the output gets the whole text.
         if (error.message.length > REASON_CHARACTERS_MAX) this.#print(`${error.message}\n`);
         return deliberateFailure(error);

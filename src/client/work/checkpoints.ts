@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
-import { losslessJson } from '../lossless-json.ts';
+import { losslessJson } from '../../base/json/lossless-json.ts';
 import { isPermanent, RETRY_MS } from '../retry.ts';
 import type { Warn } from '../warnings.ts';
 import type { PendingSave } from './handler.ts';

@@ -7,6 +7,7 @@ import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
 import { forwardLookups } from '../../base/dns/system-thread-lookups.ts';
 import { stackOf } from '../../base/errors.ts';
+import { losslessJson } from '../../base/json/lossless-json.ts';
 import { progressOf, progressWarnings, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { failWork, isAttemptFailure, snoozeWork, warningLines } from '../attempt-failure.ts';
 import {
@@ -224,5 +225,5 @@ function memoryBytes(): number {
 
 function keptOf(value: unknown): KeptResult {
   if (value === undefined) return NO_RESULT;
-  return value instanceof RawJsonResult ? keepRawResult(value.text) : keepResult(() => JSON.stringify(value));
+  return value instanceof RawJsonResult ? keepRawResult(value.text) : keepResult(() => losslessJson(value, 'result'));
 }

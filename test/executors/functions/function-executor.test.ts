@@ -139,6 +139,7 @@ const unstorableResults: readonly {
     warning: /it is nested 3000 levels deep, at most 32 are kept/,
   },
   { name: 'bigInteger', reason: 'result not JSON', warning: /BigInt/ },
+  { name: 'returnMap', reason: 'result not JSON', warning: /the Map in result.totals has no JSON form/ },
   { name: 'cycle', reason: 'result not JSON', warning: /circular/ },
   { name: 'returnFunction', reason: 'result not JSON', warning: /it has no JSON form/ },
 ];
