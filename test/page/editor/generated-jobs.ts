@@ -86,7 +86,7 @@ const options = fc.record(
   {
     ...Object.fromEntries(Object.entries(general).map(([field, value]) => [field, one(value)])),
     ...{ displayname: text, owner: text, metadata: map, timeout: duration, jitter: duration },
-    defaults: 2027,
+    defaults: one(2027),
     disabled: fc.boolean(),
     targets: one(1, 3, 'all'),
     concurrency: one('', 'allow', 'forbid'),
