@@ -9,6 +9,8 @@ const CASES: readonly (readonly [title: string, released: unknown, current: unkn
   ['allows an added field', { state: 'running' }, { state: 'running', phase: 'retrying' }, 0],
   ['allows reworded prose', { why: 'a', reason: 'it died' }, { why: 'b', reason: 'node lost' }, 0],
   ['allows different run IDs', [id('a'), `${id('a')}-0-1`], [id('b'), `${id('b')}-0-1`], 0],
+  ['allows a later time of enqueueing', { enqueued_ms: 1_000 }, { enqueued_ms: 61_000 }, 0],
+  ['reports a time of enqueueing in other units', { enqueued_ms: 1.8e12 }, { enqueued_ms: 1.8e9 }, 1],
   ['allows a timestamp that is one minute later', inMinutes(60), inMinutes(61), 0],
   [
     'ignores the timing-dependent warning that no worker is connected',

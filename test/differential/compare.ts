@@ -57,6 +57,8 @@ export class Comparer {
     if (field === 'warnings' && warnsOnlyOfNoWorker(released)) return [];
     if (typeOf(released) !== typeOf(current)) return differenceUnless(false);
     if (PROSE_FIELDS.has(field) || MEASURED_FIELDS.has(field)) return [];
+    if (field === 'enqueued_ms')
+      return differenceUnless(Math.abs(Number(released) - Number(current)) <= CLOCK_TOLERANCE_MS);
     if (Array.isArray(released) && Array.isArray(current)) {
       if (released.length !== current.length)
         return this.#differences(released.length, current.length, `${location}.length`, '');

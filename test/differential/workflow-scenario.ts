@@ -16,7 +16,8 @@ import type { Sequence } from './sequence.ts';
 const ROOT = {
   schedule: '@manually',
   inputs: { region: 'eu|us' },
-  command: 'cat; echo "$CARILLON_JOB $CARILLON_ATTEMPT"; echo "result=$CARILLON_INPUT_region" >>"$CARILLON_REPORT"',
+  command:
+    'set -e; cat; echo "$CARILLON_JOB $CARILLON_ATTEMPT"; echo "result=$CARILLON_INPUT_region" >>"$CARILLON_REPORT"',
 };
 const PARENTS = { left: ['root'], right: ['root'], join: ['left', 'right'], alarm: ['left failed'] };
 
