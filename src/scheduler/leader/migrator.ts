@@ -26,7 +26,7 @@ import type { Schedules } from './planning/schedules.ts';
 const [FIRST_JOB, JOBS_END] = rangeOf('job');
 const [FIRST_QUEUE, QUEUES_END] = rangeOf('schedules');
 
-/** The rows of one page and entry. With the pause, 100,000 jobs take about a minute, and leave most of the time to other work. */
+/** The rows of one page and entry. The pause between pages leaves most of the time to other work. */
 export const MIGRATED_ROWS_MAX = 100;
 const PAUSE_MS = 25;
 /** The pause between passes doubles while rows remain that cannot be converted, such as quarantined jobs. */

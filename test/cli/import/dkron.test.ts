@@ -106,6 +106,7 @@ test('an imported Dkron job keeps its settings and omits default values', () => 
     name: 'backup',
     command: 'date',
     parent_job: 'other',
+    targets: 'all',
   });
 });
 
