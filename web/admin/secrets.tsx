@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Secret } from '../../src/api/secrets/schemas.ts';
-import { MASKED_CHARACTERS_MIN } from '../../src/base/text/mask.ts';
+import { MASKED_CHARACTERS_MIN } from '../../src/base/text/mask-sign.ts';
 import { describeUsers } from '../../src/jobs/secrets/describe-users.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';

@@ -3,13 +3,10 @@
  * value such as `user:password`), URL encoding, JSON escapes, the quoting of `set -x`, and the single lines of a
  * multi-line secret.
  */
-import { MASK } from './mask-sign.ts';
+import { MASK, MASKED_CHARACTERS_MIN } from './mask-sign.ts';
 import { shellTraceForms } from './shell-trace.ts';
 
-export { MASK };
-
-/** Shorter secrets are not masked: they occur in ordinary text, and the position of each `***` would reveal them. */
-export const MASKED_CHARACTERS_MIN = 6;
+export { MASK, MASKED_CHARACTERS_MIN };
 
 export class Mask {
   readonly #needles: readonly Buffer[];
