@@ -308,6 +308,6 @@ class FlagTest(unittest.TestCase):
             self.assertEqual(self.parser.parse_args(["--max-memory", text]).max_memory, 2**29)
 
     def test_invalid_values_are_refused(self):
-        for flag in ("--max-memory=512", "--processes=0", "--max-runs=1.5", "--shutdown-timeout=soon", "--tag=eu"):
+        for flag in ("--max-memory=512", "--processes=0", "--max-runs=1.5", "--shutdown-timeout=3M", "--tag=eu"):
             with self.subTest(flag):
                 self.assertRaises(argparse.ArgumentError, self.parser.parse_args, [flag])

@@ -109,7 +109,7 @@ def _size(text: str) -> int:
 
 def _seconds(text: str) -> float:
     try:
-        return to_seconds(int(text) if text.isdecimal() else text.lower())
+        return to_seconds(int(text) if text.isdecimal() else text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(str(error)) from None
 
