@@ -42,7 +42,9 @@ describe('agent restarts', { concurrency: true }, () => {
   }
 
   test('a listed exit code is still a success after a restart', async () => {
-    const { run, gate } = await startJob('listed', { fields: { executor_config: { success_exit_codes: '7' } } });
+    const { run, gate } = await startJob('listed', {
+      fields: { errexit: true, executor_config: { success_exit_codes: '7' } },
+    });
 
     await cluster.stop('listed');
     await cluster.startAgent('listed');

@@ -58,6 +58,17 @@ test('a job whose pipeline is a condition is refused until it sets pipefail eith
   assert.deepEqual(await run(CONDITION, { pipefail: true }), [true, '']);
 });
 
+test('a script with success_exit_codes is refused until it sets errexit either way', async () => {
+  const [command, fields] = ['(exit 24); echo uploaded', { executor_config: { success_exit_codes: '24' } }];
+
+  const refused = await node.call('PUT', '/v1/jobs/listed', { body: { schedule: '@manually', command, ...fields } });
+
+  assert.equal(refused.status, 400);
+  assert.match(String(refused.body['detail']), /errexit: must be set, because .*success_exit_codes/);
+  assert.deepEqual(await run(command, { ...fields, errexit: false }), [true, 'uploaded\n']);
+  assert.equal((await run(command, { ...fields, errexit: true }))[0], true);
+});
+
 test('job add follows the same rules, and has flags for both fields', async () => {
   assert.match((await node.cli('job', 'add', 'added', '--command', CONDITION)).error, /pipefail.*must be set/);
   await node.cli('job', 'add', 'lenient', '--command', `false; ${CONDITION}`, '--no-errexit', '--no-pipefail');

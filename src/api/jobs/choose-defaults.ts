@@ -84,6 +84,8 @@ export async function withJobDefaults(
   const keepsOneTarget = before?.targets === 1 && fields['targets'] !== null;
   const document = withDefaultValues(stated, hasTargets && !keepsOneTarget);
   if (isBlank(stated['pipefail']) && document['pipefail'] === true) await checkPipeline(name, document, before);
+  if (isSwitched && isBlank(stated['errexit']) && document['errexit'] === true)
+    checkSuccessCodes(name, document, before);
   const errexit = isSwitched ? {} : { errexit: stated['errexit'] ?? null };
   return {
     document: { ...document, ...errexit, defaults: PUBLIC_DEFAULTS },
@@ -117,6 +119,18 @@ async function checkPipeline(name: string, document: JsonMap, before: Job | null
   if (before?.pipefail === true && shellLineOf(decidingFields(before)) === line) return;
   const refusal = await pipefailRefusal(line, 'true');
   if (refusal !== undefined) throw invalid(`job ${shorten(name, 60)}`, [refusal]);
+}
+
+/** With the default `errexit`, an accepted exit code in mid-script would skip the remaining commands, and succeed. */
+function checkSuccessCodes(name: string, document: JsonMap, before: Job | null): void {
+  const config = document['executor_config'] ?? null;
+  const codes = isJsonMap(config) ? config['success_exit_codes'] : null;
+  if (isBlank(codes)) return;
+  const hadCodes = before?.errexit === true && !isBlank(before.executorConfig?.['success_exit_codes']);
+  if (hadCodes && shellLineOf(decidingFields(before)) === shellLineOf(document)) return;
+  const message = 'must be set, because a code in success_exit_codes would end the script early, as a success';
+  const allowed = 'true (any failed command ends the script) or false (only the last command counts)';
+  throw invalid(`job ${shorten(name, 60)}`, [{ field: 'errexit', value: null, allowed, message }]);
 }
 
 const LEFTOVER_RULE =

@@ -61,7 +61,10 @@ export function drawJobs(
       ...shell,
       retries: 20,
       command: `printf '%s ' "$CARILLON_JOB@$CARILLON_SCHEDULED_AT" | ${command}${listsExitCodes ? ' && exit 224' : ''}`,
-      ...(listsExitCodes && { executor_config: { success_exit_codes: '224', no_retry_exit_codes: '225-230' } }),
+      ...(listsExitCodes && {
+        errexit: false,
+        executor_config: { success_exit_codes: '224', no_retry_exit_codes: '225-230' },
+      }),
     },
   };
 }
