@@ -108,8 +108,10 @@ def _size(text: str) -> int:
 
 
 def _seconds(text: str) -> float:
+    if re.fullmatch(r"[0-9.]+M", text):
+        raise argparse.ArgumentTypeError(f"{text!r} could mean minutes or months: write {text.lower()} for minutes")
     try:
-        return to_seconds(int(text) if text.isdecimal() else text)
+        return to_seconds(int(text) if text.isdecimal() else text.lower())
     except ValueError as error:
         raise argparse.ArgumentTypeError(str(error)) from None
 
