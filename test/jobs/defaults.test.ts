@@ -51,3 +51,25 @@ test('pipefail changes only the verdict unless something reads the status of a p
   ])
     assert.equal(changesOnlyVerdict(command), false, command);
 });
+
+test('pipefail changes more than the verdict if the shell that supports it would read the command differently', () => {
+  for (const command of [
+    'rm -rv /data/{a,b} | logger',
+    'touch part{1..3} | logger',
+    'source env.sh && dump | gzip',
+    '[[ -e old ]] && rm -v old | logger',
+    '[ $a == b ] && dump | gzip',
+    'dump | gzip &> log',
+    'diff <(a) <(b) | mail',
+    "printf $'a\\n' | mail",
+    'sleep $((RANDOM % 60)); dump | gzip',
+    '#!/bin/sh\nrm -rv {a,b} | logger',
+  ])
+    assert.equal(changesOnlyVerdict(command), false, command);
+  for (const command of [
+    '#!/bin/bash\nrm -rv {a,b} | logger',
+    "a 2>&1 | grep 'x$' | awk '{print $1,$2}'",
+    "a | awk '$1 == 2'",
+  ])
+    assert.equal(changesOnlyVerdict(command), true, command);
+});
