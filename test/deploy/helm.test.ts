@@ -177,6 +177,11 @@ describe('the Helm chart', { skip }, () => {
     assert.doesNotMatch(JSON.stringify(await render({ literalPayloads: true })), /LITERAL/);
   });
 
+  test('the chart refuses the old set of defaults, and otherwise ignores that value', async () => {
+    await assert.rejects(render({ defaults: 2026 }), /default-targets all/);
+    assert.doesNotMatch(JSON.stringify(await render({ defaults: 2027 })), /CARILLON_DEFAULTS/);
+  });
+
   test('a new release has encryption and agent identities', async () => {
     const text = JSON.stringify(await render(EXPOSED));
 

@@ -154,6 +154,9 @@ cannot be looked up.
 {{- if eq (toString .Values.literalPayloads) "false" }}
 {{- fail "payloads are always literal: move secret references from payloads into the job, and remove literalPayloads" }}
 {{- end }}
+{{- if eq (toString .Values.defaults) "2026" }}
+{{- fail "defaults: 2026 is no longer supported: remove it, and set targets: all on the jobs that must run on every matching node, or the cluster setting default-targets all" }}
+{{- end }}
 {{- if (.Values.backup).dir }}
 {{ include "carillon.backupEnv" . }}
 {{- end }}
