@@ -134,6 +134,12 @@ export function writeJobWithSchedules(view: JobView, nowMs: number): JobJson {
   return { ...writeJob(view, nowMs), queue_schedules: { count, next: writeInstantOrNull(nextMs) } };
 }
 
+/** For a CLI that refuses the field. If it saves or copies the job, `errexit: false` is kept although it is omitted. */
+export function writeJobWithoutErrexit(view: JobView, nowMs: number): JobJson {
+  const { errexit, ...known } = writeJob(view, nowMs);
+  return errexit === true ? { ...known, errexit } : known;
+}
+
 export function writeAcknowledgement({ sinceMs, untilMs, isMaintenance, by }: Acknowledgement): JobJson {
   return {
     since: writeInstant(sinceMs),

@@ -248,6 +248,8 @@ export interface ApiRequest {
   readonly isCommandLine?: boolean;
   /** The caller is a CLI up to 0.15.0, which drops the `description` of a job that it updates. */
   readonly dropsDescription?: boolean;
+  /** The caller is the CLI of 0.16 or 0.17, which refuses to save a job with the field `errexit`. */
+  readonly refusesErrexit?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
   readonly closed?: Promise<void>;
   /** The largest response that the transport can carry. Only for a worker's poll over NATS. */

@@ -3,6 +3,7 @@
  * them into jobs whose files and clients do not know them, so a save that omits such a value keeps it.
  */
 import { decidingFields, hasTagCount, isBlank, shellDefaultsOf, shellLineOf, withValues } from './defaults.ts';
+import { PUBLIC_DEFAULTS } from './fields/defaults-field.ts';
 import type { Job } from './job.ts';
 import { changesOnlyVerdict } from './options/pipefail-effect.ts';
 import { isJoin } from './triggers.ts';
@@ -53,10 +54,10 @@ export function keptValuesOf(job: Job): JsonMap {
 
 /** The values of the stored job that a save of the document keeps. */
 export function valuesToKeep(stored: Job, document: JsonMap): JsonMap {
-  // Null resets a field only next to `defaults`, as the CLI and the web UI send it. Otherwise the document may be an
-  // export from before the upgrade, in which unset fields are null.
-  const isOmitted = (field: string): boolean =>
-    isBlank(document[field]) && !(document[field] === null && 'defaults' in document);
+  // Null resets a field only next to the current `defaults`, as the CLI and the web UI send it. Otherwise the document
+  // may be an export from before the upgrade, in which unset fields are null.
+  const mayReset = Number(document['defaults']) === PUBLIC_DEFAULTS;
+  const isOmitted = (field: string): boolean => isBlank(document[field]) && !(mayReset && document[field] === null);
   const kept = ROWS.filter(([field, { isIn, appliesTo }]) => isOmitted(field) && isIn(stored) && appliesTo(document));
   return Object.fromEntries(kept.map(([field, { value }]) => [field, value]));
 }

@@ -21,6 +21,7 @@ import {
   jobResponse,
   writeBriefJob,
   writeJob,
+  writeJobWithoutErrexit,
   writeJobWithSchedules,
   writePause,
   zoneWarning,
@@ -257,6 +258,7 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
 
 function writerFor(request: ApiRequest): typeof writeJob {
   if (readFields(OPERATIONS.get.query, request.query).queue_schedules === 'true') return writeJobWithSchedules;
+  if (request.refusesErrexit === true) return writeJobWithoutErrexit;
   return request.isCommandLine === true ? writeBriefJob : writeJob;
 }
 

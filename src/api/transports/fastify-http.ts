@@ -185,6 +185,7 @@ export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, r
     tracestate: headers['tracestate']?.toString(),
     isCommandLine: isEarlierCommandLine(headers),
     dropsDescription: headers['user-agent'] === 'carillon-cli',
+    refusesErrexit: headers['user-agent'] === 'carillon-cli/2',
     ...(operation.isOpen === true ? { hook: readHookHeaders(headers) } : {}),
   };
 }

@@ -173,6 +173,7 @@ function readNatsRequest(operation: Operation, { headers, data: body }: NatsRequ
       header(CALLER_HEADER)?.includes('@') === true &&
       header(UNTIL_HEADER) !== undefined &&
       (header('User-Agent') ?? 'carillon-cli') === 'carillon-cli',
+    refusesErrexit: header('User-Agent') === 'carillon-cli/2',
     query: {},
     body,
     name: '',

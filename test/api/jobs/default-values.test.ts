@@ -168,3 +168,26 @@ test('while the previous feature level is held, a job with the old defaults is s
   assert.deepEqual(await save(SCRIPT), [null, undefined, undefined]);
   assert.deepEqual(await save({ ...SCRIPT, defaults: 2027 }), ['all', true, false]);
 });
+
+test("0.17's CLI can replace a job from an old backup without moving it", async () => {
+  const { call, save, storeOld } = await start();
+  await storeOld({ schedule: '@daily', executor: 'shell', executorConfig: { command: 'true' } });
+  const { json: backedUp } = await call('GET', '/jobs/job');
+  await save(SCRIPT);
+
+  assert.deepEqual(await save({ defaults: 2026, ...(backedUp as object) }, ['targets']), ['all']);
+});
+
+test("0.17's CLI, which refuses the field errexit, can save a script that it has read", async () => {
+  const { cluster, save } = await start();
+  await save({ ...SCRIPT, ...AS_BEFORE });
+  const headers = { 'User-Agent': 'carillon-cli/2' };
+
+  const [one, all] = await cluster.send(
+    ['/v1/jobs/job', '/v1/jobs?consistent=true'].map((url) => ({ method: 'GET', url, headers })),
+  );
+
+  assert.deepEqual([at(one?.json, 'errexit'), at(all?.json, '0.errexit')], [undefined, undefined]);
+  assert.deepEqual(await save(one?.json as object), ['all', false, false]);
+  assert.deepEqual(await save({ ...(one?.json as object), name: 'copy' }), ['all', false, false]);
+});

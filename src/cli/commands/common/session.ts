@@ -100,8 +100,8 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/** Servers adapt to older CLI versions, which send `carillon-cli`, `carillon` or no user agent. */
-const USER_AGENT = 'carillon-cli/2';
+/** Servers adapt to older CLI versions, which send `carillon-cli/2`, `carillon-cli` or no user agent. */
+const USER_AGENT = 'carillon-cli/3';
 
 /** Exits with status 125 if stdout cannot take all of the output, unless its reader has closed the pipe. */
 export function failOnIncompleteOutput(flags: Pick<ClientFlags, 'json'>): void {
