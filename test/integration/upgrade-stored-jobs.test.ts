@@ -71,9 +71,9 @@ for (const [defaults, flags] of [
           const { code, out, error } = await apply(cluster, main, [job]);
           assert.match(out + error, code === 0 ? /^no change/ : remedy);
         }
-        const edited = await apply(cluster, MAIN, [{ ...job, description: 'edited' }]);
-        assert.notEqual(edited.code, 0);
-        assert.match(edited.out + edited.error, remedy);
+        const copy = await apply(cluster, MAIN, [{ ...job, name: `${job.name}-copy` }]);
+        assert.notEqual(copy.code, 0);
+        assert.match(copy.out + copy.error, remedy);
       });
     await assertUnchanged('after the new CLI has applied the file');
   });

@@ -56,7 +56,7 @@ export const SCHEDULED_JOBS: readonly JobDocument[] = [
   { name: 'report', after: ['orders', 'rates'], command: 'echo ran' },
 ];
 
-/** A release after 0.17 refuses to save each of these, with an error that matches `remedy`. */
+/** A release after 0.17 refuses to create each of these, with an error that matches `remedy`. */
 export const REFUSED_JOBS: readonly { readonly job: JobDocument; readonly remedy: RegExp }[] = [
   {
     job: {
