@@ -21,9 +21,7 @@ const ROOT =
     : await releasedBuild(LIBRARIES_FROM === 'release' ? undefined : LIBRARIES_FROM);
 const SOURCES = join(ROOT, 'test/clients/drivers');
 
-export const LIBRARY_VERSION: string = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')).version;
 export const IS_RELEASED_LIBRARY = LIBRARIES_FROM !== undefined;
-export const IS_LIBRARY_BEFORE_17 = /^0\.1[0-6]\./.test(LIBRARY_VERSION);
 
 export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
   typescript: async () => ({

@@ -1,6 +1,6 @@
 /** One set of valid and invalid calls, for a server and for the fake of each library. */
 import assert from 'node:assert/strict';
-import { IS_LIBRARY_BEFORE_17, IS_RELEASED_LIBRARY, LIBRARY_VERSION } from '../driver-programs.ts';
+import { IS_RELEASED_LIBRARY } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 type Call = readonly [op: string, fields: object];
@@ -92,15 +92,8 @@ export const REFUSAL_SCENARIOS: Scenarios = {
     const wrong: string[] = [];
 
     for (const [name, driver] of Object.entries({ server: context.driver(), fake: context.driverWithFake() })) {
-      const isFakeOf = (...versions: string[]): boolean => name === 'fake' && versions.includes(LIBRARY_VERSION);
-      const refused = [
-        ...REFUSED,
-        ...REFUSED_SINCE_17,
-        ...(name === 'fake' && IS_RELEASED_LIBRARY ? [] : MISREAD),
-        ...(isFakeOf('0.15.0') ? IN_WORDS : []),
-        ...(isFakeOf('0.15.0', '0.16.0') ? CYCLES : []),
-      ];
-      const newer = IS_LIBRARY_BEFORE_17 ? [] : [...ACCEPTED_SINCE_17, ...REFUSED_SINCE_17];
+      const refused = [...REFUSED, ...REFUSED_SINCE_17, ...(name === 'fake' && IS_RELEASED_LIBRARY ? [] : MISREAD)];
+      const newer = [...ACCEPTED_SINCE_17, ...REFUSED_SINCE_17];
       for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED, ...MISREAD, ...newer]) {
         const { error } = await driver.try(call[0], { queue, ...call[1] });
         if (error?.code !== (refused.includes(call) ? 'invalid' : undefined))
