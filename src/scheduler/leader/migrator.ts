@@ -11,6 +11,7 @@ import type { Job } from '../../jobs/job.ts';
 import { keptValuesOf } from '../../jobs/kept-values.ts';
 import { isMigrated, migratedTiming, migrationChanges } from '../../jobs/migration.ts';
 import { endOfPrefix } from '../../store/storage.ts';
+import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Command, type JobMigration, type TimingMigration } from '../state/model/command.ts';
@@ -61,7 +62,7 @@ export class Migrator {
   }
 
   poll(): void {
-    if (this.#isRunning) return;
+    if (this.#isRunning || isRestoring(this.#options.state)) return;
     if (this.#options.state.meta.isMigrating !== true) return this.#listed.clear();
     this.#isRunning = true;
     this.#hasWork = false;
