@@ -39,9 +39,11 @@ export function withoutDstRule(fields: JsonMap): JsonMap {
   return hasFixedHours(fields) ? withoutValues(fields, { clock_change: RUN_ONCE }) : fields;
 }
 
-/** Whether a count in a run's own tags replaces the job's single target. */
-export function yieldsToCount({ defaults, targets }: Job, tags: JsonMap): boolean {
-  return defaults !== OLD_DEFAULTS && targets === 1 && hasTagCount({ tags });
+/** A count in a run's own tags replaces the job's single target, and tags without one get the single target. */
+export function targetsOfRun(job: Job, tags: JsonMap): { readonly targets?: 1 | null } {
+  if (job.defaults === OLD_DEFAULTS) return {};
+  if (hasTagCount({ tags })) return job.targets === 1 ? { targets: null } : {};
+  return job.targets === null && hasTagCount({ tags: job.tags }) ? { targets: 1 } : {};
 }
 
 export function hasTagCount({ tags }: JsonMap): boolean {

@@ -20,7 +20,7 @@ import {
 import type { Job } from '../../jobs/job.ts';
 import { valuesToKeep, withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { keptFieldsOf, type MigrationSettings, migratedJob } from '../../jobs/migration.ts';
-import { pipefailRefusal } from '../../jobs/options/shell-defaults.ts';
+import { pipefailRefusal, SUCCESS_CODES_REFUSAL } from '../../jobs/options/shell-defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { type DesiredJob, STALE_DEFAULTS_MESSAGE } from '../../scheduler/state/model/intent.ts';
 import { type FormedCluster, hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
@@ -128,9 +128,7 @@ function checkSuccessCodes(name: string, document: JsonMap, before: Job | null):
   if (isBlank(codes)) return;
   const hadCodes = before?.errexit === true && !isBlank(before.executorConfig?.['success_exit_codes']);
   if (hadCodes && shellLineOf(decidingFields(before)) === shellLineOf(document)) return;
-  const message = 'must be set, because a code in success_exit_codes would end the script early, as a success';
-  const allowed = 'true (any failed command ends the script) or false (only the last command counts)';
-  throw invalid(`job ${shorten(name, 60)}`, [{ field: 'errexit', value: null, allowed, message }]);
+  throw invalid(`job ${shorten(name, 60)}`, [SUCCESS_CODES_REFUSAL]);
 }
 
 const LEFTOVER_RULE =

@@ -3,7 +3,7 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
-import { yieldsToCount } from '../../jobs/defaults.ts';
+import { targetsOfRun } from '../../jobs/defaults.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
@@ -127,7 +127,7 @@ export function parseOverrides(
   return {
     ...options,
     ...(ownTags === null ? {} : { tags: ownTags }),
-    ...(ownTags !== null && yieldsToCount(job, ownTags) && { targets: null }),
+    ...(ownTags !== null && targetsOfRun(job, ownTags)),
     ...(typeof node === 'string' ? { node, targets: 1 } : {}),
   };
 }

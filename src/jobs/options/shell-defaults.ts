@@ -8,6 +8,13 @@ export interface ShellDefaults {
   readonly errexit?: true;
 }
 
+export const SUCCESS_CODES_REFUSAL: ValidationError = {
+  field: 'errexit',
+  value: null,
+  allowed: 'true (any failed command ends the script) or false (only the last command counts)',
+  message: 'must be set, because a code in success_exit_codes would end the script early, as a success',
+};
+
 const PIPE = /(?<![|>])\|(?!\|)/;
 const SEPARATOR = /;|(?<!\\)\n/;
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasForeignBody } from '../../../src/api/runs/foreign-body.ts';
+import { CURRENT_DEFAULTS } from '../../../src/jobs/fields/defaults-field.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { optionsOfRun } from '../../../src/jobs/runs/payload-options.ts';
@@ -93,6 +94,24 @@ test("an invalid override is rejected with the field's name", async () => {
     fields.map((field) => [400, field]),
   );
   assert.equal(shell.backend.submissions.length, 0);
+});
+
+test("a run's own tags without a count select one node, also if they replace the job's count", async () => {
+  const { call, backend, change } = setupJob();
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, tags: { role: 'web:2' }, defaults: CURRENT_DEFAULTS } });
+
+  await call('POST', '/v1/jobs/a/run', { tags: { role: 'db' } });
+
+  assert.deepEqual(change(), { tags: { role: 'db' }, targets: 1 });
+});
+
+test("a run's own script must choose errexit if its job has success_exit_codes", async () => {
+  const { call } = setupJob('shell', { command: 'date', success_exit_codes: '24' });
+  const run = (command: string) => call('POST', '/v1/jobs/a/run', { command });
+
+  assert.match(String(at((await run('a; b')).json, 'detail')), /success_exit_codes.*set \+e/);
+  for (const command of ['set +e; a; b', 'set -e; a; b', 'a']) assert.equal((await run(command)).status, 200, command);
 });
 
 test("a run's tags must be an object of strings", async () => {
