@@ -71,7 +71,13 @@ test('failures are selected by group, time, key or run', { slow: true }, async (
     counts,
     [5, 0, 2, 3, 1, 1, 1].map((count) => [count, count]),
   );
-  assert.deepEqual(discarded.json, { job: 'mail', discarded: 3, remaining: 2, next: null });
+  assert.deepEqual(discarded.json, {
+    job: 'mail',
+    discarded: 3,
+    resolved_until: '2026-01-01T12:30:30Z',
+    remaining: 2,
+    next: null,
+  });
   assert.ok(cluster.replica.check());
 });
 
