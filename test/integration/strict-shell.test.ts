@@ -36,6 +36,11 @@ test('a script stops at the first command that fails', async () => {
   assert.deepEqual(await run('test -d /missing\necho b'), [false, FAILED]);
 });
 
+test('a failure inside a command substitution stops a script, also one with a pipeline', async () => {
+  for (const ending of ['', ' | cat'])
+    assert.deepEqual(await run(`folder=$(false; pwd); echo "$folder"${ending}`), [false, FAILED]);
+});
+
 test('errexit: false, set +e or a #! line lets a script continue', async () => {
   assert.deepEqual(await run('false; echo b', { errexit: false }), [true, 'b\n']);
   assert.deepEqual(await run('set +e; false; echo b'), [true, 'b\n']);

@@ -22,16 +22,22 @@ export function configWithFields(job: Job): ExecutorConfig {
     ...config,
     ...(env === null && inputs === null ? {} : { env: joinVariables(...variables) }),
     ...(pipefail && { pipefail: config['pipefail'] ?? 'true', allow_sigpipe: config['allow_sigpipe'] ?? 'true' }),
-    ...(hasErrexit(job) && { command: `set -e; ${config['command']}` }),
+    ...(hasErrexit(job) && { command: withErrexit(job, String(config['command'])) }),
     ...(processes === JOB_DEFAULTS.processes ? {} : { processes: String(processes) }),
   };
 }
 
-/** The command carries `set -e` itself, so that a node of any version applies it. */
 function hasErrexit(job: Job): boolean {
   const { command, shell } = job.executorConfig ?? {};
   const line = isShellOptionOn(job, 'errexit') ? lineForShell(command, shell) : '';
   return line.trim() !== '' && !line.startsWith('#!');
+}
+
+/** The command carries `set -e` itself, so that a node of any version applies it. */
+function withErrexit(job: Job, command: string): string {
+  // With `pipefail`, bash may replace `/bin/sh`, and bash clears `-e` in a command substitution.
+  const mayClearIt = isShellOptionOn(job, 'pipefail') && /\$\(|`/.test(command);
+  return `set -e; ${mayClearIt ? 'shopt -s inherit_errexit 2>/dev/null || :; ' : ''}${command}`;
 }
 
 export function checkInputs(job: Job): readonly ValidationError[] {
