@@ -48,7 +48,10 @@ import { UPCOMING } from '../upcoming/schemas.ts';
 export const FIRES_MAX = 1_000;
 export const PUT_PARAMS = {
   runoncreate: param(presence, 'if present, with any value, also runs each job'),
-  keep_next: param(yesOrNo, "`true`: an `@every` interval is aligned with the time in the job's `next`"),
+  keep_next: param(
+    yesOrNo,
+    "`true`: an `@every` interval is aligned with the time in the job's `next`, and a cycle keeps its days",
+  ),
 };
 
 export const POSITION_PARAMS = {

@@ -111,8 +111,7 @@ export async function prepareJob(
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
-  const keepsNext =
-    readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
+  const keepsNext = hasKeepNext(request) && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
   const commandWarning = await checkCommand(context, request, job);
@@ -201,6 +200,10 @@ function whyNotRun(job: Job): string | undefined {
   return missing === undefined ? undefined : `the job needs a value for its input ${missing}`;
 }
 
+function hasKeepNext({ query }: ApiRequest): boolean {
+  return readFields({ keep_next: PUT_PARAMS.keep_next }, query).keep_next === 'true';
+}
+
 async function storedTimes(
   { backend }: ApiContext,
   request: ApiRequest,
@@ -209,7 +212,7 @@ async function storedTimes(
   const fields = withFieldNames({ name: request.name, ...(document as JsonMap) });
   const { name } = fields;
   const view = typeof name === 'string' ? (await backend.jobs.get(name))?.job : undefined;
-  const keepsCycles = wasStoredBefore(request, fields, view);
+  const keepsCycles = hasKeepNext(request) || wasStoredBefore(request, fields, view);
   return view === undefined ? { keepsCycles } : { keepsCycles, stored: { ...view.job, zone: view.zone } };
 }
 

@@ -9,7 +9,7 @@ import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused } from '../common/pause-text.ts';
 import { type ClientFlags, collect, sessionAction } from '../common/session.ts';
-import { portableDefinitionOf, readJobs } from '../job/definitions.ts';
+import { portableDefinitionsOf, readJobs } from '../job/definitions.ts';
 import { type WarnedJob, warnAboutJobs } from './job-warnings.ts';
 
 interface ExportFlags extends ClientFlags {
@@ -25,7 +25,7 @@ export function addExport(job: Command): void {
   sessionAction<ExportFlags>(command, async (session, { label }, ...names) => {
     if (label !== undefined && names.length > 0) throw new CodedError('invalid', 'specify either job names or --label');
     const jobs = await readJobs(session, names, metadataQuery(label));
-    const documents = jobs.map((stored) => withCommand(portableDefinitionOf(stored)));
+    const documents = (await portableDefinitionsOf(session, jobs)).map(withCommand);
     if (session.isJson || jobs.length === 0) session.print(`${writeJson(documents.map(withRawInput))}\n`);
     else session.print((await Promise.all(documents.map(yamlOf))).join('---\n'));
     warnAboutJobs(session, [...jobs.map(secretWarnings), ...pauseWarnings(jobs)]);

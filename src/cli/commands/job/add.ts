@@ -2,9 +2,10 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { PUBLIC_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
+import { hasDayCycle } from '../../../jobs/schedule/schedule.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { answerOf, type Session, sessionAction } from '../common/session.ts';
-import { portableDefinitionOf, readJobs } from './definitions.ts';
+import { portableDefinitionsOf, readJobs } from './definitions.ts';
 import { addEditOptions, applyEdit, checkRemovals, type EditFlags, RESET_OPTION, readEdit } from './edit-options.ts';
 import { lacksUrl, refuseOtherSite, URL_ADVICE } from './misplaced-url.ts';
 import { reportStored } from './put.ts';
@@ -41,7 +42,7 @@ Examples:
       throw new CodedError('invalid', `job ${name} needs ${flag}${advice}`);
     }
     await refuseOtherSite(flags);
-    await create(session, document, flags);
+    await create(session, document, flags['runOnCreate'] === true ? { runoncreate: 'true' } : {});
     return 0;
   });
 }
@@ -59,8 +60,11 @@ export function addCopy(job: Command): void {
     await refuseOtherSite(flags);
     const [stored = {}] = await readJobs(session, [source]);
     checkRemovals([stored], edit);
-    const document = applyEdit({ ...portableDefinitionOf(stored), name }, edit);
-    const { paused } = await create(session, document, flags);
+    const [definition] = await portableDefinitionsOf(session, [stored]);
+    const document = applyEdit({ ...definition, name }, edit);
+    const keepsDays =
+      hasDayCycle(String(stored['schedule'])) && !('schedule' in edit.fields || 'starts_at' in edit.fields);
+    const { paused } = await create(session, document, keepsDays ? { keep_next: 'true' } : {});
     for (const warning of copyWarnings(stored, document, Boolean(paused), session.where))
       session.warn(`job ${name}: ${warning}`);
     return 0;
@@ -82,11 +86,12 @@ function copyWarnings(source: JsonMap, copy: JsonMap, isPaused: boolean, where: 
   return warnings;
 }
 
-async function create(session: Session, wanted: JsonMap, flags: EditFlags): Promise<{ readonly paused?: unknown }> {
+type PutQuery = Readonly<Partial<Record<'runoncreate' | 'keep_next', string>>>;
+
+async function create(session: Session, wanted: JsonMap, query: PutQuery): Promise<{ readonly paused?: unknown }> {
   // Without the field, a cluster below feature level 18 may use the old defaults.
   const document: JsonMap = { defaults: PUBLIC_DEFAULTS, ...wanted };
   const { name } = document;
-  const query = flags['runOnCreate'] === true ? { runoncreate: 'true' } : {};
   const reply = await session
     .ask({ operation: 'put', body: JSON.stringify(document), ifNoneMatch: '*', query }, `job ${name}`)
     .catch((cause: unknown) => {

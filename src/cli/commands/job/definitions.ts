@@ -1,6 +1,7 @@
 /** Reads stored jobs as documents that can be edited and saved again, for `job update`, `copy` and `export`. */
 import { withRawTexts } from '../../../api/raw-options.ts';
 import { withoutImplied } from '../../../jobs/defaults.ts';
+import { PUBLIC_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { KEPT_VALUES, withPreviousMeaning } from '../../../jobs/kept-values.ts';
 import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
@@ -39,8 +40,18 @@ export function definitionOf(stored: JsonMap): JsonMap {
   return { ...withoutImplied(document), ...(targets !== undefined && { targets }) };
 }
 
-/** The definition for a file or a copy, which must not depend on the stored job. */
-export function portableDefinitionOf(stored: JsonMap): JsonMap {
-  const { defaults, ...definition } = definitionOf(stored);
-  return defaults === undefined ? withPreviousMeaning(definition, false) : definition;
+/** The definitions for a file or a copy, which must not depend on the stored jobs. */
+export async function portableDefinitionsOf(session: Session, jobs: readonly JsonMap[]): Promise<readonly JsonMap[]> {
+  const definitions = jobs.map(definitionOf);
+  const hasTargets = definitions.some(({ defaults }) => defaults === undefined) && (await hasNumberOfTargets(session));
+  return definitions.map(({ defaults, ...definition }) =>
+    defaults === undefined ? withPreviousMeaning(definition, hasTargets) : definition,
+  );
+}
+
+/** Whether `default-targets` limits the nodes of the jobs that await their migration. */
+async function hasNumberOfTargets({ ask }: Session): Promise<boolean> {
+  const { default_targets: targets, defaults } = answerOf(await ask({ operation: 'settings' }));
+  // With the current defaults, the response also shows 1 if the setting is absent.
+  return targets !== 'all' && (targets !== 1 || defaults !== PUBLIC_DEFAULTS);
 }
