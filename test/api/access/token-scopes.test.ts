@@ -157,7 +157,7 @@ test("a scoped token's save keeps its own job's targets, and is refused alike wh
     store(backend, { name: 'backup-a', metadata: { team: 'db' }, tags: { role: 'db' }, targets });
     store(backend, { name: 'backup-web', metadata: { team: 'web' }, tags: { role: 'db' }, targets });
     const { status, text } = await send('POST', '/v1/jobs', { ...IN_SCOPE, name: 'backup-web' });
-    assert.equal((await send('POST', '/v1/jobs', IN_SCOPE)).status, 201);
+    assert.equal((await send('POST', '/v1/jobs', { ...IN_SCOPE, tags: { role: 'db' } })).status, 201);
     return { kept: backend.stored.get('backup-a')?.job.targets, refusal: { status, text } };
   };
 
