@@ -3,7 +3,6 @@ import { fileInForm } from '../../../src/api/dkron/handlers.ts';
 import { test } from '../../helpers/slow.ts';
 import { jobView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
-import { workflowFixture } from '../workflow-fixture.ts';
 
 function withJob() {
   const fixture = setup();
