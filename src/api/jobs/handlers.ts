@@ -222,15 +222,23 @@ async function setPause(context: ApiContext, request: ApiRequest, change: PauseC
     { type: 'set-pause', ...change },
     { body: JSON.stringify(request.query) },
   );
-  if (result.type === 'job') return withWarnings(changed(context, request, result.job), longerPauseNotes(result));
+  if (result.type === 'job')
+    return withWarnings(changed(context, request, result.job), longerPauseNotes(context, result));
   const { pauses, ...rest } = expectResult(result, 'pauses');
   const nowMs = clusterNow(context);
   const body = pauses.filter((pause) => !hasPauseEnded(pause, nowMs)).map(writePause);
-  return withWarnings({ status: 200, headers: {}, body }, longerPauseNotes(rest));
+  return withWarnings({ status: 200, headers: {}, body }, longerPauseNotes(context, rest));
 }
 
-function longerPauseNotes({ longerPause }: { readonly longerPause?: Pause }): readonly string[] {
+function longerPauseNotes(
+  { backend }: ApiContext,
+  { longerPause }: { readonly longerPause?: Pause },
+): readonly string[] {
   if (longerPause === undefined) return [];
+  if (backend.cluster.facts().level < levelOf('corrected-defaults'))
+    return [
+      `this pause has replaced a longer one${reasonSuffix(longerPause.reason)}, so runs will start when it is over`,
+    ];
   const remedy = 'to shorten it, pause again with --replace (replace=true in the API)';
   return [`the current pause${reasonSuffix(longerPause.reason)} lasts longer, and keeps its end: ${remedy}`];
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { levelOf } from '../../../src/base/features.ts';
 import { at } from '../http-transport.ts';
 import { workflowFixture } from '../workflow-fixture.ts';
 
@@ -132,4 +133,14 @@ test('a shorter pause adds its hold to the current one', async () => {
   const job = await ok('POST', '/v1/jobs/sync/pause?until=1h&hold=true');
 
   assert.partialDeepStrictEqual(at(job, 'paused'), { until: null, hold: true });
+});
+
+test('while an upgrade holds the previous level, a pause says that it has shortened the current one', async () => {
+  const { call, ok } = await setup(levelOf('corrected-defaults') - 1);
+  await ok('POST', '/v1/jobs/sync/pause?reason=bad%20data');
+
+  const { headers, json } = await call('POST', '/v1/jobs/sync/pause?until=2h');
+
+  assert.match(String(headers['carillon-warning']), /has replaced a longer one \(bad data\)/);
+  assert.notEqual(at(json, 'paused.until'), null);
 });

@@ -406,7 +406,7 @@ export interface Refusal {
 
 /** The result of a submission, remembered under its request id for ten minutes of cluster time. */
 export type Result =
-  /** `longerPause`: the current pause, which stays because it outlasts the requested one. A repeated request does not get it. */
+  /** `longerPause`: the pause that outlasts the requested one. A repeated request does not get it. */
   | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean; readonly longerPause?: Pause }
   /** In request order. */
   | { readonly type: 'jobs'; readonly jobs: readonly JobResult[] }

@@ -99,13 +99,12 @@ function pauseJob(applying: ApplyContext, name: string, command: PauseChange): A
 
 /** A deployment's short pause must not end the pause of an incident. */
 function outlasting(
-  { state, loggedMs }: ApplyContext,
+  { loggedMs }: ApplyContext,
   before: Pause | null,
   { pause, replaces }: PauseChange,
 ): { readonly longerPause?: Pause } {
   if (before === null || hasPauseEnded(before, loggedMs) || pause === null || pause.untilMs === null) return {};
-  const isKept = !replaces && hasFeature(state, 'corrected-defaults') && !hasPauseEnded(before, pause.untilMs);
-  return isKept ? { longerPause: before } : {};
+  return replaces || hasPauseEnded(before, pause.untilMs) ? {} : { longerPause: before };
 }
 
 /** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
@@ -118,7 +117,7 @@ function updatedPause(applying: ApplyContext, before: Pause | null, command: Pau
   const { isHolding = isOn && before.isHolding, ...terms } = wanted;
   const hold = isHolding === true && hasFeature(state, 'pause-holds') && { isHolding };
   const { longerPause } = outlasting(applying, before, command);
-  if (longerPause !== undefined) {
+  if (longerPause !== undefined && hasFeature(state, 'corrected-defaults')) {
     const { isHolding: _previous, ...kept } = longerPause;
     return { ...kept, ...hold };
   }
