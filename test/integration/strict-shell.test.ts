@@ -74,6 +74,17 @@ test('a script with success_exit_codes is refused until it sets errexit either w
   assert.equal((await run(command, { ...fields, errexit: true }))[0], true);
 });
 
+test('a script that reads the status of a failed command is refused until it sets errexit either way', async () => {
+  const command = 'false; status=$?; echo cleanup; exit $status';
+
+  const refused = await node.call('PUT', '/v1/jobs/reading', { body: { schedule: '@manually', command } });
+
+  assert.equal(refused.status, 400);
+  assert.match(String(refused.body['detail']), /errexit: must be set, because .*before it reads \$\?/);
+  assert.deepEqual(await run(command, { errexit: false }), [false, `cleanup\n${FAILED}`]);
+  assert.deepEqual(await run(`set +e; ${command}`), [false, `cleanup\n${FAILED}`]);
+});
+
 test('job add follows the same rules, and has flags for both fields', async () => {
   assert.match((await node.cli('job', 'add', 'added', '--command', CONDITION)).error, /pipefail.*must be set/);
   await node.cli('job', 'add', 'lenient', '--command', `false; ${CONDITION}`, '--no-errexit', '--no-pipefail');

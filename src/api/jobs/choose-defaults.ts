@@ -20,7 +20,7 @@ import {
 import type { Job } from '../../jobs/job.ts';
 import { valuesToKeep, withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { keptFieldsOf, type MigrationSettings, migratedJob } from '../../jobs/migration.ts';
-import { pipefailRefusal, SUCCESS_CODES_REFUSAL } from '../../jobs/options/shell-defaults.ts';
+import { errexitRefusal, pipefailRefusal } from '../../jobs/options/shell-defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { type DesiredJob, STALE_DEFAULTS_MESSAGE } from '../../scheduler/state/model/intent.ts';
 import { type FormedCluster, hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
@@ -85,7 +85,7 @@ export async function withJobDefaults(
   const document = withDefaultValues(stated, hasTargets && !keepsOneTarget);
   if (isBlank(stated['pipefail']) && document['pipefail'] === true) await checkPipeline(name, document, before);
   if (isSwitched && isBlank(stated['errexit']) && document['errexit'] === true)
-    checkSuccessCodes(name, document, before);
+    await checkScript(name, document, before);
   const errexit = isSwitched ? {} : { errexit: stated['errexit'] ?? null };
   return {
     document: { ...document, ...errexit, defaults: PUBLIC_DEFAULTS },
@@ -121,14 +121,14 @@ async function checkPipeline(name: string, document: JsonMap, before: Job | null
   if (refusal !== undefined) throw invalid(`job ${shorten(name, 60)}`, [refusal]);
 }
 
-/** With the default `errexit`, an accepted exit code in mid-script would skip the remaining commands, and succeed. */
-function checkSuccessCodes(name: string, document: JsonMap, before: Job | null): void {
-  const config = document['executor_config'] ?? null;
-  const codes = isJsonMap(config) ? config['success_exit_codes'] : null;
-  if (isBlank(codes)) return;
-  const hadCodes = before?.errexit === true && !isBlank(before.executorConfig?.['success_exit_codes']);
-  if (hadCodes && shellLineOf(decidingFields(before)) === shellLineOf(document)) return;
-  throw invalid(`job ${shorten(name, 60)}`, [SUCCESS_CODES_REFUSAL]);
+/** Refuses a new script in which the default `errexit` would skip commands. */
+async function checkScript(name: string, document: JsonMap, before: Job | null): Promise<void> {
+  const [line, config] = [shellLineOf(document), document['executor_config'] ?? null];
+  const hasCodes = isJsonMap(config) && !isBlank(config['success_exit_codes']);
+  const gainsCodes = hasCodes && isBlank(before?.executorConfig?.['success_exit_codes']);
+  if (before?.errexit === true && shellLineOf(decidingFields(before)) === line && !gainsCodes) return;
+  const refusal = await errexitRefusal(line, hasCodes);
+  if (refusal !== undefined) throw invalid(`job ${shorten(name, 60)}`, [refusal]);
 }
 
 const LEFTOVER_RULE =

@@ -1,4 +1,4 @@
-/** The `pipefail` and `errexit` that a new shell command gets, and the commands that must set `pipefail` themselves. */
+/** The `pipefail` and `errexit` that a new shell command gets, and the commands for which the job must choose. */
 import type { ValidationError } from '../../base/errors.ts';
 import type { Job } from '../job.ts';
 import { lineForShell } from './shell-syntax.ts';
@@ -7,13 +7,6 @@ export interface ShellDefaults {
   readonly pipefail?: true;
   readonly errexit?: true;
 }
-
-export const SUCCESS_CODES_REFUSAL: ValidationError = {
-  field: 'errexit',
-  value: null,
-  allowed: 'true (any failed command ends the script) or false (only the last command counts)',
-  message: 'must be set, because a code in success_exit_codes would end the script early, as a success',
-};
 
 const PIPE = /(?<![|>])\|(?!\|)/;
 const SEPARATOR = /;|(?<!\\)\n/;
@@ -55,4 +48,25 @@ export async function pipefailRefusal(command: unknown, shell: unknown): Promise
     allowed: 'true (a pipeline fails if any of its commands fails) or false (only its last command counts)',
     message: `must be set, because ${cause}`,
   };
+}
+
+/** Refuses a script in which `errexit` would skip commands that are meant to run. Call it only if the job does not set it. */
+export async function errexitRefusal(line: string, hasSuccessCodes: boolean): Promise<ValidationError | undefined> {
+  if (/^\s*set\s+[+-]e/.test(line)) return undefined;
+  const refusal = (cause: string): ValidationError => ({
+    field: 'errexit',
+    value: null,
+    allowed: 'true (any failed command ends the script) or false (only the last command counts)',
+    message: `must be set, because ${cause}`,
+  });
+  if (hasSuccessCodes) return refusal('a code in success_exit_codes would end the script early, as a success');
+  if (!/\$\{?(?:\?|PIPESTATUS)/.test(line)) return undefined;
+  const { checkScript } = await import('../shell/check-script.ts');
+  const problems = checkScript(line, {
+    hasPipefail: true,
+    hasErrexit: true,
+    successCodes: [],
+    handlesBackground: true,
+  });
+  return problems.has('status') ? refusal('a failure would end the script before it reads $?') : undefined;
 }
