@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { redactSecrets } from '../../../src/api/access/redact.ts';
 import { planJobs } from '../../../src/api/jobs/plan-jobs.ts';
 import { RawJson, writeJson } from '../../../src/api/json.ts';
+import { CURRENT_DEFAULTS } from '../../../src/jobs/fields/defaults-field.ts';
 import type { Role } from '../../../src/jobs/role.ts';
 import { FakeBackend, fakeContext, jobView } from '../fake-backend.ts';
 import { at } from '../http-transport.ts';
@@ -49,7 +50,10 @@ test('operators and admins see jobs unredacted', () => {
 test('a viewer cannot confirm a guessed password by requesting a dry-run plan of the job', async () => {
   const backend = new FakeBackend();
   const view = jobView('dump');
-  backend.stored.set('dump', { ...view, job: { ...view.job, env: { PGPASSWORD: 'hunter2' } } });
+  backend.stored.set('dump', {
+    ...view,
+    job: { ...view.job, targets: 1, defaults: CURRENT_DEFAULTS, env: { PGPASSWORD: 'hunter2' } },
+  });
   const plan = async (role: Role, password: string) => {
     const job = { name: 'dump', schedule: '@every 2m', command: '/bin/true', env: { PGPASSWORD: password } };
     const call = { query: {}, name: '', id: '', body: Buffer.from(JSON.stringify([job])), rights: { role } };

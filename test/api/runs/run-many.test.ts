@@ -56,7 +56,7 @@ test('a run that is nested too deeply or uses __proto__ is rejected without affe
   const deepJson = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
 
   const outcomes = await outcomesOf(
-    `[{"payload": ${deepJson}}, {"key": ${deepJson}}, {"payload": {"__proto__": 1}}, {}]`,
+    `[{"payload": ${deepJson}}, {"key": ${deepJson}}, {"inputs": {"__proto__": 1}}, {}]`,
   );
 
   const tooDeep = 'is nested deeper than 32 levels';

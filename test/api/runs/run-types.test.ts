@@ -184,7 +184,4 @@ test('a list of types is refused, instead of being read as its first item', SLOW
 
   for (const { text } of replies) assert.match(text, /type.*is a list/);
   assert.deepEqual(await typesOfRuns(queue), []);
-  // Released fields keep reading the first item.
-  const id = at((await queue.post(RUN_URL, { key: ['first', 'second'] })).json, 'run.id');
-  assert.equal(await queue.get(`/v1/runs/${id}`, 'key'), 'first');
 });

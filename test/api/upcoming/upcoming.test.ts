@@ -113,8 +113,8 @@ test('the answer names what it does not show', async () => {
 test('daylight saving time skips and repeats times, as each job specifies', async () => {
   const night = { schedule: '30 2 * * *', timezone: 'Europe/Berlin' };
   const { rows } = await setup({
-    plain: night,
-    once: { ...night, clock_change: { missing: 'next', repeated: 'once' } },
+    plain: { ...night, clock_change: { missing: 'skip', repeated: 'twice' } },
+    once: night,
   });
 
   assert.deepEqual(await rows('from=2026-03-29&to=2026-03-29'), ['once 1 2026-03-29T01:00:00Z 2026-03-29T01:00:00Z']);

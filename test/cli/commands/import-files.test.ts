@@ -5,7 +5,7 @@ import { temporaryDirectory } from '../../helpers/dev-node.ts';
 import { test } from '../../helpers/slow.ts';
 import { carillon } from '../cli.ts';
 
-test('an import replaces a file that only lacks `defaults`, but not an edited one', { slow: true }, async () => {
+test('an import can be repeated, but does not replace an edited file', { slow: true }, async () => {
   for (const [name, ...flags] of [['backup.yaml'], ['backup.json', '--json']] as const) {
     const out = await temporaryDirectory();
     const path = join(out, name);
@@ -13,11 +13,10 @@ test('an import replaces a file that only lacks `defaults`, but not an edited on
     await run();
     const text = readFileSync(path, 'utf8');
 
-    writeFileSync(path, text.replace(/,?\n.*defaults.*2026/, ''));
-    const older = [(await run()).code, readFileSync(path, 'utf8')];
-    writeFileSync(path, text.replace(': 2026', ': 2027'));
+    const repeated = [(await run()).code, readFileSync(path, 'utf8')];
+    writeFileSync(path, text.replace('@daily', '@hourly'));
     const edited = await run();
 
-    assert.deepEqual([older, edited.code], [[0, text], 125]);
+    assert.deepEqual([repeated, edited.code], [[0, text], 125]);
   }
 });

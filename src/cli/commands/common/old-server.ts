@@ -6,7 +6,7 @@ import type { Ask } from './typed-calls.ts';
 export function requiringSupport(ask: Ask, feature: string, field?: string): Ask {
   const tooOld = (): CodedError => new CodedError('conflict', `the server is too old for ${feature}`);
   const lacksField = (text: string): boolean =>
-    field !== undefined && new RegExp(`unknown (?:query )?field[^:]*: [^;]*\\b${field}\\b`).test(text);
+    field !== undefined && new RegExp(`unknown (?:query )?(?:field|parameter)[^:]*: [^;]*\\b${field}\\b`).test(text);
   const lacksRoute = ({ code, message }: CodedError): boolean =>
     field === undefined && code === 'not-found' && !message.includes('there is no job');
   return async (call) => {

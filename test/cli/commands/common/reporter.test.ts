@@ -5,7 +5,8 @@ import { carillon, serve } from '../../cli.ts';
 
 test("with --json, each error is one JSON line with the server's error code", async () => {
   const { cli } = await serve();
-  const list = '[{"name":"a","schedule":"@hourly","command":"true"},{"name":"b","schedule":"never","command":"true"}]';
+  const list =
+    '[{"name":"a","schedule":"* 3 * * *","command":"true"},{"name":"b","schedule":"never","command":"true"}]';
 
   const missingJob = await cli(['job', 'get', 'a', '--json']);
   const missingFile = await cli(['job', 'put', 'nowhere.json', '--json']);
@@ -23,7 +24,7 @@ test("with --json, each error is one JSON line with the server's error code", as
     { code: 'invalid', message: 'job file nowhere.json: there is no such file' },
   ]);
   const [warning, refused, summary] = parseJsonLines(partlyStored.error);
-  assert.match(warning.warning, /^job a: no tags/);
+  assert.match(warning.warning, /^job a: '\* 3 \* \* \*' fires/);
   assert.match(refused.message, /^job b: /);
   assert.deepEqual(summary, { code: 'invalid', message: '1 job is stored, 1 is refused' });
   assert.equal(parseJsonLines(unreachable.error)[0].code, 'no-leader');
