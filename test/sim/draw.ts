@@ -66,4 +66,6 @@ export const STREAMS = {
   conflictingLog: 105,
   lateOrder: 106,
   levelHolds: 112,
+  migrationPlan: 113,
+  migration: 114,
 } as const;

@@ -21,6 +21,7 @@ export function drawPlan(seed: number): Plan {
     // A server outside the cluster when the feature level rises would be too old to join.
     newerShare: hasMembershipChanges ? 0 : betweenOrZero(streamFor(seed, STREAMS.levels), 0.1, 1),
     ...drawLevel(streamFor(seed, STREAMS.initialLevels)),
+    hasMigration: fields.hasAllFields && !hasMembershipChanges && chance(streamFor(seed, STREAMS.migrationPlan), 0.5),
     ...drawLowDisk(streamFor(seed, STREAMS.lowDisk)),
     ...drawNotifications(streamFor(seed, STREAMS.notifications)),
     ...drawFinalScenarios(streamFor(seed, STREAMS.finalScenarios)),

@@ -61,6 +61,8 @@ export interface Plan {
   readonly crashAtStartShare: number;
   /** The feature level that all servers support initially. */
   readonly firstLevel: number;
+  /** The cluster starts below feature level 18 with jobs, and is upgraded under faults (`scenarios/migration.ts`). */
+  readonly hasMigration: boolean;
   /** The feature level that agents report. They are never upgraded. */
   readonly agentLevel: number;
   /** Faults start only when the cluster has a leader and is at `firstLevel`. */
@@ -224,6 +226,7 @@ export const QUIET: Plan = {
   outageMsMax: 0,
   crashAtStartShare: 0,
   firstLevel: KNOWN_LEVEL,
+  hasMigration: false,
   agentLevel: KNOWN_LEVEL,
   isSettled: false,
   newerShare: 0,
@@ -331,14 +334,15 @@ export function withoutFaults(plan: Plan): Plan {
 }
 
 /**
- * Disables events, bursts of due jobs and the draws of `job-field-draws.ts`, so that seeds chosen before those existed
- * keep their traces.
+ * Disables events, bursts of due jobs, the migration and the draws of `job-field-draws.ts`, so that seeds chosen before
+ * those existed keep their traces.
  */
 export function withBasicJobs(plan: Plan): Plan {
   return {
     ...plan,
     ...NO_JOB_BURSTS,
     hasAllFields: false,
+    hasMigration: false,
     eventEveryMs: 0,
     hasQueueScenario: false,
     hasWorkflowScenario: false,

@@ -1,3 +1,4 @@
+import type { MigrationCounts } from './checks/migration-checks.ts';
 import { Violation } from './checks/violation.ts';
 import type { WorkflowCounts } from './checks/workflow-records.ts';
 import { STREAMS, streamFor } from './draw.ts';
@@ -12,6 +13,7 @@ import type { BurstCounts } from './runtime/burst-paths.ts';
 import { untilLeader } from './runtime/quiet-world.ts';
 import { World } from './runtime/world.ts';
 import { testEmptyServers } from './scenarios/empty-servers.ts';
+import { MIGRATION_LEVEL, Migration } from './scenarios/migration.ts';
 import { testQuorumLoss } from './scenarios/quorum-loss.ts';
 import { recover } from './scenarios/recovery.ts';
 import { testRestore } from './scenarios/restore.ts';
@@ -54,6 +56,9 @@ export interface SimulationReport {
   readonly reads: ReadCounts;
   readonly workflows: WorkflowCounts;
   readonly bursts: BurstCounts;
+  readonly migration: MigrationCounts;
+  /** The new jobs that continued from a stream position. */
+  readonly keptPositions: number;
   readonly digest: string;
   readonly failure: { readonly message: string; readonly lastLines: string } | null;
 }
@@ -77,7 +82,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     hasBasicJobs = false,
     sink,
   } = options;
-  const plan = hasBasicJobs ? withBasicJobs(fullPlan) : fullPlan;
+  const drawn = hasBasicJobs ? withBasicJobs(fullPlan) : fullPlan;
+  const plan = drawn.hasMigration ? { ...drawn, firstLevel: MIGRATION_LEVEL - 1, isSettled: true } : drawn;
   const world = new World({ seed, plan, ...(sink === undefined ? {} : { sink }) });
   const workload = new Workload(world);
   const faults = new Faults(world);
@@ -103,8 +109,10 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   let failure: SimulationReport['failure'] = null;
   try {
     for (const node of world.nodes) node.start();
-    if (plan.isSettled) await waitUntilReady(world);
+    const migration = plan.hasMigration ? new Migration(world) : undefined;
+    if (plan.isSettled) await waitUntilReady(world, () => migration?.saveOldJobs(workload));
     for (const participant of participants) participant.start();
+    await migration?.upgrade();
     const extras = [plan.hasQueueScenario, plan.hasWorkflowScenario, plan.burstJobs > 0].filter(Boolean).length;
     const faultEvents = events * (1 - SCENARIO_EVENT_FRACTION * extras);
     await (virtualMs === undefined ? world.run(() => world.events >= faultEvents) : world.runFor(virtualMs));
@@ -132,17 +140,20 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     reads: reads.counts,
     workflows: world.invariants.workflows.counts,
     bursts: bursts.counts,
+    migration: world.invariants.migration.counts,
+    keptPositions: world.invariants.positions.count,
     digest: world.trace.digest(),
     failure,
   };
 }
 
-/** Waits for a leader and the initial feature level, with faults disabled. */
-async function waitUntilReady(world: World): Promise<void> {
+/** Waits for a leader and the initial feature level, and calls `prepare`, with faults disabled. */
+async function waitUntilReady(world: World, prepare: () => Promise<void> | undefined): Promise<void> {
   const { plan } = world;
   world.plan = withoutFaults(plan);
   await untilLeader(world);
   await world.levels.untilRaised();
+  await prepare();
   world.plan = plan;
 }
 

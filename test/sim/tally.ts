@@ -15,6 +15,7 @@ export class Tally {
   readonly #sums = { hints: 0, lostHints: 0, wrongHints: 0, transfers: 0, transferred: 0, stops: 0, drained: 0 };
   readonly #workflows = { ...NO_WORKFLOW_COUNTS };
   readonly #bursts: BurstCounts = {};
+  readonly #kept = { jobs: 0, schedules: 0, positions: 0 };
 
   constructor(seeds: number, options: ReplayOptions) {
     this.#seeds = seeds;
@@ -33,6 +34,9 @@ export class Tally {
     sums.transferred += operator.transferred;
     sums.stops += operator.stops;
     sums.drained += operator.drained;
+    this.#kept.jobs += report.migration.jobs;
+    this.#kept.schedules += report.migration.schedules;
+    this.#kept.positions += report.keptPositions;
     addCounts(this.#workflows, report.workflows);
     for (const path of BURST_PATHS) this.#bursts[path] = (this.#bursts[path] ?? 0) + (report.bursts[path] ?? 0);
     if (report.failure !== null) this.#printFailure(report.seed, report.failure);
@@ -57,6 +61,8 @@ export class Tally {
         .join(', '),
     );
     console.log(`bursts: ${BURST_PATHS.map((path) => `${this.#bursts[path] ?? 0} ${path}`).join(', ')}`);
+    const { jobs, schedules, positions } = this.#kept;
+    console.log(`${jobs} jobs and ${schedules} queue schedules were migrated; ${positions} stream positions were kept`);
   }
 
   #printFailure(seed: number, { message, lastLines }: NonNullable<SimulationReport['failure']>): void {

@@ -27,9 +27,11 @@ export class Levels {
     this.#holdRandom = streamFor(world.seed, STREAMS.levelHolds);
   }
 
-  /** Decides at each start whether the server is upgraded. */
-  isNewer({ config, incarnations }: SimNode): boolean {
-    return config.isServer && incarnations > 1 && chance(this.#random, this.#world.plan.newerShare);
+  /** Decides at each start whether the server is upgraded. In a migration, a server with the old build always is. */
+  isNewer({ config, incarnations, knownLevel }: SimNode): boolean {
+    const { newerShare, hasMigration, firstLevel } = this.#world.plan;
+    const share = hasMigration && knownLevel === firstLevel ? 1 : newerShare;
+    return config.isServer && incarnations > 1 && chance(this.#random, share);
   }
 
   /** Decides before each upgrade or restart whether the server holds the level, sometimes below the current one. */

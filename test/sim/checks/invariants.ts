@@ -6,7 +6,6 @@ import { crc32Of } from '../../../src/base/hash.ts';
 import type { Task } from '../../../src/executors/executor.ts';
 import type { ExecutionOutcome } from '../../../src/jobs/execution.ts';
 import { parseRunId, partsOfRun } from '../../../src/jobs/ids.ts';
-import { isFinished } from '../../../src/jobs/run.ts';
 import type { Zones } from '../../../src/jobs/schedule/time/zone.ts';
 import type { Entry } from '../../../src/raft/model/raft-protocol.ts';
 import type { EntryId } from '../../../src/raft/model/types.ts';
@@ -21,8 +20,7 @@ import type { Result } from '../../../src/scheduler/state/model/intent.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
-import { stateOfRun } from '../../../src/scheduler/state/model/run-lookup.ts';
-import type { JobView, RunView } from '../../../src/scheduler/state/model/views.ts';
+import type { RunView } from '../../../src/scheduler/state/model/views.ts';
 import type { SimNode } from '../runtime/sim-node.ts';
 import type { World } from '../runtime/world.ts';
 import { AfterChecks } from './after-checks.ts';
@@ -37,9 +35,12 @@ import { FollowUpChecks } from './follow-up-checks.ts';
 import { KeyOrderChecks } from './key-order-checks.ts';
 import { Ledger } from './ledger.ts';
 import type { LostCluster } from './lost-cluster.ts';
+import { MigrationChecks } from './migration-checks.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
+import { PositionChecks } from './position-checks.ts';
+import { isAnotherRun, jobsOf } from './results.ts';
 import { takeWrites } from './row-writes.ts';
 import { RunChecks } from './run-checks.ts';
 import { ScheduleChecks } from './schedule-checks.ts';
@@ -100,6 +101,8 @@ export class Invariants {
   readonly payloads = new PayloadChecks();
   readonly checkpoints = new CheckpointChecks();
   readonly workflows = new WorkflowChecks();
+  readonly migration = new MigrationChecks();
+  readonly positions = new PositionChecks();
   /** Null unless this cluster was restored. */
   lost: LostCluster | null = null;
   /** Set until the first entry after a clock reset, which has no `restored` event. */
@@ -228,6 +231,8 @@ export class Invariants {
     }
     const subcommands = commands.map(([subcommand]) => subcommand);
     this.#keyOrder.applied(writes, subcommands, meta.loggedMs, (uid) => jobRow(state, uid)?.job);
+    this.migration.applied(state, subcommands, writes);
+    this.positions.applied(state, subcommands, writes);
     this.#policies.checkUsage(state);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones') for (const { closing } of command.jobs) this.ledger.replan(state, closing.uid);
@@ -478,22 +483,4 @@ export class Invariants {
     if (isEffect) known.count += 1;
     check(known.count <= 1, () => `request ${scope} took effect twice, in entries ${known.index} and ${index}`);
   }
-}
-
-/** Whether a request ID created a second run, which is allowed only if the first ended without success. */
-function isAnotherRun(state: State, before: Result, now: Result): boolean {
-  if (before.type !== 'run' || now.type !== 'run' || before.run.id === now.run.id) return false;
-  const end = stateOfRun(state, before.run.id);
-  check(
-    end === undefined || (isFinished(end) && end !== 'succeeded'),
-    () => `${now.run.id} reuses the request ID of ${before.run.id}, which is ${end}`,
-  );
-  return true;
-}
-
-/** The jobs that a request may have changed. */
-function jobsOf(result: Result): readonly JobView[] {
-  if (result.type === 'job') return [result.job];
-  if (result.type !== 'jobs') return [];
-  return result.jobs.flatMap((put) => (put.type === 'job' && put.change !== 'unchanged' ? [put.job] : []));
 }

@@ -45,10 +45,11 @@ export class ScheduleChecks {
     this.#decidedMs.set(key, lastMs);
   }
 
-  /** Undefined if a calendar or a DST rule can move or remove times. */
+  /** Undefined if the schedule has fixed hours, or a calendar or a DST rule can move or remove times. */
   #nextMs(key: string, row: ScheduleRow): number | undefined {
     const { movesTo, clockChange, pins, postponed } = row.exceptions ?? {};
     if ((movesTo ?? clockChange ?? pins ?? postponed) !== undefined) return undefined;
+    if (!row.timing.schedule.endsWith(' * * * * *')) return undefined;
     const fromMs = Math.max(row.openedMs, this.#decidedMs.get(key) ?? row.cursorMs);
     return (Math.floor(fromMs / intervalOf(row)) + 1) * intervalOf(row);
   }

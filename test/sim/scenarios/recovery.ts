@@ -28,6 +28,7 @@ import { testHungDisk } from './hung-disk.ts';
 import { testLargeFanOut } from './large-fan-out.ts';
 import { testLateOrder } from './late-order.ts';
 import { testFalseHints, testLeadershipTransfer } from './leadership.ts';
+import { untilMigrated } from './migration.ts';
 import { testQueues } from './queue-scenario.ts';
 import { testRollback } from './rollback.ts';
 import { testServerReplacement } from './server-replacement.ts';
@@ -87,6 +88,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   await readOnEveryServer(world, reads);
   await fireOnTime(world, workload, 'tick');
   await world.levels.untilRaised();
+  await untilMigrated(world);
   await senders.checkService(workload);
   await testLargeFanOut(world, workload);
   await untilIdle(world, workload);

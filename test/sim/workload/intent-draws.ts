@@ -17,7 +17,6 @@ import type {
   CheckedVersion,
   ImportedResults,
   Intent,
-  PauseChange,
   VersionCondition,
 } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
@@ -34,6 +33,7 @@ import type { JobDrawContext } from './job-draw-types.ts';
 import { drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
 import { NOTIFICATION_DRAWS } from './notification-draws.ts';
+import { drawPause } from './pause-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
@@ -41,6 +41,7 @@ import { drawRecord } from './record-draws.ts';
 import { RESTORE_DRAWS } from './restore-draws.ts';
 import { drawScheduleBackfill, drawSchedules, drawUnschedule } from './schedule-draws.ts';
 import { drawStepMark } from './step-mark-draws.ts';
+import { drawStreamPosition } from './stream-readers.ts';
 import { UPLOAD_DRAWS } from './upload-draws.ts';
 
 export interface DrawContext extends JobDrawContext {
@@ -75,6 +76,7 @@ const INTENTS: IntentDraws = {
         job,
         runOnCreate: chance(random, 0.1),
         ...drawVersionCondition(random, state, job.name),
+        ...drawStreamPosition(context, job),
       };
     },
   },
@@ -220,22 +222,7 @@ const INTENTS: IntentDraws = {
   'cancel-backfill': { weight: 2, level: 12, draw: (context) => drawBackfillChange('cancel-backfill', context) },
   'resume-backfill': { weight: 2, level: 13, draw: (context) => drawBackfillChange('resume-backfill', context) },
   'undrain-node': { weight: 4, draw: ({ random, nodes }) => ({ type: 'undrain-node', name: pick(random, nodes) }) },
-  'set-pause': {
-    weight: 7,
-    draw: ({ random, nowMs, state }) => {
-      const untilMs = chance(random, 0.5) ? nowMs + randomInteger(random, 1_000, 20_000) : null;
-      const pause = chance(random, 0.5) ? null : { untilMs, reason: 'to see' };
-      const of: PauseChange['of'] = drawAnyOf(random, PAUSE_TARGETS);
-      const setsHold = pause && of.type === 'job' && state && hasFeature(state, 'pause-holds') && chance(random, 0.5);
-      const replacing = untilMs !== null && untilMs % 2 === 0 && { replaces: true as const };
-      return {
-        type: 'set-pause',
-        of,
-        pause: setsHold ? { ...pause, isHolding: chance(random, 0.8) } : pause,
-        ...replacing,
-      };
-    },
-  },
+  'set-pause': { weight: 7, draw: drawPause },
   /** An operator acknowledges a job's problem. */
   'take-job': {
     weight: 2,
@@ -418,14 +405,6 @@ const ENQUEUE_OPTIONS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw
     },
   };
 
-const PAUSE_TARGETS: {
-  readonly [Type in PauseChange['of']['type']]: (random: Random) => Typed<PauseChange['of'], Type>;
-} = {
-  job: (random) => ({ type: 'job', name: drawName(random) }),
-  label: (random) => ({ type: 'label', label: ['team', pick(random, TEAMS)] }),
-  all: () => ({ type: 'all' }),
-};
-
 export const INTENT_TYPES = Object.keys(INTENTS) as readonly Intent['type'][];
 
 export const drawAgentIntent = INTENTS['change-agents'].draw;
@@ -485,13 +464,6 @@ function drawResults(random: Random, nowMs: number): ImportedResults {
     lastErrorMs: drawTime(),
     status: pick(random, ['success', 'failed', 'partially_failed', '']),
   };
-}
-
-function drawAnyOf<Table extends Readonly<Record<string, (random: Random) => unknown>>>(
-  random: Random,
-  table: Table,
-): ReturnType<Table[keyof Table]> {
-  return pick(random, Object.values(table))(random) as ReturnType<Table[keyof Table]>;
 }
 
 /** The version that a server has cached, which may be outdated by the time that the request is applied. */

@@ -10,6 +10,8 @@ export interface JobDrawContext {
   readonly state: State;
   /** Whether to generate the fields of `job-field-draws.ts` too. */
   readonly hasAllFields: boolean;
+  /** Whether jobs get the current defaults from feature level 18 on, as they do through the API. */
+  readonly hasMigration?: boolean;
 }
 
 export type Basics = Pick<

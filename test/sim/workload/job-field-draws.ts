@@ -4,11 +4,12 @@
  * generators.
  */
 import { type Random, randomInteger } from '../../../src/base/random.ts';
+import { CURRENT_DEFAULTS } from '../../../src/jobs/fields/defaults-field.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { JOB_FIELDS } from '../../../src/jobs/job-fields.ts';
 import { PRIORITY_MAX } from '../../../src/jobs/runs/enqueue-options.ts';
 import { isManualOnly, triggersOf } from '../../../src/jobs/triggers.ts';
-import { isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
+import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { chance, pick } from '../draw.ts';
 import type { BasicField, JobDrawContext } from './job-draw-types.ts';
@@ -138,8 +139,17 @@ export function withOtherFields(context: FieldDrawContext): Job {
     if ('draw' in entry && isAtLevel(state, level) && chance(random, entry.share))
       job = { ...job, [field]: entry.draw({ ...context, job }) };
   }
+  if (context.hasMigration === true && hasFeature(state, 'corrected-defaults'))
+    job = { ...job, defaults: CURRENT_DEFAULTS };
+  if (job.natsStream === '') job = { ...job, natsStream: streamOfDeleted(context) };
   // Half of the jobs with parents start when those end, instead of waiting for them at their scheduled times.
   return job.after !== null && chance(random, 0.5) ? { ...job, schedule: '', mustSucceedBy: null } : job;
+}
+
+/** A job that recreates a deleted one reads the same stream. */
+function streamOfDeleted({ state, job: { name } }: FieldDrawContext): string {
+  const versions = state.has(keys.name(name)) ? undefined : state.get(keys.versions(name));
+  return (versions && state.get(keys.version(name, versions.next - 1))?.job.natsStream) ?? '';
 }
 
 /** Existing jobs only, since any other parent is refused. Cycles are drawn too, and must be refused. */

@@ -57,7 +57,7 @@ export async function unblockAll(world: World, workload: Workload, names: readon
   await submitAndWait(world, workload, workload.make({ type: 'set-settings', settings }), 'the settings to be reset');
 }
 
-async function submitAndWait(
+export async function submitAndWait(
   world: World,
   workload: Workload,
   submission: ReturnType<Workload['make']>,

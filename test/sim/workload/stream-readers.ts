@@ -5,7 +5,10 @@
 
 import { CodedError } from '../../../src/base/errors.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
+import type { Job } from '../../../src/jobs/job.ts';
 import { runningRanges } from '../../../src/jobs/runs/stream-ledger.ts';
+import type { WithRemains } from '../../../src/scheduler/state/model/audit-rows.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { StreamMessage } from '../../../src/streams/stream-feed.ts';
@@ -15,8 +18,18 @@ import { readableState } from '../runtime/node-status.ts';
 import type { SimEventSources } from '../runtime/sim-event-sources.ts';
 import type { SimNode } from '../runtime/sim-node.ts';
 import type { World } from '../runtime/world.ts';
+import type { JobDrawContext } from './job-draw-types.ts';
 
 const READ_MS = 2_000;
+
+/** `stream_position`, for half of the jobs with a stream. It takes no random number, so other draws stay the same. */
+export function drawStreamPosition({ state, nowMs }: JobDrawContext, { natsStream, metadata }: Job): WithRemains {
+  const number = Number(metadata?.['put']);
+  if (natsStream === '' || number % 2 === 0 || !hasFeature(state, 'corrected-defaults')) return {};
+  // Earlier or later than the position of a deleted job.
+  const storedMs = number % 4 === 1 ? 0 : Math.floor(nowMs) - 1_000;
+  return { remains: { stream: { cursor: { stream: natsStream, sequence: number % 25, storedMs }, ledger: null } } };
+}
 
 export function readStreams(world: World, random: Random, server: SimNode, eventSources: SimEventSources): void {
   const state = readableState(server);

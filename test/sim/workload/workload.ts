@@ -171,9 +171,9 @@ export class Workload extends Participant {
     const state = readableState(server);
     if (state === null) return undefined;
     const { clock, nodes, plan } = this.world;
-    const { hasAllFields } = plan;
+    const { hasAllFields, hasMigration } = plan;
     const names = nodes.map(({ name }) => name);
-    const intent = draw({ random: this.random, nowMs: clock.now(), state, nodes: names, hasAllFields });
+    const intent = draw({ random: this.random, nowMs: clock.now(), state, nodes: names, hasAllFields, hasMigration });
     if (intent === undefined) return undefined;
     return hasAllFields ? this.makeWithPayloads(intent, state) : this.make(intent);
   }
