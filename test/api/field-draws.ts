@@ -60,6 +60,9 @@ export function jobFields({ random, name, id, duration, time }: Pools): FieldGen
     approve_within: duration,
     defaults: () => one(2027, '2027'),
     description: () => one('Sends the invoices.', 'See https://example.org/runbook'),
+    errexit: () => one(true, false),
+    env: () => ({ PIN: `\${secret:${name()}}` }),
+    nats_stream: () => 'ORDERS',
     nats_encoding: () => one('text', 'base64'),
   };
 }

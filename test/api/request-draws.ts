@@ -7,6 +7,7 @@ import { STEP_MARKS } from '../../src/jobs/workflows/workflow.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance } from '../sim/draw.ts';
 import { type FieldGenerators, jobFields, MINUTE_MS, NODES, type Pools, runOptions } from './field-draws.ts';
+import { drawGuardedRequest } from './guarded-draws.ts';
 import { at } from './http-transport.ts';
 import { drawScheduleRequest } from './schedule-draws.ts';
 import { AGENT_ID, type ApiRequest, type VirtualCluster } from './virtual-cluster.ts';
@@ -97,6 +98,16 @@ export class RequestDraws {
     return this.names.map((name) => withId(post(`/v1/jobs/${name}/run?wait=false`), 'x'));
   }
 
+  /** A write with a parameter that no operation has. A webhook ignores unrelated parameters. */
+  withUnknownParameter(): ApiRequest {
+    for (;;) {
+      const request = pick(this.#random, this.#draws)();
+      const { method, url } = request;
+      if (method === 'GET' || url.startsWith('/v1/hooks/') || url.endsWith('/check')) continue;
+      return { ...request, url: `${url}${url.includes('?') ? '&' : '?'}${this.#one('dryrun=true', 'dealy=1h')}` };
+    }
+  }
+
   /** Remembers the ids in a response for later requests. */
   learn(response: unknown): void {
     const [batch, place, start, token] = ['batch', 'place', 'start', 'token'].map((field) => at(response, field));
@@ -131,7 +142,7 @@ export class RequestDraws {
         2,
         () =>
           post(
-            `${scope().replace('%', 'pause')}${this.#one('', `until=${this.#duration()}`, `until=${this.#time(MINUTE_MS)}`, 'hold=true', 'hold=false')}`,
+            `${scope().replace('%', 'pause')}${this.#one('', `until=${this.#duration()}`, `until=${this.#time(MINUTE_MS)}`, 'until=30s&replace=true', 'hold=true', 'hold=false')}`,
           ),
       ],
       [3, () => post(scope().replace('%', 'resume'))],
@@ -221,6 +232,7 @@ export class RequestDraws {
       [2, () => this.#limit(this.#name())],
       [4, () => this.#token()],
       [2, () => this.#calendar(this.#name())],
+      [8, () => drawGuardedRequest(this.#pools())],
       [1, () => ({ method: 'DELETE', url: `/v1/${this.#one('limits', 'calendars', 'receivers')}/${this.#name()}` })],
       [
         1,
@@ -315,7 +327,7 @@ export class RequestDraws {
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,
-      `/v1/queues/${this.#name()}/history?${this.#one('', 'since=1h', 'since=30d&points=1', 'until=20d', 'until=1m')}`,
+      `/v1/queues/${this.#name()}/history?${this.#one('', 'since=1h', 'since=30d&points=1', 'until=20d', 'until=1m', `until=${this.#time(0).slice(0, 10)}`)}`,
       `/v1/runs/${this.#one('find?limit=1', 'count?by=node', 'count?by=group', 'count?by=hour', 'count?by=type')}&${this.#one(`job=${this.#name()}`, 'phase=active', 'phase=failed', 'type=x', 'header=a=1', 'text=a', 'cursor=YQ.s9.1.2.3.4.5.6')}`,
       `/v1/search?text=${this.#one('a', '1', '%22:[', '')}&${this.#one('limit=1', `job=${this.#name()}`, 'state=failed', 'since=1m', 'until=1m', 'cursor=YQ.s9.1.2.3')}`,
       `/v1/${this.#one('join-tokens', 'identities', 'cluster/backups', 'deleted-jobs', 'deleted-jobs?find=x&limit=1&cursor=9')}`,

@@ -1,6 +1,8 @@
 /** Plays one seeded sequence of API requests, waits, clock jumps and crashes, and checks the cluster as it goes. */
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import { randomInteger } from '../../src/base/random.ts';
+import { SecretBox } from '../../src/cluster/secret-box.ts';
 import { ENQUEUE_DELAY_MS_MAX } from '../../src/jobs/runs/enqueue-options.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance, streamFor } from '../sim/draw.ts';
@@ -32,7 +34,7 @@ export class RequestSequence {
 
   constructor(seed: number) {
     this.#seed = seed;
-    this.cluster = new VirtualCluster(seed);
+    this.cluster = new VirtualCluster(seed, { secrets: { box: new SecretBox([Buffer.from('key')]), warnings: [] } });
     this.#draws = new RequestDraws(streamFor(seed, 0), this.cluster);
   }
 
@@ -50,7 +52,9 @@ export class RequestSequence {
       }
       if (chance(random, 0.02)) await this.#restart(pick(random, ['server', 'agent']), pick(random, WAITS_MS));
       if (chance(random, 0.25)) await this.#wait(pick(random, WAITS_MS));
-      if (step % STEPS_PER_CHECK === 0) cluster.replica.check();
+      if (step % STEPS_PER_CHECK !== 0) continue;
+      await this.#sendUnknownParameter();
+      cluster.replica.check();
     }
     await this.#cleanUp();
   }
@@ -68,6 +72,19 @@ export class RequestSequence {
       this.#draws.learn(json);
     }
     return replies;
+  }
+
+  /** Timers change rows meanwhile, so this watches what the API submits. */
+  async #sendUnknownParameter(): Promise<void> {
+    const submit = mock.method(this.cluster.context.backend, 'submit');
+    const [reply] = await this.#send([this.#draws.withUnknownParameter()]);
+    submit.mock.restore();
+    const types = submit.mock.calls.map(({ arguments: [{ intent }] }) => intent.type);
+    assert.equal(reply?.status, 400);
+    assert.deepEqual(
+      types.filter((type) => !type.startsWith('note')),
+      [],
+    );
   }
 
   #jump(wallMs: number): void {

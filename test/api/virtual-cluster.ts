@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
 import { TokenCache } from '../../src/api/access/token-cache.ts';
+import type { ApiContext } from '../../src/api/request.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import type { Task } from '../../src/executors/executor.ts';
@@ -42,6 +43,8 @@ export interface ClusterOptions {
   /** Keeps generated request IDs apart from those in a restored backup. */
   readonly firstRequestId?: number;
   readonly notifier?: Notifier;
+  /** Lets the API store secrets. The nodes cannot decrypt them. */
+  readonly secrets?: ApiContext['secrets'];
   /** Replaces the simulated `shell` executor of each node. */
   readonly executors?: Partial<Pick<NodeEnvironment, 'executor' | 'executorKinds'>>;
 }
@@ -64,6 +67,7 @@ export class VirtualCluster {
   readonly #random: Random;
   readonly #agents: SimNode[];
   readonly #executorKinds: readonly string[];
+  readonly #secrets: ApiContext['secrets'];
   readonly #failures: unknown[] = [];
   #http: Setup | undefined;
   #requestIds: number;
@@ -79,10 +83,12 @@ export class VirtualCluster {
       firstRequestId = 0,
       notifier = NOOP_NOTIFIER,
       executors,
+      secrets,
     }: ClusterOptions = {},
   ) {
     this.#random = seededRandom(seed);
     this.#requestIds = firstRequestId;
+    this.#secrets = secrets;
     const environment = { ...this.#environment(notifier), ...executors };
     this.#executorKinds = [...(executors?.executorKinds ?? ['shell', 'http']), 'worker'];
     const voters = Array.from({ length: 1 + moreServers }, (_, at) => `${at}${SERVER_ID.slice(1)}`);
@@ -145,6 +151,7 @@ export class VirtualCluster {
       clock: system.clock,
       executors: this.#executorKinds,
       workers: work.workers,
+      ...(this.#secrets && { secrets: this.#secrets }),
       log: new SimLog({}, (level, message, fields) => this.#checkLogLine(level, message, fields)),
       joinTerms: () => ({ pin: undefined, flags: '--join s1' }),
       access: { tokens: new TokenCache(backend), apiToken: null, natsRole: null },
