@@ -20,7 +20,7 @@ import type { Gzip } from '../jobs/runs/stored-payload.ts';
 import type { WallClock } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import type { NotificationSubscription } from '../messages/subscriptions.ts';
-import type { DesiredJob, Intent } from '../scheduler/state/model/intent.ts';
+import type { DesiredJob } from '../scheduler/state/model/intent.ts';
 import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
 import type { JobView } from '../scheduler/state/model/views.ts';
 import type { Changes } from '../scheduler/storage/changes.ts';
@@ -88,8 +88,10 @@ export interface ApiContext {
   readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
   /** Throws `forbidden` if the caller's token may not use these overrides. Absent unless the token is restricted. */
   readonly mayRun?: (job: Job, change: RunOverrides | undefined) => void;
-  /** Rejects with `forbidden` if the write would let the caller act as an admin. Absent unless it is an operator. */
-  readonly mayWrite?: (intent: Intent) => Promise<void> | undefined;
+  /** Marks an operator's jobs, or rejects with `forbidden` (`exposed-nodes.ts`). Absent for other roles. */
+  readonly admitJobs?: ((jobs: readonly DesiredJob[]) => Promise<readonly DesiredJob[]>) | undefined;
+  /** The same for the overrides of a run. */
+  readonly admitOverrides?: (job: Job, change: RunOverrides) => Promise<RunOverrides>;
   /** Rejects with `unauthorized` if the caller's token is revoked or expires first. Absent if it cannot be revoked. */
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */

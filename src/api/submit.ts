@@ -36,9 +36,10 @@ export async function submit(
   { body = '', bodyHash = sha256Hex(body), waitMs, again, callerKey }: SubmitOptions = {},
 ): Promise<Submitted> {
   const requestId = requestIdOf(context, request);
-  const check = context.mayWrite?.(intent);
-  if (check !== undefined) await check;
   const submission: Writable<Submission> = { requestId, bodyHash, intent };
+  const { admitJobs } = context;
+  if (admitJobs && intent.type === 'put-job') submission.intent = { ...intent, ...(await admitJobs([intent]))[0] };
+  if (admitJobs && intent.type === 'put-jobs') submission.intent = { ...intent, jobs: await admitJobs(intent.jobs) };
   if (request.by !== undefined) submission.by = request.by;
   if (callerKey !== undefined) submission.callerKey = callerKey;
   if (again !== undefined) submission.again = again;

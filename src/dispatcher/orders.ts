@@ -7,6 +7,7 @@ import type { ExecuteItem } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import { type Finish, isResultOmitted } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
+import { isHarmlessExecutor } from '../jobs/exposure.ts';
 import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import type { Job } from '../jobs/job.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
@@ -89,6 +90,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
     ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
+    ...((job.isByOperator ?? change?.isByOperator) && !isHarmlessExecutor(wanted.executor) && { isByOperator: true }),
     session: row.session,
     notBeforeMs: 0,
     startByMs: startByMsOf(row, expiryMs),

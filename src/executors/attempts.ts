@@ -12,6 +12,7 @@
  */
 import type { ActorContext } from '../actors/actor.ts';
 import { BLACKOUT, mayHaveStarted, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
+import { EXPOSED_REASON } from '../jobs/exposure.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { NODE_STALLED_STOP } from './endings.ts';
 import type { Ending, Executor, OutputPart } from './executor.ts';
@@ -126,6 +127,7 @@ export class Attempts {
     const executor = executors.get(item.executor);
     // The job has changed its executor since the attempt was assigned, so the run needs another node.
     if (executor === undefined) return this.#refuse(execution, 'no-executor');
+    if (item.isByOperator && this.#options.isExposed) return this.#fail(item, EXPOSED_REASON);
     this.#waiting.set(execution, { item, executor, sinceMs: this.#context.clock.monotonic() });
   }
 

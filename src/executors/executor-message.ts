@@ -66,6 +66,8 @@ export interface ExecutorActorOptions
     Pick<NodeFacts, 'machine' | 'outlivedMs'>,
     TaskOptions {
   readonly executors: ReadonlyMap<string, Executor>;
+  /** Jobs can read the cluster's keys (`exposure.ts`). Default: false. */
+  readonly isExposed?: boolean;
   /** Names of the executors whose required programs and packages are installed. Default: all. */
   readonly executorsHere?: () => readonly string[];
   /** Returns the feature level to report in a hello. Default: `knownLevel`. */

@@ -33,6 +33,8 @@ export interface ExecuteItem
   readonly startByMs: number;
   /** The run has its own `start_within`, so the attempt must also have reached its worker by then. */
   readonly expires?: true;
+  /** An exposed node must not start it (`exposure.ts`). Older builds ignore this. */
+  readonly isByOperator?: true;
   /** Further orders that are otherwise like this one. Sent only to workers whose server supports feature level 12. */
   readonly alike?: readonly AlikeOrder[];
 }

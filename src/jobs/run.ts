@@ -19,6 +19,8 @@ export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorCo
   readonly acceptedFor?: string;
   /** Identifies the restrictions of the token that gave the command or variables. Absent if it was unrestricted. */
   readonly scope?: string;
+  /** An operator gave the command, variables or tags (`exposure.ts`). From feature level 18. */
+  readonly isByOperator?: true;
   /** The name or id of the node that the run is pinned to. */
   readonly node?: string;
   /** The name of the webhook event that triggered the run. */

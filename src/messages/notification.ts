@@ -115,6 +115,8 @@ export interface OutputDue {
   readonly outputBytes: number;
   /** Options by processor name, as of the end of the execution. */
   readonly processors: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  /** An operator chose those options (`exposure.ts`). */
+  readonly isByOperator?: true;
 }
 
 export interface NotifierTools {

@@ -1,7 +1,8 @@
 /** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
 import { readableText } from '../base/text/readable-text.ts';
+import { choosesPath, EXPOSED_REASON } from '../jobs/exposure.ts';
 import { describeEnding } from '../jobs/runs/describe-outcome.ts';
-import { attemptDelivery } from './delivery-attempt.ts';
+import { attemptDelivery, PermanentFailure } from './delivery-attempt.ts';
 import type { Notifier, NotifierTools, OutputDue, Undelivered } from './notification.ts';
 import type { ProcessorTools, Result } from './processors/processor.ts';
 import { openProcessor } from './processors/processors.ts';
@@ -14,6 +15,8 @@ export interface OutputProcessingOptions
     Pick<ProcessorTools, 'log' | 'environment' | 'post'> {
   /** Provides the current settings. */
   readonly sender: Pick<NotificationSender, 'post'>;
+  /** Processors can write to the server's keys and data (`exposure.ts`). Default: false. */
+  readonly isExposed?: boolean;
 }
 
 export class OutputProcessing implements Pick<Notifier, 'process'> {
@@ -24,12 +27,13 @@ export class OutputProcessing implements Pick<Notifier, 'process'> {
   }
 
   async process(execution: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]> {
-    const { clock, log, environment, post, sender } = this.#options;
+    const { clock, log, environment, post, sender, isExposed } = this.#options;
     const tools = { post, log, environment, secret: sender.post.secret, now: () => clock.now() };
     const done = Object.entries(execution.processors).map(async ([name, given]): Promise<readonly Undelivered[]> => {
       const process = openProcessor(name, given);
       if (process === null || !(only?.includes(name) ?? true)) return [];
       const failure = await attemptDelivery(clock, async (signal) => {
+        if (isExposed && execution.isByOperator && choosesPath(name, given)) throw new PermanentFailure(EXPOSED_REASON);
         const result = await this.#readResult(execution);
         signal.throwIfAborted();
         await process(result, tools, signal);

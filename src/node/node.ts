@@ -106,6 +106,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     firstSession: config.firstSession,
     unpacker: new PayloadUnpacker(platform.gunzip),
     isTraced: config.isTraced === true,
+    isExposed: config.isExposed === true,
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
     offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL),
     isJobGone: (uid) => server?.isJobGone(uid) === true,

@@ -52,6 +52,8 @@ export interface NodeConfig {
   readonly address: string;
   /** Whether attempts receive their trace context. Default: false. */
   readonly isTraced?: boolean;
+  /** Jobs can read the cluster's keys (`exposure.ts`). Default: false. */
+  readonly isExposed?: boolean;
 }
 
 export interface Platform {

@@ -284,7 +284,7 @@ export function heardNodes(
   return new Set([presence.identity.nodeId, ...others]);
 }
 
-/** A node that has just stopped still counts, or an operator could save a job while that node restarts. */
+/** A node that has just stopped still counts, because it would refuse the job after its restart. */
 const EXPOSED_SEEN_MS = 600_000;
 
 /** Returns the IDs of the nodes whose jobs can read the cluster key or the admin token. */

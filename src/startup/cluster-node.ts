@@ -5,6 +5,7 @@ import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { logProxy } from '../base/net/system-proxy-settings.ts';
 import type { Member } from './cluster-member.ts';
 import { ConfigReloader, type LoadedConfig } from './config-reload.ts';
+import { exposesKeys } from './job-users.ts';
 import { nodeConfig, stopProcessWith } from './node-parts.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 import { StopSignals } from './stop-signals.ts';
@@ -51,5 +52,5 @@ export function clusterConfig(
 ) {
   const { leaseMs, leaseMarginMs: marginMs, removeGoneAfterMs } = settings;
   const timing = { leaseMs, marginMs, removeGoneAfterMs };
-  return { ...nodeConfig(settings, version), timing, formation, identity };
+  return { ...nodeConfig(settings, version), timing, formation, identity, isExposed: exposesKeys(settings) };
 }

@@ -49,7 +49,7 @@ export async function prepareJobUsers(settings: NodeSettings, warn: (message: st
 }
 
 /** Whether jobs can read the cluster key or the admin token, although the operator has not chosen so. */
-export function exposesKeys({ jobUser, clusterKeyFile, apiTokenFile }: NodeSettings): boolean {
+export function exposesKeys({ jobUser, clusterKeyFile, apiTokenFile }: Omit<NodeSettings, 'http'>): boolean {
   return jobUser === '' && clusterKeyFile + apiTokenFile !== '';
 }
 

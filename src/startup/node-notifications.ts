@@ -22,6 +22,7 @@ export interface NodeMessengerOptions {
   /** The advertised HTTP address, used in links unless `public-url` or `link-url` is set. */
   readonly address: string;
   readonly linkUrl: string;
+  readonly isExposed?: boolean;
   readonly zones: Zones;
   readonly log: Log;
   readonly secretKey?: SecretKey | undefined;
@@ -39,6 +40,7 @@ export function startMessenger({
   log,
   findNats,
   secretKey,
+  isExposed = false,
 }: NodeMessengerOptions): {
   readonly sender: NotificationSender;
   readonly receivers: ReceiverCache;
@@ -68,6 +70,7 @@ export function startMessenger({
         ...common,
         sender,
         outputOf,
+        isExposed,
         log,
         environment: process.env,
         post: sendPost,

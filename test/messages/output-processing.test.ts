@@ -47,6 +47,7 @@ interface ProcessingOptions {
   readonly environment?: Record<string, string>;
   readonly outputOf?: () => Promise<Uint8Array>;
   readonly clock?: Clock;
+  readonly isExposed?: boolean;
 }
 
 function processingWith({
@@ -54,6 +55,7 @@ function processingWith({
   environment = {},
   outputOf = async () => Buffer.from(FULL_OUTPUT),
   clock = new SystemClock({ unref: true }),
+  isExposed = false,
 }: ProcessingOptions) {
   const config = buildNotificationConfig({ ...NO_NOTIFICATIONS, webhookSecret: 'a key' }, null, []);
   return new OutputProcessing({
@@ -65,6 +67,7 @@ function processingWith({
     outputOf,
     log,
     environment,
+    isExposed,
   });
 }
 
@@ -85,6 +88,19 @@ test('the `files` output processor writes the full output to one file per execut
   assert.deepEqual(undelivered, []);
   assert.deepEqual(await readdir(join(directory, 'logs')), ['0-1-s5-0-1.log']);
   assert.equal(await readFile(join(directory, 'logs/0-1-s5-0-1.log'), 'utf8'), FULL_OUTPUT);
+});
+
+test('a server whose jobs can read the cluster key does not write where an operator chose', async () => {
+  const directory = await temporaryFolder();
+  const ofAdmin = execution({ files: { log_dir: directory }, log: {} });
+  const processing = processingWith({ isExposed: true });
+
+  const [refusal, ...others] = await processing.process({ ...ofAdmin, isByOperator: true }, null);
+
+  assert.deepEqual([refusal?.receiver, others, await readdir(directory)], ['files', [], []]);
+  assert.match(String(refusal?.error), /set job-user/);
+  assert.deepEqual(await processing.process(ofAdmin, null), []);
+  assert.deepEqual(await processingWith({}).process({ ...ofAdmin, isByOperator: true }, null), []);
 });
 
 test('other users cannot read what the `files` output processor writes', async (context) => {

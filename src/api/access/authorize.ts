@@ -8,7 +8,7 @@
 import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
-import type { DesiredJob, Intent } from '../../scheduler/state/model/intent.ts';
+import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import { isJsonObject, parseJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
@@ -24,7 +24,7 @@ import {
 } from '../request.ts';
 import { authenticateCaller, hasExpired, invalidatedTokenError, unauthorizedError, withToken } from './authenticate.ts';
 import type { CallerPermissions, Credential } from './credentials.ts';
-import { refuseExposure } from './exposed-nodes.ts';
+import { admitJobs, admitOverrides } from './exposed-nodes.ts';
 import { describeScope } from './scope.ts';
 import { scopedBackend } from './scoped-backend.ts';
 import { authorizeIntent, authorizeRun } from './scoped-writes.ts';
@@ -99,8 +99,13 @@ function withExposureCheck(context: ApiContext, noted: (refusal: CodedError) => 
   const { exposedNodes, apiToken } = context.access;
   if (exposedNodes === undefined || apiToken === null) return context;
   const refuse = (why: string): CodedError => noted(new CodedError('forbidden', why));
-  const mayWrite = (intent: Intent) => refuseExposure({ backend: context.backend, exposedNodes, refuse }, intent);
-  return { ...context, mayWrite, mayPut: async (wanted) => mayWrite({ type: 'put-job', ...wanted }) };
+  const check = { context, exposedNodes, refuse };
+  return {
+    ...context,
+    mayPut: (wanted) => admitJobs(check, [wanted]),
+    admitJobs: (jobs) => admitJobs(check, jobs),
+    admitOverrides: (job, change) => admitOverrides(check, job, change),
+  };
 }
 
 export async function permissionsOf(

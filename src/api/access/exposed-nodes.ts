@@ -1,95 +1,67 @@
 /**
- * A node is exposed if its jobs can read the cluster key or the admin token, and its operator has not accepted that with
- * `job-user`. Whoever chooses what runs there is in effect an admin, so only admins may.
+ * Marks an operator's jobs and overrides, so that an exposed node refuses them (`jobs/exposure.ts`). If such a node is
+ * known already, the request is refused instead, so that the operator need not wait for a run to fail.
  */
 import type { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
+import { choosesPath, isHarmlessExecutor } from '../../jobs/exposure.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { isCandidate } from '../../jobs/placement/placement.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
-import type { DesiredJob, Intent } from '../../scheduler/state/model/intent.ts';
+import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import type { NodeView } from '../../scheduler/state/model/views.ts';
-import type { Backend } from '../backend.ts';
-import { effectsOf } from './scoped-processors.ts';
+import { type ApiContext, hasFeatureLevel } from '../request.ts';
 import { changesCode } from './scoped-writes.ts';
 
 export interface ExposureCheck {
-  readonly backend: Backend;
+  readonly context: ApiContext;
   /** Returns the IDs of the exposed nodes. */
   readonly exposedNodes: () => ReadonlySet<string>;
   readonly refuse: (why: string) => CodedError;
 }
 
-/** These run no code of the job's author on the node, and cannot pass on its files. */
-const HARMLESS_EXECUTORS: ReadonlySet<string> = new Set(['worker', 'http', 'function']);
-const FILE_PROCESSORS: ReadonlySet<string> = new Set(['files', 'syslog']);
 const NAMES_MAX = 5;
 
-type Override = readonly [job: string, change: RunOverrides | undefined];
-
-/** Rejects with `forbidden`. Returns undefined if there is nothing to check, so that plain enqueues keep their order. */
-export function refuseExposure(check: ExposureCheck, intent: Intent): Promise<void> | undefined {
-  const jobs = intent.type === 'put-job' ? [intent] : intent.type === 'put-jobs' ? intent.jobs : [];
-  const overrides = overridesOf(intent).filter(([, change]) => (change?.executorConfig ?? change?.tags) !== undefined);
-  const exposed = jobs.length + overrides.length === 0 ? undefined : check.exposedNodes();
-  if (exposed === undefined || exposed.size === 0) return undefined;
-  return checkWrite(check, exposed, jobs, overrides);
+/** Rejects with `forbidden`. Below feature level 18, the leader drops the mark. */
+export async function admitJobs(check: ExposureCheck, jobs: readonly DesiredJob[]): Promise<readonly DesiredJob[]> {
+  const nodes = await knownNodes(check);
+  if (nodes.length > 0) for (const { job } of jobs) await checkJob(check, nodes, fullJob(job));
+  return jobs.map((wanted) => ({ ...wanted, isByOperator: true }));
 }
 
-async function checkWrite(
-  check: ExposureCheck,
-  exposed: ReadonlySet<string>,
-  jobs: readonly DesiredJob[],
-  overrides: readonly Override[],
-): Promise<void> {
-  const { backend } = check;
+/** Rejects with `forbidden`. */
+export async function admitOverrides(check: ExposureCheck, job: Job, change: RunOverrides): Promise<RunOverrides> {
+  const hasCode = change.executorConfig !== undefined && changesCode(job, change);
+  if (!hasCode && change.tags === undefined) return change;
+  refuseCandidates(check, await knownNodes(check), { ...job, tags: change.tags ?? job.tags });
+  const canMark = await hasFeatureLevel(check.context, levelOf('corrected-defaults'));
+  return canMark ? { ...change, isByOperator: true } : change;
+}
+
+async function knownNodes({ context: { backend }, exposedNodes }: ExposureCheck): Promise<readonly NodeView[]> {
+  const exposed = exposedNodes();
+  if (exposed.size === 0) return [];
   // This server's copies of the jobs and nodes may be stale.
   await backend.catchUp();
-  const nodes = (await backend.cluster.members()).items.filter(({ node }) => exposed.has(node));
-  for (const { job } of jobs) await checkJob(check, nodes, fullJob(job));
-  for (const [name, ofJob] of Map.groupBy(overrides, ([name]) => name)) {
-    const job = (await backend.jobs.get(name))?.job.job;
-    if (job !== undefined) for (const [, change] of ofJob) checkOverride(check, nodes, job, change);
-  }
-}
-
-function overridesOf(intent: Intent): readonly Override[] {
-  switch (intent.type) {
-    case 'run-job':
-    case 'start-backfill':
-      return [[intent.name, intent.change]];
-    case 'run-jobs': {
-      const { name, events, runs, followUp } = intent;
-      const own = (events ?? runs).map(({ change }): Override => [name, change]);
-      return followUp === undefined ? own : [...own, [followUp.name, followUp.change]];
-    }
-    case 'put-schedules':
-      return intent.schedules.map(({ change }) => [intent.name, change]);
-    case 'settle-failures':
-      return [[intent.name, intent.edit]];
-    default:
-      return [];
-  }
+  return (await backend.cluster.members()).items.filter(({ node }) => exposed.has(node));
 }
 
 async function checkJob(check: ExposureCheck, nodes: readonly NodeView[], job: Job): Promise<void> {
   // Processors run on whichever server leads.
   for (const [name, options] of Object.entries(job.processors ?? {}))
-    if (FILE_PROCESSORS.has(name) && effectsOf(name, options).destination !== undefined) {
+    if (choosesPath(name, options)) {
       const servers = nodes.filter(({ isServer }) => isServer);
       refuseAny(check, servers, `the ${name} processor of job ${job.name}`);
     }
   // Earlier runs keep their own command when the job's executor changes, and follow its tags from then on.
-  const stored = HARMLESS_EXECUTORS.has(job.executor) ? (await check.backend.jobs.get(job.name))?.job.job : undefined;
+  const stored = isHarmlessExecutor(job.executor)
+    ? (await check.context.backend.jobs.get(job.name))?.job.job
+    : undefined;
   refuseCandidates(check, nodes, stored === undefined ? job : { ...stored, tags: null });
 }
 
-function checkOverride(check: ExposureCheck, nodes: readonly NodeView[], job: Job, change: RunOverrides = {}): void {
-  if (change.tags === undefined && !changesCode(job, change)) return;
-  refuseCandidates(check, nodes, { ...job, executor: change.executor ?? job.executor, tags: change.tags ?? job.tags });
-}
-
 function refuseCandidates(check: ExposureCheck, nodes: readonly NodeView[], job: Job): void {
-  if (HARMLESS_EXECUTORS.has(job.executor)) return;
+  if (isHarmlessExecutor(job.executor)) return;
   const candidates = nodes.filter((node) => isCandidate(node, job));
   refuseAny(check, candidates, `job ${job.name}`);
 }

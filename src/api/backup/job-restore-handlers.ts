@@ -33,6 +33,8 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
   if (runs.some(({ checkpoint }) => checkpoint !== undefined))
     await requireFeatureLevel(context, 'restoring checkpoints', levelOf('checkpoints'));
+  if (runs.some(({ change }) => change?.isByOperator !== undefined))
+    await requireFeatureLevel(context, "restoring an operator's overrides", levelOf('corrected-defaults'));
   const gate = new OptionGate(context);
   await Promise.all(runs.map(({ options }) => gate.check(options)));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });

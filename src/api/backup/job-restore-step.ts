@@ -88,6 +88,7 @@ const OVERRIDES = shapeOf<RunOverrides>({
   inputValues: optional(mapOf(INPUT)),
   acceptedFor: optional(TEXT),
   scope: optional(TEXT),
+  isByOperator: optional(bool()),
   node: optional(TEXT),
   event: optional(TEXT),
   storedPayload: optional(

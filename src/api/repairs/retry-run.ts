@@ -12,7 +12,7 @@ import { RefusalError, unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
-import { checkOwnCommand } from '../runs/own-command.ts';
+import { admitOwnCommand } from '../runs/own-command.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { repeatWarnings, stillOwedWarnings } from '../runs/repair-warnings.ts';
 import { storePayload } from '../runs/store-payload.ts';
@@ -69,6 +69,5 @@ async function admitEdit(
   const keptInputs = { ...variablesOfRun(change), ...change.inputValues };
   const edit = { fields: wanted, payload: payloadText(request), source: bodySource(request), keptInputs };
   const { change: edited } = prepareRun(job, edit);
-  await checkOwnCommand(job, edited);
-  return storePayload(context, job, edited);
+  return storePayload(context, job, await admitOwnCommand(context, job, edited));
 }

@@ -43,7 +43,7 @@ import {
   readEnqueueOptions,
   readRequestedOverrides,
 } from './overrides.ts';
-import { checkOwnCommand } from './own-command.ts';
+import { admitOwnCommand } from './own-command.ts';
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
@@ -123,8 +123,9 @@ async function runWithOverrides(
   if (gated !== undefined) await gated;
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(job, { fields, payload, source: bodySource(request) });
-  if (change.executorConfig !== undefined) await checkOwnCommand(job, change);
-  const stored = { change };
+  // A plain enqueue must not wait here, or later requests could overtake it.
+  const isPlain = (change.executorConfig ?? change.tags) === undefined;
+  const stored = { change: isPlain ? change : await admitOwnCommand(context, job, change) };
   await storeInOrder(context, job, [stored]);
   const response = await awaitRun(
     context,
@@ -293,12 +294,14 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     throw invalid('exec', [fault]);
   }
   const run = { fields: { command, ...rest }, payload: payloadText(request) };
-  const { parsed, change } = prepareRun(EXEC_JOB, run);
-  await checkOwnCommand(EXEC_JOB, change);
+  const { parsed, change: given } = prepareRun(EXEC_JOB, run);
+  const change = await admitOwnCommand(context, EXEC_JOB, given);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };
-    expectResult(await submit(context, first, { type: 'put-job', job: shortJob(EXEC_JOB), runOnCreate: false }), 'job');
+    const put = { type: 'put-job', job: shortJob(EXEC_JOB), runOnCreate: false } as const;
+    // The caller has not chosen this definition, which admins use too.
+    expectResult(await submit({ ...context, admitJobs: undefined }, first, put), 'job');
   }
   const tags = parseTags(change.tags ?? null);
   // Without a count in the tags, run on one node rather than on all that match.

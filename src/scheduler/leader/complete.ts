@@ -132,7 +132,7 @@ const STALE_DEFAULTS: Completed = {
 function completePut(
   completing: CompletionContext,
   request: RequestKey,
-  { job: short, runOnCreate, expectedIndex, anchorMs, remains }: DesiredJob,
+  { job: short, runOnCreate, expectedIndex, anchorMs, remains, isByOperator }: DesiredJob,
 ): Completed {
   const { state, schedules, nowMs, roster, random } = completing;
   const job = fullJob(short);
@@ -145,26 +145,45 @@ function completePut(
     runOnCreate && (job.delayMs ?? 0) === 0 ? roster.place(job, state.meta.settings.defaultTargets, random) : undefined;
   const firstRun = !runOnCreate ? null : placed?.type === 'placed' && !isBlackout ? placed.targets : [];
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
-  const put = { job: short, closing, opening, firstRun, ...expected, ...(remains && { remains }) };
+  const put = {
+    job: short,
+    closing,
+    opening,
+    firstRun,
+    ...expected,
+    ...(remains && { remains }),
+    ...markOf(state, isByOperator),
+  };
   return command({ type: 'put-job', nowMs, request, ...put }, firstRun ?? []);
 }
 
 function completeListItem(
   completing: CompletionContext,
-  { job: short, runOnCreate, expectedIndex, anchorMs }: DesiredJob,
+  { job: short, runOnCreate, expectedIndex, anchorMs, isByOperator }: DesiredJob,
 ): JobPut {
   const { state, schedules, nowMs } = completing;
   const job = fullJob(short);
   const { row, opening: next } = openingOf(completing, job, anchorMs);
   // If too many times are overdue to record in one entry, `closing` is null and `apply` answers `later`.
   const closing =
-    row === undefined || (isUnchanged(row, job, next) && row.anchorMs === next.anchorMs)
+    row === undefined || (isUnchanged(row, job, next, isByOperator) && row.anchorMs === next.anchorMs)
       ? null
       : (closeChain(schedules, state, row, nowMs, job.disabled) ?? null);
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
   // In a bulk request, first runs are not assigned to nodes here; they wait for free slots.
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
-  return { job: short, closing, opening, firstRun: runOnCreate ? [] : null, ...expected };
+  return {
+    job: short,
+    closing,
+    opening,
+    firstRun: runOnCreate ? [] : null,
+    ...expected,
+    ...markOf(state, isByOperator),
+  };
+}
+
+function markOf(state: CompletionContext['state'], isByOperator: true | undefined): Pick<JobPut, 'isByOperator'> {
+  return isByOperator && hasFeature(state, 'corrected-defaults') ? { isByOperator } : {};
 }
 
 function openingOf({ state, schedules, nowMs }: CompletionContext, job: Job, anchorMs: number | undefined) {

@@ -1,5 +1,6 @@
 /** Nodes that have the cluster key and no `job-user`, so that their jobs can read the key. */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { after, test } from 'node:test';
 import { Cluster } from '../../helpers/cluster.ts';
@@ -73,4 +74,45 @@ test('an operator can save jobs that run no command there, and commands once the
     'the job is saved',
     async () => (await team('POST', '/v1/jobs', jobOn('open'))).status === 201 || undefined,
   );
+});
+
+async function assertRuns(path: string, body?: object): Promise<void> {
+  const { text, body: job } = await cluster.call('POST', path, { body });
+  assert.equal((job['run'] as Reply['body'])['state'], 'succeeded', text);
+}
+
+function assertFailed({ text, body }: Reply): void {
+  assert.equal((body['run'] as Reply['body'])['state'], 'failed', text);
+  assert.match(text, /Isolate jobs, set job-user to the node's own user, or have an admin save the job/);
+}
+
+test("a node whose jobs can read the cluster key refuses an operator's earlier commands and overrides", async () => {
+  const trace = cluster.path('trace');
+  const job = { ...jobOn('later', 'earlier'), command: `touch ${trace}` };
+  assert.equal((await operator('POST', '/v1/jobs', job)).status, 201);
+  await cluster.call('POST', '/v1/jobs', { body: jobOn('later', 'of-admin'), status: 201 });
+  assert.equal((await operator('POST', '/v1/jobs', jobOn('later', 'of-admin'))).status, 201);
+  const waiting = await operator('POST', '/v1/jobs/of-admin/run', { command: job.command, delay: '1h' });
+  const { id } = waiting.body['run'] as Reply['body'];
+
+  await cluster.startAgent('later', ['--tag', 'role=later']);
+  await cluster.untilAlive('later');
+  await cluster.call('POST', `/v1/runs/${id}/now`);
+
+  assertFailed(await cluster.call('POST', '/v1/jobs/earlier/run'));
+  await until('the waiting run fails', async () => {
+    const { text } = await cluster.call('GET', `/v1/jobs/of-admin/runs/${id}`);
+    return text.includes('set job-user') || undefined;
+  });
+  assert.equal(existsSync(trace), false);
+  await assertRuns('/v1/jobs/of-admin/run');
+  await cluster.call('PUT', '/v1/jobs', { body: [job] });
+  await assertRuns('/v1/jobs/earlier/run');
+});
+
+test("an operator's first ad hoc command does not keep an admin's from running", async () => {
+  const own = await operator('POST', '/v1/exec', { command: 'true', tags: { role: 'trusting' } });
+
+  assert.equal(own.status, 200, own.text);
+  await assertRuns('/v1/exec', { command: 'true', tags: { role: 'later' } });
 });

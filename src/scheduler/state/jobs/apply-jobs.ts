@@ -105,7 +105,8 @@ function putListItem(applying: ApplyContext, put: JobPut, context: PutContext): 
 }
 
 /** Whether a put would change nothing. A map with reordered keys counts as a change, which is harmless. */
-export function isUnchanged(row: JobRow, job: Job, opening: Opening): boolean {
+export function isUnchanged(row: JobRow, job: Job, opening: Opening, isByOperator = false): boolean {
+  if (row.isByOperator && !isByOperator) return false;
   const { zone, exceptions } = opening;
   const can = levelFlags(job);
   if ((can.isProcessed && !row.isProcessed) || (can.readsSecrets && !row.readsSecrets)) return false;
@@ -124,7 +125,7 @@ interface PutContext {
 
 function putOne(
   applying: ApplyContext,
-  { job: short, closing, opening, firstRun, expectedIndex, remains }: JobPut,
+  { job: short, closing, opening, firstRun, expectedIndex, remains, isByOperator }: JobPut,
   { place: position, skipsUnchanged }: PutContext,
 ): Exclude<JobResult, { type: 'later' }> {
   const { state, index } = applying;
@@ -132,7 +133,8 @@ function putOne(
   const known = state.get(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
   const movesAnchor = closing !== null && opening.anchorMs !== before?.anchorMs && hasFeature(state, 'kept-intervals');
-  const isNoOp = skipsUnchanged && !movesAnchor && before !== undefined && isUnchanged(before, job, opening);
+  const isNoOp =
+    skipsUnchanged && !movesAnchor && before !== undefined && isUnchanged(before, job, opening, isByOperator);
   if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
   const conflict = versionConflict(job.name, before, expectedIndex);
   if (conflict !== undefined) return conflict;
@@ -157,6 +159,7 @@ function putOne(
   if (known === undefined) openJob(applying, uid, job, opening);
   else if (!isNoOp && closing !== null)
     reopenJob(applying, uid, job, closing, opening, savedFlags(applying, job, before));
+  if (!isNoOp && hasFeature(state, 'corrected-defaults')) markAuthor(state, uid, before, isByOperator);
   if (job.natsStream !== before?.job.natsStream)
     inheritPosition(state, jobRow(state, uid) as JobRow, remains?.stream?.cursor);
   if (remains !== undefined) returnRemains(state, uid, remains, known === undefined);
@@ -168,6 +171,15 @@ function putOne(
   const view = jobView(state, row);
   const hasReleasedRuns = before !== undefined && releasesHeldRuns(before.job, job, view, applying.loggedMs);
   return { type: 'job', job: hasReleasedRuns ? { ...view, hasReleasedRuns } : view, change };
+}
+
+/** An operator who saves a job as it was does not become its author, so the job keeps running where it did. */
+function markAuthor(state: State, uid: string, before: JobRow | undefined, isByOperator = false): void {
+  const { isByOperator: wasMarked = false, ...row } = jobRow(state, uid) as JobRow;
+  if (isByOperator === wasMarked) return;
+  if (!isByOperator) state.put(keys.job(uid), row);
+  else if (before === undefined || !isSameJson(shortJob(before.job), shortJob(row.job)))
+    state.put(keys.job(uid), { ...row, isByOperator });
 }
 
 /** A job that has taken the name since keeps its own pause state, and its position if it has read a stream. */

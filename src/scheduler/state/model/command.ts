@@ -95,6 +95,8 @@ export interface JobPut extends WithRemains {
   readonly firstRun: readonly Target[] | null;
   /** See `VersionCondition`. */
   readonly expectedIndex?: number | null;
+  /** See `DesiredJob`. */
+  readonly isByOperator?: true;
 }
 
 /** Replans an unchanged job with newer time zone data or calendars. */

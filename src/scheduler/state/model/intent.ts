@@ -59,6 +59,8 @@ export interface DesiredJob extends VersionCondition, WithRemains {
   readonly assumesKept?: string;
   /** Replaces the origin of `@every`. From feature level 14. */
   readonly anchorMs?: number;
+  /** The caller is an operator (`exposure.ts`). Ignored below feature level 18. */
+  readonly isByOperator?: true;
 }
 
 export type Intent =

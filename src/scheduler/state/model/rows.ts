@@ -137,6 +137,8 @@ export interface JobRow extends Attributed, ScheduleSettings {
   readonly readsSecrets?: true;
   /** When an exit code list was first set or changed at feature level 15 or later. Until then, the lists are ignored. */
   readonly exitCodesSinceMs?: number;
+  /** An operator has changed the job, and no admin has saved it since (`exposure.ts`). From feature level 18. */
+  readonly isByOperator?: true;
 }
 
 /** `generation/<uid>/<n>`: the schedule of a closed generation, kept as long as its fires. */

@@ -36,7 +36,7 @@ const ALIASES_MAX = 4;
 
 /** `<ms>`, or `<ms>.<hash>` with overrides, headers, a type or inputs. Defaults are included, since they may change. */
 export function unitOfTime(source: IndexSource, uid: string, atMs: number, { change = {}, options }: Variant): string {
-  const { inputValues, node, acceptedFor: _acceptedFor, scope: _scope, ...overrides } = change;
+  const { inputValues, node, acceptedFor: _acceptedFor, scope: _scope, isByOperator: _mark, ...overrides } = change;
   const job = source.get(keys.job(uid))?.job;
   const inputs = asVariables({ ...defaultInputs(job?.inputs ?? null), ...inputValues });
   const headers = options?.headers === undefined || isOnlyTrace(options.headers) ? undefined : options.headers;

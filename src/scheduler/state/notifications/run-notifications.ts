@@ -180,5 +180,6 @@ export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, 
     output: outputTail,
     outputBytes,
     processors: row.job.processors ?? {},
+    ...(row.isByOperator && { isByOperator: true }),
   });
 }
