@@ -76,6 +76,7 @@ const INTENTS: IntentDraws = {
         job,
         runOnCreate: chance(random, 0.1),
         ...drawVersionCondition(random, state, job.name),
+        ...(chance(random, 0.3) && { isByOperator: true }),
         ...drawStreamPosition(context, job),
       };
     },
@@ -89,6 +90,7 @@ const INTENTS: IntentDraws = {
       const jobs = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({
         job: chance(random, 0.2) ? drawJob(context, pick(random, names)) : drawJob(context),
         runOnCreate: chance(random, 0.1),
+        ...(chance(random, 0.3) && { isByOperator: true as const }),
       }));
       return { type: 'put-jobs', jobs };
     },
@@ -367,6 +369,7 @@ const RUN_OVERRIDES: { readonly [Name in keyof Required<RunOverrides>]: Draw<Non
     draw: ({ random, state }) => ({ A: hasFeature(state, 'omitted-inputs') ? pick(random, [0, null]) : 0 }),
   },
   scope: { draw: ({ random }) => pick(random, TEAMS) },
+  isByOperator: { level: 18, draw: () => true },
   /** Simulated nodes cannot decrypt secrets. */
   hasReferences: { draw: () => undefined },
   /** `withPayloads` adds it for workers, and `event-senders.ts` sends events to jobs with `gather_payloads`. */
