@@ -479,13 +479,8 @@ for (const [minutes, starts] of [
 test('limits by count apply after a gap', { slow: true }, async () => {
   const { cluster, world, call } = await withHistory();
   await world.reboot(100 * DAY_MS);
-  await call('POST', 'jobs', {
-    name: 'few',
-    schedule: '@manually',
-    command: 'true',
-    keep_runs: 2,
-    keep_results_for: '0s',
-  });
+  const limits = { keep_runs: 2, keep_results_for: '0s' };
+  await call('POST', 'jobs', { name: 'few', schedule: '@manually', command: 'true', ...limits });
 
   await call('POST', 'jobs/few/runs', { runs: [{}, {}, {}, {}] });
   await cluster.runFor(10_000);

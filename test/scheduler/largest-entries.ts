@@ -7,36 +7,34 @@
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';
-import type { Finish } from '../../src/jobs/execution.ts';
-import type { Job } from '../../src/jobs/job.ts';
-import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
-import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { WRITES_MAX } from '../../src/monitoring/incidents/report-intents.ts';
 import { NOTES_MAX } from '../../src/monitoring/problems/attention-watch.ts';
 import { TEXT_MAX } from '../../src/monitoring/problems/find-problems.ts';
-import { MIGRATED_ROWS_MAX } from '../../src/scheduler/leader/migrator.ts';
-import { closeChain, reopenChain } from '../../src/scheduler/leader/planning/chain.ts';
-import { planStep, planTiming } from '../../src/scheduler/leader/planning/schedule-steps.ts';
-import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
+import { planStep } from '../../src/scheduler/leader/planning/schedule-steps.ts';
 import { JOIN_TOKENS_MAX } from '../../src/scheduler/state/model/agent-rows.ts';
-import type { Closing } from '../../src/scheduler/state/model/command.ts';
-import {
-  COMMAND_ITEMS_MAX,
-  type Command,
-  EXPIRIES_MAX,
-  FINISHES_MAX,
-  type Target,
-} from '../../src/scheduler/state/model/command.ts';
+import { COMMAND_ITEMS_MAX, type Command, EXPIRIES_MAX, type Target } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { RESTORED_RUNS_MAX } from '../../src/scheduler/state/model/job-restore.ts';
-import { SCHEDULES_PER_ENTRY, type ScheduleStep } from '../../src/scheduler/state/model/schedule-rows.ts';
+import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { openingIntent } from '../helpers/incidents.ts';
 import { restoredRun, restoreStep } from '../helpers/job-restore.ts';
 import { backfillChange, largestBackfill } from './largest-backfill.ts';
 import { largestSave } from './largest-checkpoint.ts';
 import { fullLedger } from './largest-ledger.ts';
-import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL } from './machine.ts';
+import { largestJobMigration, largestScheduleMigration } from './largest-migration.ts';
+import {
+  addNodes,
+  createPendingRuns,
+  createRunHistory,
+  generate,
+  keyedBacklog,
+  largeWorkflow,
+  putParentAndChildren,
+  runOnAllNodes,
+  startRun,
+} from './largest-states.ts';
+import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL } from './machine.ts';
 import { settle } from './workflow-graph.ts';
 
 type Entries = { readonly [Type in Command['type']]: (machine: Machine) => Extract<Command, { readonly type: Type }> };
@@ -244,38 +242,11 @@ export const LARGEST: Entries = {
     const steps = rows.map((row) => planStep({ state, schedules, nowMs, queue: machine.job(uid) }, row));
     return { type: 'replan-schedules', nowMs, uid, steps: steps.slice(SCHEDULES_PER_ENTRY / 2) };
   },
-  'migrate-jobs': (machine) => {
-    const { state, schedules, nowMs } = machine;
-    const changes = { clockChange: { missing: 'next', repeated: 'once' } } as const;
-    const jobs = generate(MIGRATED_ROWS_MAX, (at) => machine.put({ name: `job-${at}`, schedule: '@daily' })).map(
-      (uid) => {
-        const row = machine.job(uid);
-        const closing = closeChain(schedules, state, row, nowMs) as Closing;
-        const opening = reopenChain(
-          schedules,
-          state,
-          row,
-          { ...row.job, ...changes },
-          { nowMs, defaultZone: row.zone },
-        );
-        return { uid, modifiedIndex: row.modifiedIndex, changes, replan: { closing, opening } };
-      },
-    );
-    return { type: 'migrate-jobs', nowMs, jobs };
-  },
+  'migrate-jobs': largestJobMigration,
   'migrate-schedules': (machine) => {
     const uid = machine.put({ name: 'job' });
     machine.submit(schedulesAt('@daily'));
-    const { state, schedules, nowMs } = machine;
-    const rows = [...machine.rows().values()].filter((row) => row.type === 'schedule').slice(0, MIGRATED_ROWS_MAX);
-    const puts = rows.map((row) => {
-      const wanted = { key: row.key, timing: { ...row.timing, inherit: true } } as const;
-      return {
-        ...wanted,
-        step: planTiming({ state, schedules, nowMs, queue: machine.job(uid) }, wanted, row) as ScheduleStep,
-      };
-    });
-    return { type: 'migrate-schedules', nowMs, uid, puts };
+    return largestScheduleMigration(machine, uid);
   },
   'purge-queue': (machine) => {
     keyedBacklog(machine);
@@ -458,76 +429,4 @@ function commandFor<Wanted extends Intent>(
   const prepared = machine.completed(intent);
   if (prepared.type !== 'command') throw new Error(JSON.stringify(prepared));
   return prepared.command as Extract<Command, { readonly type: Wanted['type'] }>;
-}
-
-function generate<Item>(count: number, make: (index: number) => Item): Item[] {
-  return Array.from({ length: count }, (_, index) => make(index));
-}
-
-function addNodes(machine: Machine, count = RUN_TARGETS_MAX): Target[] {
-  return generate(count, (index) => machine.node(`n${index}`, { slots: 10_000 }));
-}
-
-/** Creates a parent with the maximum number of children, and returns the children. */
-function putParentAndChildren(machine: Machine): readonly Partial<Job>[] {
-  machine.put({ name: 'parent' });
-  const children = generate(CHILDREN_MAX, (index) => ({ name: `child-${index}`, schedule: '', parentJob: 'parent' }));
-  for (const child of children) machine.put(child);
-  return children;
-}
-
-/** A workflow run in which all children of the root are waiting for a slot. */
-function largeWorkflow(machine: Machine, outcome: 'succeeded' | 'failed' = 'succeeded'): string {
-  putParentAndChildren(machine);
-  addNodes(machine, 1);
-  const run = startRun(machine, 'parent');
-  machine.finish(`${run}-0-1`, outcome);
-  settle(machine);
-  return machine.run(run)?.workflow?.id as string;
-}
-
-/** Starts runs of one job on the maximum number of targets. */
-function runOnAllNodes(machine: Machine, runs: number): readonly string[] {
-  addNodes(machine);
-  machine.put({ name: 'everywhere' });
-  return generate(runs, () => startRun(machine, 'everywhere'));
-}
-
-function startRun(machine: Machine, name: string, terms: EnqueueOptions = {}): string {
-  const created = machine.submit({ type: 'run-job', name, terms });
-  if (created.type !== 'run') throw new Error(JSON.stringify(created));
-  return created.run.id;
-}
-
-/** Creates as many pending runs as one command can list. */
-function createPendingRuns(machine: Machine): readonly string[] {
-  const [target] = addNodes(machine, 1);
-  machine.apply({ type: 'close-session', nowMs: machine.nowMs, ...(target as Target), hasLeft: false });
-  return generate(COMMAND_ITEMS_MAX, (index) => {
-    machine.put({ name: `job-${index}` });
-    return startRun(machine, `job-${index}`);
-  });
-}
-
-/** Creates a job with many finished runs of many attempts, and returns finishes for further, active runs. */
-function createRunHistory(machine: Machine, job: Partial<Job>): readonly Finish[] {
-  const targets = addNodes(machine, 50);
-  machine.put(job);
-  const name = job.name as string;
-  for (const run of generate(60, () => startRun(machine, name))) {
-    const finishes = targets.map((_, ordinal) => makeFinish(`${run}-${ordinal}-1`, 'failed'));
-    machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes });
-  }
-  for (const { node } of targets.slice(1)) machine.roster.setLive(node, false);
-  return generate(FINISHES_MAX, () => makeFinish(`${startRun(machine, name)}-0-1`, 'failed'));
-}
-
-/** Returns the uid of a job whose waiting runs each have a key, a concurrency key and a batch to update. */
-function keyedBacklog(machine: Machine): string {
-  const uid = machine.put({ name: 'job' });
-  const runs = generate(2 * COMMAND_ITEMS_MAX, (index) => ({
-    terms: { key: String(index), keyForMs: MINUTE_MS, concurrencyKey: String(index) },
-  }));
-  machine.submit({ type: 'run-jobs', name: 'job', runs, isLast: true });
-  return uid;
 }

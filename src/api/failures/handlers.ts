@@ -22,7 +22,7 @@ import {
 } from '../request.ts';
 import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
-import { writeResolvedEnd } from '../selection/resolved-ends.ts';
+import { writeResolvedEnd } from '../resolved-ends.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';

@@ -12,7 +12,7 @@ import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warni
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
-import { writeResolvedEnd } from '../selection/resolved-ends.ts';
+import { writeResolvedEnd } from '../resolved-ends.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';

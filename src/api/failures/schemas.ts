@@ -10,7 +10,7 @@ import {
   time,
   type ValueOf,
 } from '../../base/json/shape.ts';
-import { RESOLVED_UNTIL } from '../selection/resolved-ends.ts';
+import { RESOLVED_UNTIL } from '../resolved-ends.ts';
 
 export const FAILURE_GROUP = object(
   {

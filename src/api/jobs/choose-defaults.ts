@@ -20,7 +20,7 @@ import {
 import type { Job } from '../../jobs/job.ts';
 import { valuesToKeep, withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { keptFieldsOf, type MigrationSettings, migratedJob } from '../../jobs/migration.ts';
-import { errexitRefusal, pipefailRefusal } from '../../jobs/options/shell-defaults.ts';
+import { errexitRefusal, pipefailRefusal } from '../../jobs/shell-refusals.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { type DesiredJob, STALE_DEFAULTS_MESSAGE } from '../../scheduler/state/model/intent.ts';
 import { type FormedCluster, hasDefaultTargets } from '../../scheduler/state/model/settings.ts';

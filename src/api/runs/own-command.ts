@@ -1,7 +1,7 @@
 /** Checks the overrides that choose what a run executes, and where. */
 import { isBlank } from '../../jobs/defaults.ts';
 import type { Job } from '../../jobs/job.ts';
-import { errexitRefusal, pipefailRefusal } from '../../jobs/options/shell-defaults.ts';
+import { errexitRefusal, pipefailRefusal } from '../../jobs/shell-refusals.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
 import { invalid } from '../problem.ts';
 import type { ApiContext } from '../request.ts';

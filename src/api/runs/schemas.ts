@@ -21,7 +21,7 @@ import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.t
 import { retryParts } from '../../jobs/runs/retry.ts';
 import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
-import { RESOLVED_UNTIL } from '../selection/resolved-ends.ts';
+import { RESOLVED_UNTIL } from '../resolved-ends.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
 

@@ -1,6 +1,7 @@
 /** Carillon's own job fields that control a run: placement, retries, limits, retention and notifications. */
 
 import * as shapes from '../../base/json/shape.ts';
+import { KEEP_RUNS_MAX } from '../runs/history-limit.ts';
 import { retryPolicy } from '../runs/retry.ts';
 import {
   choice,
@@ -50,7 +51,6 @@ export function dailyCronAt(timeOfDay: string): string {
 }
 
 const TARGETS_MAX = 1_000;
-export const KEEP_RUNS_MAX = 100_000;
 export const KEEP_OUTPUT_MAX = 64_000_000;
 /** The longest `grace` that a job may set. A graceful shutdown of a node may have to wait this long. */
 const GRACE_MS_MAX = 3_600_000;

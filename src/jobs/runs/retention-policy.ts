@@ -1,6 +1,6 @@
 /** The three retention rules of a job: its history, the results of enqueued runs, and its kept failures. */
-import { KEEP_RUNS_MAX } from '../fields/run-fields.ts';
 import { JOB_DEFAULTS, type Job } from '../job-fields.ts';
+import { KEEP_RUNS_MAX } from './history-limit.ts';
 
 const FAILURES_FOR_MS = 14 * 86_400_000;
 const RESULTS_FOR_MS = 3_600_000;

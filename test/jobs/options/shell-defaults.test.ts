@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { configWithLimits } from '../../../src/jobs/executor-kinds/job-limits.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
-import { optionsForOwnCommand, pipefailRefusal, shellDefaults } from '../../../src/jobs/options/shell-defaults.ts';
+import { optionsForOwnCommand, shellDefaults } from '../../../src/jobs/options/shell-defaults.ts';
+import { pipefailRefusal } from '../../../src/jobs/shell-refusals.ts';
 
 const jobOf = (command: string, fields: Partial<Job> = {}, options: Readonly<Record<string, string>> = {}): Job =>
   fullJob({ name: 'a', executor: 'shell', executorConfig: { command, shell: 'true', ...options }, ...fields });

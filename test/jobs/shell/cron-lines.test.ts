@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { pipefailRefusal } from '../../../src/jobs/options/shell-defaults.ts';
+import { pipefailRefusal } from '../../../src/jobs/shell-refusals.ts';
 import { commandWarning } from '../../../src/jobs/shell/advice.ts';
 import { test } from '../../helpers/slow.ts';
 import { CRON_LINES, type CronLine, MORE_LINES } from './cron-lines.ts';

@@ -25,7 +25,7 @@ import {
 } from '../../request.ts';
 import { writeListedRuns } from '../../runs/listed-json.ts';
 import { listedMatch } from '../handlers.ts';
-import { writeResolvedEnd } from '../resolved-ends.ts';
+import { writeResolvedEnd } from '../../resolved-ends.ts';
 import { isOwed, keptFailureOf } from '../run-fields.ts';
 import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';

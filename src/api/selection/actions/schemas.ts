@@ -1,6 +1,6 @@
 import { integer, listOf, mapOf, object, optional, text, time, type ValueOf } from '../../../base/json/shape.ts';
 import { DROPPED_FAILURES, LISTED_RUN } from '../../runs/schemas.ts';
-import { RESOLVED_DUE_UNTIL, RESOLVED_UNTIL } from '../resolved-ends.ts';
+import { RESOLVED_DUE_UNTIL, RESOLVED_UNTIL } from '../../resolved-ends.ts';
 import { STEP_FIELDS } from '../schemas.ts';
 
 export const CHANGED_RUNS = object(

@@ -1,8 +1,8 @@
 /** Responses to writes say how the ends of their selection were read, since that depends on the job's time zone. */
-import { optional, time } from '../../base/json/shape.ts';
-import { DAY_MS } from '../../base/time-units.ts';
-import { dayNumberOf } from '../../jobs/schedule/time/civil-date.ts';
-import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { optional, time } from '../base/json/shape.ts';
+import { DAY_MS } from '../base/time-units.ts';
+import { dayNumberOf } from '../jobs/schedule/time/civil-date.ts';
+import { writeInstant } from '../jobs/schedule/time/instant.ts';
 
 export const RESOLVED_UNTIL = {
   resolved_until: optional(time('with `until`: the last selected instant')),
