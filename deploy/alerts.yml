@@ -590,7 +590,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job_name }}: paused jobs with waiting runs"
-          description: "Resume the job. If the pause is still needed, give it an end time with --until, or acknowledge the problem. See `carillon run failures`."
+          description: "Resume the job. If the pause is still needed, give it an end time with --until and --replace, or acknowledge the problem. See `carillon run failures`."
           runbook: docs/on-call.md#hold-a-queue-during-an-outage
 
       - alert: CarillonProblemPendingApproval

@@ -11,7 +11,8 @@ interface ListedProblem {
 
 /** With more kinds of advice, as for many lost agents, the problems share one line and the general remedy. */
 const LINES_PER_KIND_MAX = 2;
-const PAUSE_ADVICE = 'Resume these jobs, pause them with --until, or disable them. See carillon job list --paused.';
+const PAUSE_ADVICE =
+  'Resume these jobs, pause them with --until and --replace, or disable them. See carillon job list --paused.';
 
 export function checkProblems({ cluster, jobs, jobProblems = [] }: Facts): readonly Result[] {
   const ofCluster = (cluster.problems ?? []).map(({ kind, text, advice }) => ({ kind, name: text, advice }));

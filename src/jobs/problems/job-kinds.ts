@@ -163,7 +163,7 @@ const KINDS = {
     title: 'paused jobs with waiting runs',
     meaning: 'a pause without an end time has held a run for two minutes',
     remedy:
-      'Resume the job. If the pause is still needed, give it an end time with --until, or acknowledge the problem.',
+      'Resume the job. If the pause is still needed, give it an end time with --until and --replace, or acknowledge the problem.',
     command: 'job why JOB',
     section: 'on-call#hold-a-queue-during-an-outage',
     afterMs: 900_000,

@@ -69,6 +69,6 @@ export function noteResume({ note, warn, where }: Session, name: string, pause: 
   );
   const reason = `--reason ${shellQuote(keptReason(pause))}`;
   if (until !== '')
-    note(`to let it run from that time: carillon job pause ${name} --${until.trim()} ${reason}${where}`);
+    note(`to let it run from that time: carillon job pause ${name} --${until.trim()} --replace ${reason}${where}`);
   note(`to end that pause too: ${command}`);
 }
