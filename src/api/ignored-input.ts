@@ -193,7 +193,7 @@ function unreadError({ part, names, known, elsewhere }: Unread, path = ''): Code
   }
   const shown = listed(names, known);
   const subject = `unknown ${part === 'query' ? 'parameter' : 'field'}${names.length === 1 ? '' : 's'}`;
-  const advice = known.includes('payload') ? `; the data of a run belongs in payload` : '';
+  const advice = known.includes('payload') && !known.includes('url') ? '; the data of a run belongs in payload' : '';
   const hint = shown === listed(names) ? `${advice}; allowed: ${allowed}` : '';
   return new CodedError('invalid', `${subject}: ${path}${shown}${hint}`, { faults });
 }

@@ -292,7 +292,7 @@ describe('workers in processes', { concurrency: 4 }, () => {
     const result = await queue.run(null, { type: 'a' });
 
     assert.deepEqual([result, (await queue.counts()).waiting], [['a', 0, true], 1]);
-    await printed('a handler of typed: progress(percent, text) takes a number');
+    await printed('a handler of typed: progress.* takes a number');
   });
 
   test('the worker command exits on invalid arguments, on a broken module, and when the server rejects the worker', async () => {

@@ -94,7 +94,7 @@ test('on a terminal, a warning links to the published port instead of the server
     '--schedule',
     '@yearly',
     '--command',
-    'pg_dump shop; echo done',
+    'pg_dump shop && gzip shop.sql; echo done',
   ];
 
   const { stdout } = await promisify(execFile)('script', ['-qec', command.map(shellQuote).join(' '), '/dev/null'], {

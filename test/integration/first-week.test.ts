@@ -92,7 +92,8 @@ test('each task of a first week succeeds with the guess, or with the command tha
   const plan = await advised(`apply -f ${file} --dry-run`, 'plan -f FILE', { FILE: file });
   assert.match(await works(plan), /^no change: 4 jobs/);
 
-  const nats = await connect({ servers: natsAddress, user: 'client', pass: env.CARILLON_TOKEN });
+  const tls = { ca: (await carillon(['cluster', 'ca', key])).out };
+  const nats = await connect({ servers: natsAddress, user: 'client', pass: env.CARILLON_TOKEN, tls });
   t.after(() => nats.close());
   const request = async (subject = '', body = '') => (await nats.request(subject, body, { timeout: 20_000 })).string();
   const { detail } = JSON.parse(await request('carillon.jobs.nightly.run', '{}'));

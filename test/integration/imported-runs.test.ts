@@ -50,6 +50,7 @@ for (const [source, examples] of EXAMPLES)
 
       assert.match(out, output);
       const { body } = await node.call('GET', `/v1/jobs/${name}`);
+      assert.partialDeepStrictEqual(body, example.stored ?? {});
       for (const [field, value] of Object.entries(example.fields ?? {}))
         if (value === undefined) assert.equal(body[field] ?? null, null, field);
     });

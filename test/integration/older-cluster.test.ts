@@ -20,7 +20,7 @@ async function setup(t: TestContext, first: DevNodeOptions) {
   const own = `--cluster demo --node-name s1 --bootstrap-expect 1 --http-addr ${http} --join ${nats}`.split(' ');
   const environment = { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` };
   const start = async ({ args = [], ...options }: DevNodeOptions) => {
-    const all = [...own, '--cluster-key-file', key, ...args];
+    const all = [...own, '--cluster-key-file', key, '--encryption', 'off', ...args];
     const started = await startNode('server', { ...options, directory, environment, args: all });
     await until('the server is ready', async () => (await fetch(`http://${http}/readyz`)).ok || undefined, 60_000);
     return started;

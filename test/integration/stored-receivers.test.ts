@@ -189,7 +189,7 @@ test('a receiver in the rules file takes precedence, and invalid or excess recei
   for (const [body, pattern] of [
     [{ type: 'nats' }, /type: is not known/],
     [{ type: 'slack' }, /url: /],
-    [{ ...valid, url_file: rules }, /url_file.*is not known/],
+    [{ ...valid, url_file: rules }, /unknown field: url_file; allowed: /],
     [{ ...valid, url: `file:///${KEY}` }, /url: is not valid/],
     [{ ...valid, url: `${hook.url}/{{${KEY}}}` }, /url: is not valid/],
     [{ ...valid, url: `${valid.url}${'a'.repeat(16_384)}` }, /too large/],
@@ -248,7 +248,7 @@ test('the problems that reach nobody are named, and one command widens a receive
     /^ +WARNING .*for mail, nobody .* hung or slow runs.*\n +WARNING .*cluster problems$/,
   );
   assert.match(typo.error, /all-problems/);
-  assert.match(moved.text, /url.*cannot be updated/);
+  assert.match(moved.text, /unknown field: url;/);
   assert.match(widened.out, /problem, resolved, cluster-problem, cluster-recovered, started\n/);
   assert.doesNotMatch(widened.error, /no receiver/);
   assert.match((await doctor()).join('\n'), /^ +ok .*$/);

@@ -12,6 +12,8 @@ export interface Example {
   readonly warnings?: readonly RegExp[];
   /** Expected fields of the imported job. */
   readonly fields?: Readonly<Record<string, unknown>>;
+  /** Values that the job has once it is saved. */
+  readonly stored?: object;
   /** If set, the job is run, and must succeed with this output. */
   readonly output?: RegExp;
 }
@@ -205,7 +207,11 @@ const DKRON: readonly Example[] = [
     { schedule: '@daily', timezone: 'Asia/Tokyo' },
     { fields: { timezone: 'Europe/Berlin' }, warnings: [OUTAGE, /not in Asia\/Tokyo/] },
   ),
-  dkron('DST', { schedule: '0 0 9 * * *', catch_up: 'none' }, { fields: { clock_change: undefined }, output: /^$/ }),
+  dkron(
+    'DST',
+    { schedule: '0 0 9 * * *', catch_up: 'none' },
+    { stored: { clock_change: { missing: 'next', repeated: 'once' } }, output: /^$/ },
+  ),
   dkron('outages', { schedule: '@every 1h' }, { warnings: [OUTAGE] }),
   dkron('pipelines', shell('/bin/true | wc -l'), { fields: { pipefail: true }, warnings: [/pipefail: false/] }),
   dkron('pipelines', shell('/bin/false | wc -l && echo next'), { output: /^0\nnext\n$/ }),
