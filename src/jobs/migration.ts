@@ -3,7 +3,7 @@
  * keep running the same commands on the same nodes. The leader and the restores call these functions; `apply` does not.
  */
 import { decidingFields, hasFixedHours, hasTagCount, RUN_ONCE, shellDefaultsOf, shellLineOf } from './defaults.ts';
-import { CURRENT_DEFAULTS, OLD_DEFAULTS } from './fields/defaults-field.ts';
+import { CURRENT_DEFAULTS, isMigrated, OLD_DEFAULTS } from './fields/defaults-field.ts';
 import type { Job } from './job.ts';
 import { keptValuesOf } from './kept-values.ts';
 import { changesOnlyVerdict } from './options/pipefail-effect.ts';
@@ -11,13 +11,6 @@ import { changesOnlyVerdict } from './options/pipefail-effect.ts';
 /** The cluster settings under which the job has run. */
 export interface MigrationSettings {
   readonly defaultTargets: 'all' | number;
-}
-
-/** Each entry returns the fields to write. The stored defaults of `errexit` and `after_match` are their old meaning. */
-const JOB_MIGRATIONS: readonly ((job: Job, settings: MigrationSettings) => Partial<Job>)[] = [oldDefaultsChanges];
-
-export function isMigrated({ defaults }: Job): boolean {
-  return defaults === CURRENT_DEFAULTS;
 }
 
 export function migratedJob(job: Job, settings: MigrationSettings): Job {
@@ -29,11 +22,8 @@ export function keptFieldsOf(stored: Job | null | undefined, settings: Migration
   return stored ? Object.keys(keptValuesOf(migratedJob(stored, settings))).join() : '';
 }
 
-export function migrationChanges(job: Job, settings: MigrationSettings): Partial<Job> {
-  return Object.assign({}, ...JOB_MIGRATIONS.map((migrate) => migrate(job, settings)));
-}
-
-function oldDefaultsChanges(job: Job, { defaultTargets }: MigrationSettings): Partial<Job> {
+/** Returns the fields to write. The stored defaults of `errexit` and `after_match` are their old meaning. */
+export function migrationChanges(job: Job, { defaultTargets }: MigrationSettings): Partial<Job> {
   if (job.defaults !== OLD_DEFAULTS) return {};
   const document = decidingFields(job);
   const runsOnAllNodes = job.targets === null && defaultTargets === 'all' && !hasTagCount(document);

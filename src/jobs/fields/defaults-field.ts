@@ -30,6 +30,10 @@ export const DEFAULTS_FIELD = field({
   isHidden: true,
 });
 
+export function isMigrated({ defaults }: { readonly defaults: number }): boolean {
+  return defaults === CURRENT_DEFAULTS;
+}
+
 /** Reads the server setting, or the cluster setting. Their callers refuse the old set with the remedy. */
 export function parseDefaults(text: string): number | undefined {
   return year.read(text, '', []);

@@ -7,9 +7,10 @@
  */
 
 import type { Log } from '../../base/telemetry.ts';
+import { isMigrated } from '../../jobs/fields/defaults-field.ts';
 import type { Job } from '../../jobs/job.ts';
 import { keptValuesOf } from '../../jobs/kept-values.ts';
-import { isMigrated, migratedTiming, migrationChanges } from '../../jobs/migration.ts';
+import { migratedTiming, migrationChanges } from '../../jobs/migration.ts';
 import { endOfPrefix } from '../../store/storage.ts';
 import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';

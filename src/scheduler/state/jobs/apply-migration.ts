@@ -1,7 +1,6 @@
 /** Applies the leader's conversion of jobs and queue schedules to feature level 18 (`jobs/migration.ts`). */
 
-import { CURRENT_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
-import { isMigrated } from '../../../jobs/migration.ts';
+import { CURRENT_DEFAULTS, isMigrated } from '../../../jobs/fields/defaults-field.ts';
 import { lastChangeOf } from '../audit/audit.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { containUnlessSuspended } from '../core/quarantine.ts';

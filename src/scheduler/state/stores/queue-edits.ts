@@ -1,8 +1,7 @@
 /** An edit of a queue reaches its inheriting schedules like a calendar edit: by a scan, or when they fall due. */
 
 import { isSameJson } from '../../../base/json/same-json.ts';
-import { OLD_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
-import { isMigrated } from '../../../jobs/migration.ts';
+import { isMigrated, OLD_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { inheritedFrom } from '../../../jobs/schedule/inheritance.ts';
 import { isOutdated, nextCalendarVersion } from '../cluster/records.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
