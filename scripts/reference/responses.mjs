@@ -5,7 +5,9 @@ import { linkedRows, rowsOf, sharedTables, sharedTableTexts } from './shared-tab
 
 const { COMMON_QUERY } = await load('api/operation-table');
 const { openApiDocument } = await load('api/openapi');
+const { DOCUMENT_FIELDS } = await load('jobs/job-fields');
 
+const HIDDEN_JOB_FIELDS = DOCUMENT_FIELDS.filter(({ isHidden }) => isHidden).map(({ json }) => json);
 const HEAD = ['Field', 'Type', 'Meaning'];
 
 /** The schemas that others extend, which therefore serve as shared tables. */
@@ -60,7 +62,7 @@ function jobDocumentTexts(rows) {
     '[Job fields](job-fields.md) gives the meaning and default of each field. These are their JSON types:',
     table(
       ['Field', 'Type'],
-      rows.map(([name, type]) => [name, type]),
+      rows.filter(([name]) => !HIDDEN_JOB_FIELDS.includes(name.split('`')[1])).map(([name, type]) => [name, type]),
     ),
   ];
 }
