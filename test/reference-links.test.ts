@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import { API } from '../src/api/dispatch.ts';
 import { fieldDescription, openApiDocument } from '../src/api/openapi.ts';
 import { COMMON_QUERY, OPERATION_ENTRIES } from '../src/api/operation-table.ts';
+import { DOCUMENT_FIELDS } from '../src/jobs/job-fields.ts';
 import { commandTree } from './helpers/command-tree.ts';
 import { projectRoot } from './helpers/project-root.ts';
 
@@ -22,6 +23,7 @@ const OPERATIONS = readPage('operations.md');
 const RESPONSES = readPage('answers.md');
 const JOB_FIELDS = tableOf(section(readPage('job-fields.md'), 'Job fields'));
 const JOB_TYPES = tableOf(section(readPage('job-fields.md'), 'Job fields'), 'Type');
+const HIDDEN_JOB_FIELDS = DOCUMENT_FIELDS.filter(({ isHidden }) => isHidden).map(({ json }) => json);
 const DOCUMENT = openApiDocument(API, COMMON_QUERY, '') as { readonly components: { readonly schemas: Schemas } };
 
 test("each command's section leads to exactly its flags", () => {
@@ -61,7 +63,10 @@ test("each operation links to its response schema, and each schema's section lea
     if (title !== undefined) assert.ok(section(OPERATIONS, name).includes(`(answers.md#${title.toLowerCase()})`), name);
   }
   for (const [name, { properties = {} }] of Object.entries(DOCUMENT.components.schemas)) {
-    const expected = Object.entries(properties).map(([field, { description = '' }]) => [field, description]);
+    const hidden = name === 'Job' || name === 'JobDocument' ? HIDDEN_JOB_FIELDS : [];
+    const expected = Object.entries(properties)
+      .filter(([field]) => !hidden.includes(field))
+      .map(([field, { description = '' }]) => [field, description]);
 
     assert.deepEqual([name, reachable(RESPONSES, section(RESPONSES, name))], [name, Object.fromEntries(expected)]);
   }

@@ -115,7 +115,7 @@ async function observe(cluster: Cluster, site: WebReceiver, jobs: readonly JobDo
         ? site.requests.slice(earlier).map(({ method, path, body }) => `${method} ${path} ${body}`)
         : attempts.map(({ output }) => printedBy(output));
     assert.ok(isScheduled || ran.length > 0, `${name} has not run`);
-    observed[name] = { nodeCount, roles, ran, match, expiry, times: preview && preview['times'] };
+    observed[name] = { nodeCount, roles, ran, match, expiry, times: preview?.['times'] };
   }
   const { items } = await read('/v1/queues/digest/schedules?consistent=true');
   return { ...observed, digest: (items as readonly Record<string, unknown>[]).map(({ key, next }) => [key, next]) };

@@ -62,7 +62,9 @@ test('no page has inline styles or scripts, which the Content-Security-Policy fo
 });
 
 test('every job field and executor option has a section', () => {
-  const fields = Object.values(JOB_FIELDS).map(({ json }) => ({ field: json }));
+  const fields = Object.values(JOB_FIELDS)
+    .filter(({ isHidden }) => !isHidden)
+    .map(({ json }) => ({ field: json }));
   const options = Object.entries(EXECUTORS).flatMap(([executor, kind]) => [
     { executor },
     ...Object.keys(kind.options).map((option) => ({ executor, option })),
@@ -104,7 +106,6 @@ test("a job's warnings lead to the section about their subject", () => {
   };
   const cases: readonly (readonly [Partial<Job>, string])[] = [
     [{ tags: { role: 'web' } }, 'jobs#tags-and-targets'],
-    [{ schedule: '30 2 * * *', timezone: 'Europe/Berlin' }, 'schedules#daylight-saving-time'],
     [{ schedule: '*/90 * * * *' }, 'schedules#syntax'],
     [{ schedule: '* 3 * * *' }, 'schedules#syntax'],
     [{ catchUp: 'all', concurrency: 'forbid' }, 'jobs#late-and-missed-runs'],

@@ -40,7 +40,7 @@ interface Load {
   readonly killed_at: string;
 }
 
-const TEXT = 'costs $$5, ${secret:database}';
+const TEXT = `costs $$5, \${secret:database}`;
 /** Each of the three producers may have had a request in flight. */
 const UNACKNOWLEDGED_MAX = 3;
 

@@ -21,7 +21,8 @@ const UPGRADE = { Connection: 'Upgrade', Upgrade: 'websocket' };
 const echo: Operation['run'] = async (_context, { channel, query }) => {
   assert.ok(channel?.isSocket);
   channel.start({ 'Carillon-Leader': 'false' });
-  if ('fail' in query) throw new CodedError('invalid', 'too late for a status');
+  // The table refuses an unknown parameter before the upgrade, so a known one asks for the failure.
+  if ('pretty' in query) throw new CodedError('invalid', 'too late for a status');
   channel.listen({
     onData: (message) => void channel.write(Buffer.from(message).toString()),
     onEnd: () => channel.end(),
@@ -116,7 +117,7 @@ test('a WebSocket handshake pipelined behind an unanswered request closes only i
 });
 
 test('an error after the WebSocket upgrade is sent as a problem details message', async () => {
-  const { next } = (await startServer()).open({}, `${PATH}?fail`);
+  const { next } = (await startServer()).open({}, `${PATH}?pretty`);
   await next();
 
   assert.equal(JSON.parse(await next()).problem.detail, 'too late for a status');

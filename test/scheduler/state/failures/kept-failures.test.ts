@@ -150,7 +150,9 @@ test('below feature level 18, `keep_runs` also limits the kept failures', () => 
 });
 
 for (const periodMs of [10 * MINUTE_MS, 35 * DAY_MS])
-  test(`a \`keep_runs_for\` of ${periodMs} ms keeps all runs that long, and then only the newest`, { slow: true }, () => {
+  test(`a \`keep_runs_for\` of ${periodMs} ms keeps all runs that long, and then only the newest`, {
+    slow: true,
+  }, () => {
     const { finishMany, advance, countRetained } = setup({ keepRunsForMs: periodMs });
     const runs = [...finishMany(250, 'failed'), ...finishMany(150, 'succeeded')];
 
