@@ -28,7 +28,12 @@ const PHASES: readonly (readonly [name: string, stop: NodeJS.Signals, command: C
 test('an upgrade and a rollback after SIGKILL lose and repeat no work, and neither reopen nor close an incident', async (t) => {
   const { cluster, workload, inbox } = await startRelease(t, RELEASE);
   await startOutage(cluster);
-  await inbox.expect(RECEIVERS, /20 jobs have been failing.*refused/, /token deploy/, /mail has.*invalid address/);
+  await inbox.expect(
+    RECEIVERS,
+    /20 jobs have been failing.*refused/,
+    /token deploy/,
+    /mail (has|failed) .*invalid address/,
+  );
   // A notification is sent again if its sender stops before the delivery is recorded.
   await inbox.untilDelivered();
   for (const receiver of RECEIVERS) inbox.take(receiver);

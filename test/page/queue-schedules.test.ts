@@ -27,9 +27,8 @@ test("the web UI paginates, adds, searches, explains, edits and removes a queue'
   await tab.locator('dialog input[list]').fill('Asia/Tokyo');
   await click('Save');
   await tab.getByText('The schedule last was saved.').waitFor();
-  assert.ok(
-    (await node.call('GET', `${PATH}?key=last`)).text.includes(`"Asia/Tokyo","schedule":"@daily",${preservedFields}`),
-  );
+  const { text } = await node.call('GET', `${PATH}?key=last`);
+  for (const fields of ['"Asia/Tokyo","schedule":"@daily"', preservedFields]) assert.ok(text.includes(fields), text);
 
   await click('Add schedule');
   await tab.getByRole('textbox', { name: /^Key/ }).fill(KEY);

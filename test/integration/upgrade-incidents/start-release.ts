@@ -12,10 +12,13 @@ import { Inbox } from './inbox.ts';
 import { Workload } from './workload.ts';
 
 export async function startRelease(t: TestContext, release: string) {
+  const token = randomBytes(32).toString('hex');
   const cluster = await Cluster.start({
     command: [process.execPath, await releasedMain(release)],
     agents: { a1: 'role=worker' },
-    token: randomBytes(32).toString('hex'),
+    token,
+    // The release's `doctor` reports checks that no longer exist.
+    checksSchemas: false,
     // A server that is killed during a run would lose it, and rightly report that.
     serverArgs: ['--backup-dir', ARCHIVE, '--backup-continuous', '--slots', '0'],
   });
@@ -24,7 +27,7 @@ export async function startRelease(t: TestContext, release: string) {
     pathToFileURL(join(release, 'dist/src/client/connect.js')).href
   );
   await cluster.untilAllServeNats();
-  const workload = new Workload(cluster, await library.connect(cluster.nats.url, { cluster: cluster.name }));
+  const workload = new Workload(cluster, await library.connect(cluster.nats.url, { cluster: cluster.name, token }));
   t.after(async () => {
     try {
       await workload.close();
