@@ -27,7 +27,7 @@ async function openTab(path: string): Promise<Tab> {
 
 test('the job and queue pages say what is kept', async () => {
   await node.call('PUT', '/v1/queues/pay', { body: { command: 'true', keep_runs_for: '35d' } });
-  const sentence = describeRetention({ keep_runs_for: '35d' });
+  const sentence = describeRetention((await node.call('GET', '/v1/jobs/pay')).body);
 
   for (const path of ['jobs/pay', 'queues/pay']) {
     const tab = await openTab(path);
