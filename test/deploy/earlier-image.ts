@@ -23,17 +23,15 @@ const BUILD_MS = 900_000;
 export async function prepareEarlierImage(daemon: DockerDaemon, commit: string): Promise<EarlierImage> {
   const tag = `carillon:${commit}`;
   const root = await mkdtemp(join(tmpdir(), 'carillon-earlier-'));
-  const source = join(root, 'source.tar');
-  await run('git', ['-C', projectRoot(), 'archive', '--output', source, commit]);
-  await run('tar', ['-xf', source, '-C', root]);
-  await rm(source);
+  // The package script needs the history.
+  await run('git', ['clone', '--quiet', '--shared', '--no-checkout', projectRoot(), root]);
+  await run('git', ['-C', root, 'checkout', '--quiet', commit]);
   await buildStandIns(daemon, root);
   const cachedImage = join(projectRoot(), 'node_modules', '.cache', 'carillon-images', `carillon-${commit}.tar`);
   if (existsSync(cachedImage)) await daemon.run('docker', ['load', '--input', cachedImage]);
   else {
     const dockerfile = join(root, 'deploy', 'Dockerfile');
-    // Commits that have this script build their image from a package.
-    if (existsSync(join(root, 'scripts', 'package.mjs'))) await buildPackage(root, commit);
+    await buildPackage(root);
     const args = ['build', '--network', 'host', '--file', dockerfile, '--tag', tag, root];
     await daemon.run('docker', args, { timeoutMs: BUILD_MS });
     await daemon.run('docker', ['save', '--output', `${cachedImage}.new`, tag]);
@@ -42,10 +40,8 @@ export async function prepareEarlierImage(daemon: DockerDaemon, commit: string):
   return { tag, root, remove: () => rm(root, { recursive: true, force: true }) };
 }
 
-async function buildPackage(root: string, commit: string): Promise<void> {
-  // The package script would ask git for the time, but an archive has no history.
-  const { stdout: seconds } = await run('git', ['-C', projectRoot(), 'log', '-1', '--format=%ct', commit]);
-  const env = { ...process.env, SOURCE_DATE_EPOCH: seconds.trim(), XZ_OPT: '-0', DPKG_DEB_COMPRESSOR_LEVEL: '0' };
+async function buildPackage(root: string): Promise<void> {
+  const env = { ...process.env, XZ_OPT: '-0', DPKG_DEB_COMPRESSOR_LEVEL: '0' };
   await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: root, env, timeout: BUILD_MS });
   await run('npm', ['run', 'package'], { cwd: root, env, timeout: BUILD_MS });
 }
