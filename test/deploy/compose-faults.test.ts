@@ -171,10 +171,8 @@ describe('a cluster in containers', { skip: skipReason !== undefined }, () => {
       redeploy('carillon:local', 's1', 's2'),
     );
     await injectFault('both go back', () => redeploy(previousImage.tag, 's2', 's1'));
-    await injectFault('all servers are upgraded, then the rest', async () => {
-      await redeploy('carillon:local', ...SERVERS);
-      await cluster.compose(...UP);
-    });
+    await injectFault('all servers are upgraded', () => redeploy('carillon:local', ...SERVERS));
+    // A new agent has an empty directory, so it needs the current file's `encryption: off`, as the changelog says.
     await copyDeploy(projectRoot(), cluster.directory);
     await injectFault('the current Compose file is applied', () => cluster.compose(...UP, '--remove-orphans'));
     await previousImage.remove();
