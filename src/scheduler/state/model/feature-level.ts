@@ -14,6 +14,8 @@ import { type Feature, levelOf } from '../../../base/features.ts';
 
 /** The highest feature level that this build supports. */
 export const KNOWN_LEVEL = 18;
+/** The level of the previous release. Older data must be migrated, and older nodes are refused. */
+export const OLDEST_LEVEL = KNOWN_LEVEL - 1;
 /** The first level of data format 2. The frozen server runs the clusters below it. */
 export const FORMAT_2_LEVEL = 11;
 
