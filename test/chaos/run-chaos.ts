@@ -3,7 +3,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { levelOf } from '../../src/base/features.ts';
 import { History, writeHistory } from '../linearizability/history.ts';
 import { streamFor } from '../sim/draw.ts';
 import { LANGUAGES } from './applications/application.ts';
@@ -141,7 +140,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       manualRuns.run(),
       approvals.run(shouldStop),
       repairs.run(shouldStop),
-      typed?.run(shouldStop),
+      typed.run(shouldStop),
       teamLoad.run(shouldStop),
       ...plan.map((fault) =>
         at(fault.atMs, fault.kind, () => disturbances.during(fault.kind, () => faults.inject(fault))),
@@ -175,14 +174,14 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
         .finally(() => {
           isOver = true;
         });
-      await Promise.all([rollback, teamLoad.run(() => isOver), typed?.run(() => isOver)]);
+      await Promise.all([rollback, teamLoad.run(() => isOver), typed.run(() => isOver)]);
       await cluster.untilComplete(STALL_MS_MAX);
       findings.push(...(await teamLoad.checkResumption()));
       coverage.add('checked', 'rollbacks');
     }
     await stopIncidentReports(world);
     const wasClockWrong = plan.some(({ kind }) => kind.startsWith('clock-'));
-    findings.push(...((await typed?.check(wasClockWrong)) ?? []));
+    findings.push(...(await typed.check(wasClockWrong)));
     const results = await checkCluster({
       cluster,
       load,
@@ -190,7 +189,6 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       schedules,
       disturbances: disturbances.records,
       wasClockAhead: plan.some(({ kind }) => kind === 'clock-ahead'),
-      hasStatistics: level >= levelOf('job-statistics'),
       operations,
       log,
     });
@@ -228,14 +226,14 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     coverage.addAll('manual', results.manualRuns);
     coverage.addAll('fires', results.fires);
     coverage.add('checked', 'faults', faults.records.filter(({ target }) => target !== null).length);
-    if (!hasFailed()) violations.push(...coverageViolations(teamLoad, coverage, level));
+    if (!hasFailed()) violations.push(...coverageViolations(teamLoad, coverage));
   } catch (error) {
     const health = await Promise.all(servers.map(async (server) => (await call(server, 'GET', '/health'))?.text));
     violations.push(`aborted: ${error instanceof Error ? error.stack : error}\nhealth: ${health.join(' ')}`);
   }
 
   await writeFile(join(directory, 'history.jsonl'), writeHistory(operations()));
-  await typed?.save();
+  await typed.save();
   const settings = {
     ...limits,
     teams: teams.map(({ options: { jobs, application } }) => ({ ...application.options, jobs })),
@@ -276,8 +274,8 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   };
 }
 
-function* coverageViolations(teamLoad: TeamLoad, coverage: Coverage, level: number): Iterable<string> {
+function* coverageViolations(teamLoad: TeamLoad, coverage: Coverage): Iterable<string> {
   for (const name of teamLoad.uncoveredSteps()) yield `coverage: the step ${name} is not covered`;
-  for (const [rule, gaps] of Object.entries(coverage.gaps(level)))
+  for (const [rule, gaps] of Object.entries(coverage.gaps()))
     if (gaps.length > 0) yield `coverage: the rule ${rule} was not exercised: no ${gaps.join(', ')}`;
 }

@@ -1,6 +1,6 @@
 /** Swarm testing: each seed enables a random subset of the faults, each at a random intensity. */
 import type { Random } from '../../src/base/random.ts';
-import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { between, chance, pick, STREAMS, streamFor } from './draw.ts';
 import { NO_JOB_BURSTS, type Plan, QUIET, SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from './plan.ts';
 import { FLEET_MAX, VOTERS_MAX } from './runtime/members.ts';
@@ -179,9 +179,9 @@ function drawDivergenceFaults(
   };
 }
 
-/** Some clusters have old agents, and some have faults injected while they bootstrap. */
+/** Some clusters have agents of the previous release, and some have faults injected while they bootstrap. */
 function drawLevel(random: Random): Part<'firstLevel' | 'agentLevel' | 'isSettled'> {
-  const agentLevel = chance(random, 0.2) ? pick(random, [1, FORMAT_2_LEVEL - 1]) : KNOWN_LEVEL;
+  const agentLevel = chance(random, 0.2) ? OLDEST_LEVEL : KNOWN_LEVEL;
   return { firstLevel: KNOWN_LEVEL, agentLevel, isSettled: chance(random, 0.8) };
 }
 

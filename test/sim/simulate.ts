@@ -1,3 +1,4 @@
+import { OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { MigrationCounts } from './checks/migration-checks.ts';
 import { Violation } from './checks/violation.ts';
 import type { WorkflowCounts } from './checks/workflow-records.ts';
@@ -13,7 +14,7 @@ import type { BurstCounts } from './runtime/burst-paths.ts';
 import { untilLeader } from './runtime/quiet-world.ts';
 import { World } from './runtime/world.ts';
 import { testEmptyServers } from './scenarios/empty-servers.ts';
-import { MIGRATION_LEVEL, Migration } from './scenarios/migration.ts';
+import { Migration } from './scenarios/migration.ts';
 import { testQuorumLoss } from './scenarios/quorum-loss.ts';
 import { recover } from './scenarios/recovery.ts';
 import { testRestore } from './scenarios/restore.ts';
@@ -83,7 +84,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     sink,
   } = options;
   const drawn = hasBasicJobs ? withBasicJobs(fullPlan) : fullPlan;
-  const plan = drawn.hasMigration ? { ...drawn, firstLevel: MIGRATION_LEVEL - 1, isSettled: true } : drawn;
+  const plan = drawn.hasMigration ? { ...drawn, firstLevel: OLDEST_LEVEL, isSettled: true } : drawn;
   const world = new World({ seed, plan, ...(sink === undefined ? {} : { sink }) });
   const workload = new Workload(world);
   const faults = new Faults(world);

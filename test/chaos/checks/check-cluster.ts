@@ -36,7 +36,6 @@ export interface CheckOptions {
   readonly schedules: Schedules;
   readonly disturbances: readonly Disturbance[];
   readonly wasClockAhead: boolean;
-  readonly hasStatistics: boolean;
   readonly operations: () => readonly Operation[];
   readonly log: (description: string) => void;
 }
@@ -95,10 +94,8 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
       const untilMs = (endedAtMs.get(job.name) ?? 0) - EDIT_MARGIN_MS - job.everyMs;
       const jobStarts = starts.filter((start) => start.job === job.name);
       violations.push(...checkFires({ job, fires, starts: jobStarts, untilMs }));
-      if (options.hasStatistics) {
-        const statistics = (await read(server, `/v1/jobs/${job.name}/stats`)).json as StatisticsOfJob['statistics'];
-        violations.push(...checkStatistics({ job, statistics, fires, starts: jobStarts }));
-      }
+      const statistics = (await read(server, `/v1/jobs/${job.name}/stats`)).json as StatisticsOfJob['statistics'];
+      violations.push(...checkStatistics({ job, statistics, fires, starts: jobStarts }));
       histories.push({ ...job, fires, started: new Set(jobStarts.map(({ scheduledAtMs }) => scheduledAtMs)) });
     }
     states = await checkManualRuns(server, manualRuns, starts, violations);

@@ -29,7 +29,6 @@ const FOLLOWED = { items: [ITEM, FOLLOW_UP], attempts: [FIRST, SECOND, { ...FIRS
 
 const second = (changes: Partial<TypedAttempt>) => ({ attempts: [FIRST, { ...SECOND, ...changes }] });
 const delay = (delayMs: number, isExact = false) => ({ delays: [{ run: 'r', attempt: 1, isExact, delayMs }] });
-const early = (outcome: TypedItem['outcome'], detail = '') => ({ earlyCalls: [{ name: 'save', outcome, detail }] });
 
 /** Changes to the history of a run that fails once and then succeeds, and the rule that each one breaks. */
 const CASES: Readonly<Record<string, readonly [Partial<TypedHistory>, string?]>> = {
@@ -61,16 +60,13 @@ const CASES: Readonly<Record<string, readonly [Partial<TypedHistory>, string?]>>
   'a follow-up after a success': [FOLLOWED],
   'a follow-up after a failure': [{ ...FOLLOWED, runs: { r: { ...RUN, state: 'failed' } } }, 'follow-up'],
   'a skipped follow-up after a success': [{ items: [ITEM, { ...FOLLOW_UP, isSkipped: true }] }, 'follow-up'],
-  'a clear refusal below the feature level': [early('refused', 'conflict upgrade-pending')],
-  'an unclear refusal below the feature level': [early('refused', 'invalid'), 'refusal'],
-  'an accepted call below the feature level': [early('accepted'), 'refusal'],
 };
 
 for (const [name, [changes, rule]] of Object.entries(CASES))
   test(`${name} breaks ${rule === undefined ? 'no rule' : `the rule ${rule}`}`, () => {
     const history = { items: [ITEM], ...second({}), runs: { r: RUN }, ...delay(BACKOFF_MS * 0.7) };
 
-    const findings = [...checkTypedWork({ ...history, keptFailures: [], earlyCalls: [], ...changes }, false)];
+    const findings = [...checkTypedWork({ ...history, keptFailures: [], ...changes }, false)];
 
     assert.deepEqual(
       findings.map((finding) => finding.rule),

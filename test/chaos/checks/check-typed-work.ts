@@ -2,7 +2,6 @@
 import { TOLERATED_SKEW_MS } from './check-fires.ts';
 import type { Finding, Outcome, Rule } from './ledger.ts';
 
-export const FEATURE_LEVEL = 17;
 /** Long delays are read back and then skipped, so that no fault can blur them. */
 export const BACKOFF_MS = 36_000_000;
 export const JITTER = 0.5;
@@ -19,8 +18,6 @@ export interface TypedHistory {
   readonly runs: Record<string, TypedRun>;
   readonly delays: RetryDelay[];
   readonly keptFailures: string[];
-  /** The calls that needed the feature level, and ended before the cluster had it. */
-  readonly earlyCalls: { readonly name: string; readonly outcome: Outcome; readonly detail: string }[];
 }
 
 export interface TypedItem {
@@ -80,9 +77,6 @@ type Breach = readonly [Rule, string];
 
 export function* checkTypedWork(history: TypedHistory, wasClockWrong: boolean): Iterable<Finding> {
   const breaches: Breach[] = [];
-  for (const { name, outcome, detail } of history.earlyCalls)
-    if (outcome === 'accepted' || (outcome === 'refused' && !/upgrade-pending|storage-low/.test(detail)))
-      breaches.push(['refusal', `${name} was ${outcome} below feature level ${FEATURE_LEVEL}: ${detail}`]);
   for (const item of history.items) {
     const attempts = history.attempts.filter(({ tag }) => tag === item.tag);
     const found = [
@@ -145,7 +139,7 @@ function* checkAttempt(item: TypedItem, seen: TypedAttempt, { runs, delays }: Ty
   // A hand-back uses no retry. Whether a lost attempt does depends on how many were lost together.
   const earlier = executions.filter((one) => one.attempt < attempt && one.reason_code !== 'node-stopped');
   const failures = earlier.filter(isPlannedFailure).length;
-  if (retriesUsed !== null && (retriesUsed < failures || retriesUsed > earlier.length))
+  if (retriesUsed === null || retriesUsed < failures || retriesUsed > earlier.length)
     yield ['retry', `had used ${retriesUsed} retries after ${earlier.length} attempts, of which ${failures} failed`];
 
   if (!item.hasOwnRetry || !executions.some((one) => one.attempt === attempt && isPlannedFailure(one))) return;

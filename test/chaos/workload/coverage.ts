@@ -1,10 +1,8 @@
 /** Counts what a seed has exercised, so that it cannot pass by doing nothing. */
 
 import { OPERATION_ENTRIES, type OperationName } from '../../../src/api/operation-table.ts';
-import { levelOf } from '../../../src/base/features.ts';
 import { LANGUAGES } from '../applications/application.ts';
 import { cancellationWhileWaiting } from '../checks/check-effects.ts';
-import { FEATURE_LEVEL } from '../checks/check-typed-work.ts';
 import type { FinalState, Ledger, Rule } from '../checks/ledger.ts';
 import { READ_OPERATIONS } from './reads.ts';
 import { INLINE_BYTES } from './texts.ts';
@@ -81,15 +79,6 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   cluster: { checked: ['faults', 'bursts'], registers: ['acknowledged', 'reads'], fires: ['ran'] },
 };
 
-/** A release below this feature level lacks the route. */
-const READ_LEVELS: Readonly<Record<string, number>> = {
-  'job-restores': levelOf('job-restores'),
-  'deleted-jobs': 16,
-  upcoming: 17,
-  'job-ranking': levelOf('job-statistics'),
-  'job-stats': levelOf('job-statistics'),
-};
-
 export class Coverage {
   /** By group and name. */
   readonly counts: Record<string, Record<string, number>> = {};
@@ -131,12 +120,10 @@ export class Coverage {
   }
 
   /** For each rule, the counts that it still lacks. */
-  gaps(level = Number.POSITIVE_INFINITY): Record<string, string[]> {
+  gaps(): Record<string, string[]> {
     const gapsOf = (evidence: (typeof EVIDENCE)[Rule]): string[] =>
       Object.entries(evidence).flatMap(([group, names]) =>
-        this.missing(group, names)
-          .filter((name) => (group === 'typed' ? FEATURE_LEVEL : (READ_LEVELS[name] ?? 0)) <= level)
-          .map((name) => `${group}/${name}`),
+        this.missing(group, names).map((name) => `${group}/${name}`),
       );
     return Object.fromEntries(Object.entries(EVIDENCE).map(([rule, evidence]) => [rule, gapsOf(evidence)]));
   }

@@ -1,7 +1,6 @@
 /** A receiver that gets the incidents of all jobs, so that leaders track and report them during the faults. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Messages } from '../../../src/api/notifications/schemas.ts';
-import { levelOf } from '../../../src/base/features.ts';
 import { until } from '../cluster/wait.ts';
 import type { World } from './team.ts';
 
@@ -10,10 +9,8 @@ const NAME = 'on-call';
 const HOSTS = ['east-db', 'west-db'];
 const RERUN_MS = 5_000;
 
-/** The request is refused until an upgrade has finished. */
 export async function subscribeToIncidents(world: World): Promise<void> {
-  const { admin, level } = world;
-  if (level < levelOf('incident-reports')) return;
+  const { admin } = world;
   await subscribe(world);
   for (const host of unreportedHosts(world)) {
     const command = `sh -c 'echo no route to \\"${host}\\"; exit 1'`;
@@ -32,8 +29,7 @@ function unreportedHosts({ witness }: World): readonly string[] {
 
 /** Leaves no report waiting: a restore drops those, so the restored cluster would differ from the idle one. */
 export async function stopIncidentReports(world: World): Promise<void> {
-  const { admin, witness, coverage, level } = world;
-  if (level < levelOf('incident-reports')) return;
+  const { admin, witness, coverage } = world;
   // A fault may have ended the jobs' runs in another way.
   await until('each cause is reported', async () => {
     await subscribeToIncidents(world);

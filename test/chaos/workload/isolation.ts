@@ -28,9 +28,8 @@ export async function readOutsideScope(team: Team, other: Team): Promise<void> {
   await readAll(options.operator, generalReads());
   const reads = await Promise.all(['shell', 'root', 'nightly'].map((role) => jobReads(world.admin, other.job(role))));
   for (const { path, status, body } of await readAll(options.operator, reads.flat())) {
-    const { items, reason } = Object(body) as { items?: unknown; reason?: string };
-    // A held level refuses a new route before it looks for the job.
-    const shown = status === 403 || status === 404 || reason === 'upgrade-pending' ? [] : (items ?? body);
+    const { items } = Object(body) as { items?: unknown };
+    const shown = status === 403 || status === 404 ? [] : (items ?? body);
     team.compare('isolation', `GET ${path} showed team ${options.name}`, shown, []);
   }
 }

@@ -18,12 +18,7 @@ export const WEBHOOK_SECRET = 'the-secret-of-the-chaos-webhooks';
 export const SHELL_TAGS = { shell: 'yes' };
 const RETENTION_FIELDS = ['keep_runs', 'keep_failures', 'keep_results'];
 
-export function drawJobs(
-  random: Random,
-  team: string,
-  command: string,
-  listsExitCodes: boolean,
-): Readonly<Record<JobRole, JobFields>> {
+export function drawJobs(random: Random, team: string, command: string): Readonly<Record<JobRole, JobFields>> {
   const common = { metadata: { team }, retries: 2, retry: { delay: '100ms', max_delay: '1s' } };
   const worker = { ...common, lease: '15s' };
   const shell = { ...common, command, tags: SHELL_TAGS };
@@ -60,11 +55,9 @@ export function drawJobs(
     nightly: {
       ...shell,
       retries: 20,
-      command: `printf '%s ' "$CARILLON_JOB@$CARILLON_SCHEDULED_AT" | ${command}${listsExitCodes ? ' && exit 224' : ''}`,
-      ...(listsExitCodes && {
-        errexit: false,
-        executor_config: { success_exit_codes: '224', no_retry_exit_codes: '225-230' },
-      }),
+      command: `printf '%s ' "$CARILLON_JOB@$CARILLON_SCHEDULED_AT" | ${command} && exit 224`,
+      errexit: false,
+      executor_config: { success_exit_codes: '224', no_retry_exit_codes: '225-230' },
     },
   };
 }

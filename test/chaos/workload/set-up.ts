@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { levelOf } from '../../../src/base/features.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { chance, pick } from '../../sim/draw.ts';
 import { Application, type Language } from '../applications/application.ts';
@@ -75,7 +74,7 @@ export async function createTeam(
     `PUT /v1/limits/${name}?units=${pick(random, [1, 3])}&rate=${pick(random, ['none', '20/second'])}`,
   );
   await addStreams(world, name, turn, random);
-  const jobs = drawJobs(random, name, witness.command, world.level >= levelOf('exit-codes'));
+  const jobs = drawJobs(random, name, witness.command);
   for (const [role, fields] of Object.entries(jobs)) await operator.require(`PUT /v1/queues/${name}-${role}`, fields);
   const schedules = [{ key: LASTING, schedule: '@every 2400h', payload: `${name}#0` }];
   await operator.require(`PUT /v1/queues/${name}-shell/schedules`, { schedules });

@@ -1,4 +1,4 @@
-/** Rounds of typed runs with their own policies, for workers that come and go. Below the feature level, only plain runs are accepted. */
+/** Rounds of typed runs with their own policies, for workers that come and go. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,7 +11,6 @@ import {
   BACKOFF_MS,
   checkTypedWork,
   DELAY_TOLERANCE_MS,
-  FEATURE_LEVEL,
   isExpired,
   JITTER,
   START_WITHIN_MS,
@@ -19,7 +18,6 @@ import {
   type TypedItem,
 } from '../checks/check-typed-work.ts';
 import type { Finding, Outcome } from '../checks/ledger.ts';
-import { knownLevelOf } from '../cluster/upgrade.ts';
 import { until } from '../cluster/wait.ts';
 import { Api } from './api.ts';
 import { Coverage } from './coverage.ts';
@@ -37,7 +35,6 @@ interface Order extends Pick<TypedPayload, 'failure'> {
 
 interface Answer {
   readonly outcome: Outcome;
-  readonly detail: string;
   readonly body?: { readonly batch?: string; readonly runs?: readonly { readonly id?: string }[] };
 }
 
@@ -52,7 +49,7 @@ export class TypedLoad {
   readonly #api: Api;
   readonly #client: Connection;
   readonly #workers: TypedWorkers;
-  readonly #history: TypedHistory = { items: [], attempts: [], runs: {}, delays: [], keptFailures: [], earlyCalls: [] };
+  readonly #history: TypedHistory = { items: [], attempts: [], runs: {}, delays: [], keptFailures: [] };
   /** The follow-ups of this round, by batch. */
   readonly #followUps = new Map<string, TypedItem>();
 
@@ -61,14 +58,10 @@ export class TypedLoad {
     // These requests must not count as coverage for the teams' steps.
     this.#api = new Api({ ...world.admin.options, coverage: new Coverage() });
     this.#client = client;
-    this.#workers = new TypedWorkers(client, this.#history.attempts, (error) =>
-      this.#history.earlyCalls.push({ name: 'save', ...answerOf(error) }),
-    );
+    this.#workers = new TypedWorkers(client, this.#history.attempts);
   }
 
-  /** Returns undefined for a build whose library lacks these features. */
-  static async start(world: World, urls: readonly string[]): Promise<TypedLoad | undefined> {
-    if ((await knownLevelOf(world.build)) < FEATURE_LEVEL) return undefined;
+  static async start(world: World, urls: readonly string[]): Promise<TypedLoad> {
     const library: typeof Library = await import(pathToFileURL(join(world.build, 'dist/src/client/connect.js')).href);
     const client = library.createClient(urls.join(), { token: world.admin.options.token, note: () => {} });
     const load = new TypedLoad(world, client);
@@ -83,7 +76,7 @@ export class TypedLoad {
   }
 
   async check(wasClockWrong: boolean): Promise<readonly Finding[]> {
-    const { items, attempts, runs, delays, earlyCalls } = this.#history;
+    const { items, attempts, runs, delays } = this.#history;
     const followUps = items.filter(({ after }) => after !== undefined);
     const isRetried = ({ tag, run }: TypedItem): boolean => attempts.some((one) => one.tag === tag && one.run !== run);
     const evidence = {
@@ -97,7 +90,6 @@ export class TypedLoad {
       'retried-large-payloads': items.filter(
         (one) => Number.parseInt(one.payload, 10) > INLINE_BYTES && isRetried(one),
       ),
-      'early-calls': earlyCalls,
     };
     for (const [name, { length }] of Object.entries(evidence)) this.#world.coverage.add('typed', name, length);
     await this.#client.close();
@@ -109,7 +101,6 @@ export class TypedLoad {
   }
 
   async #round(): Promise<void> {
-    const hasLevel = await this.#hasLevel();
     const workers = this.#workers;
     workers.isHolding = true;
     const first = workers.start([RESIZE], 1);
@@ -120,16 +111,16 @@ export class TypedLoad {
     await this.#enqueue([{ type: RESIZE }, { type: ENCODE, failure: 'backoff' }], true);
     await this.#enqueue([{}, { failure: 'backoff', retries: 0 }], true);
     const [unserved] = await this.#enqueue([EXPIRY]);
-    if (hasLevel && unserved?.run !== undefined) {
+    if (unserved?.run !== undefined) {
       const path = `/v1/runs/${unserved.run}`;
       await until(`${path} expires`, async () => (await this.#api.read<WholeRun>(path)).finished_at !== null);
     }
 
-    const setSlots = async (slots: number): Promise<boolean> => {
-      const answer = await first.setSlots(slots).then(() => answerOf(undefined), answerOf);
-      await this.#noteIfEarly('setSlots', answer);
-      return answer.outcome === 'accepted';
-    };
+    const setSlots = (slots: number): Promise<boolean> =>
+      first.setSlots(slots).then(
+        () => true,
+        () => false,
+      );
     if ((await setSlots(RAISED_SLOTS)) && resizes.every(({ outcome }) => outcome === 'accepted')) {
       await until('the worker uses its new slots', async () => first.running() >= RAISED_SLOTS);
       if (await setSlots(1)) this.#world.coverage.add('typed', 'slot-changes');
@@ -138,8 +129,7 @@ export class TypedLoad {
     // These race with their expiry, while the workers change.
     await this.#enqueue([RESIZE, ENCODE].map((type) => ({ type, ...EXPIRY })));
     await pause(400);
-    const others = hasLevel ? [[ENCODE, ''], [RESIZE]] : [undefined];
-    const successors = others.map((types) => workers.start(types, 2));
+    const successors = [[ENCODE, ''], [RESIZE]].map((types) => workers.start(types, 2));
     await first.close();
     await this.#drain();
     await Promise.all(successors.map((worker) => worker.close()));
@@ -162,8 +152,6 @@ export class TypedLoad {
     }
     if (followUp !== undefined && answer.outcome === 'refused') followUp.item.outcome = 'refused';
     if (followUp !== undefined && batch !== undefined) this.#followUps.set(batch, followUp.item);
-    if (hasFollowUp || orders.some(({ type, retry, start_within: expiry }) => type ?? retry ?? expiry))
-      await this.#noteIfEarly(`the request for ${tags}`, answer);
     return items;
   }
 
@@ -178,17 +166,12 @@ export class TypedLoad {
     return { item, run: { payload: { text, failure }, ...options } };
   }
 
-  /** An old server would ignore the new options, so only the library can refuse them while there is one. */
   async #send(body: object): Promise<Answer> {
-    if (this.#world.hasOldNodes)
-      return this.#client
-        .call('run-many', { name: TYPED_JOB, body: body as never })
-        .then((runs) => ({ ...answerOf(undefined), body: runs }), answerOf);
     const response = await this.#api.send<Required<Answer>['body']>(`POST /v1/jobs/${TYPED_JOB}/runs`, body);
     // The status is 202 even if every run is refused.
     const hasNoRun = response.body.runs?.every(({ id }) => id === undefined);
     const refusal = response.isCertain ? 'refused' : 'unknown';
-    return { outcome: hasNoRun ? refusal : response.outcome, detail: response.text, body: response.body };
+    return { outcome: hasNoRun ? refusal : response.outcome, body: response.body };
   }
 
   /** Waits until all work has succeeded. It skips long retry delays, and retries kept failures. */
@@ -231,21 +214,4 @@ export class TypedLoad {
     for (const { run } of [...items, ...attempts])
       if (run !== undefined) runs[run] ??= await this.#api.read<WholeRun>(`/v1/runs/${run}`);
   }
-
-  async #noteIfEarly(name: string, { outcome, detail }: Answer): Promise<void> {
-    if (!(await this.#hasLevel())) this.#history.earlyCalls.push({ name, outcome, detail });
-  }
-
-  async #hasLevel(): Promise<boolean> {
-    if (this.#world.level < FEATURE_LEVEL) return false;
-    if (!this.#world.hasOldNodes) return true;
-    return (await this.#api.read<{ feature_level: number }>('/v1/cluster')).feature_level >= FEATURE_LEVEL;
-  }
-}
-
-/** For a library call that has thrown `error`, or nothing. */
-function answerOf(error: unknown): Answer {
-  if (error === undefined) return { outcome: 'accepted', detail: '' };
-  const { code, reason } = error as { code?: string; reason?: string };
-  return { outcome: code === 'conflict' || code === 'invalid' ? 'refused' : 'unknown', detail: `${reason}: ${error}` };
 }

@@ -28,17 +28,14 @@ export class TypedWorkers {
   isHolding = false;
   readonly #client: Connection;
   readonly #attempts: TypedAttempt[];
-  readonly #onEarlySave: (error: unknown) => void;
   #saves = 0;
 
-  /** `onEarlySave` gets the error, if any, of each save in a task from below the feature level. */
-  constructor(client: Connection, attempts: TypedAttempt[], onEarlySave: (error: unknown) => void) {
+  constructor(client: Connection, attempts: TypedAttempt[]) {
     this.#client = client;
     this.#attempts = attempts;
-    this.#onEarlySave = onEarlySave;
   }
 
-  start(types: readonly string[] | undefined, initialSlots: number): TypedWorker {
+  start(types: readonly string[], initialSlots: number): TypedWorker {
     let slots = initialSlots;
     const signals = new Set<AbortSignal>();
     const running = (): number => [...signals].filter(({ aborted }) => !aborted).length;
@@ -56,7 +53,7 @@ export class TypedWorkers {
   }
 
   async #handle(payload: TypedPayload, context: HandlerContext<number>, worker: TypedAttempt['worker']): Promise<void> {
-    const { run, attempt, fence, type, retriesUsed = null, checkpoint, signal } = context;
+    const { run, attempt, fence, type, retriesUsed, checkpoint, signal } = context;
     const [tag = ''] = payload.text.split(' ');
     const isFirst = !this.#attempts.some((earlier) => earlier.tag === tag);
     const seen: TypedAttempt = {
@@ -73,16 +70,10 @@ export class TypedWorkers {
     seen.hasSucceeded = true;
   }
 
-  async #save({ saves, retriesUsed }: TypedAttempt, context: HandlerContext<number>): Promise<void> {
+  async #save({ saves }: TypedAttempt, context: HandlerContext<number>): Promise<void> {
     const save = { value: ++this.#saves, isAcknowledged: false };
     saves.push(save);
-    try {
-      await context.save(save.value);
-      save.isAcknowledged = true;
-      if (retriesUsed === null) this.#onEarlySave(undefined);
-    } catch (error) {
-      if (retriesUsed !== null) throw error;
-      this.#onEarlySave(error);
-    }
+    await context.save(save.value);
+    save.isAcknowledged = true;
   }
 }

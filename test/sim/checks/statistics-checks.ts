@@ -6,7 +6,6 @@ import type { DayStatistics, Statistics } from '../../../src/jobs/statistics.ts'
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { readStatistics } from '../../../src/scheduler/state/history/read-statistics.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { executionsOf } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
@@ -36,8 +35,7 @@ export class StatisticsChecks {
     const { appliedIndex: index, loggedMs } = state.meta;
     const add = (uid: string, figures: Figures, firstMs?: number): void => {
       const day = Math.floor(loggedMs / DAY_MS);
-      if (hasFeature(state, 'job-statistics'))
-        this.outcomes.push({ index, uid, day, figures, ...(firstMs !== undefined && { firstMs }) });
+      this.outcomes.push({ index, uid, day, figures, ...(firstMs !== undefined && { firstMs }) });
     };
     for (const event of events) {
       if (event.type === 'run-ended') {

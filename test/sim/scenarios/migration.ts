@@ -1,12 +1,7 @@
-/**
- * The upgrade from feature level 17, in a seed's own cluster and under its faults. The cluster holds jobs and queue
- * schedules with both earlier sets of defaults, and leaders crash while they convert them.
- */
-import { levelOf } from '../../../src/base/features.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { OLD_DEFAULTS, PUBLIC_DEFAULTS } from '../../../src/jobs/fields/defaults-field.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
+import { hasFeature, KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import type { QueueSchedule } from '../../../src/scheduler/state/model/schedule-rows.ts';
 import { between, chance, pick, STREAMS, streamFor } from '../draw.ts';
@@ -16,8 +11,6 @@ import type { World } from '../runtime/world.ts';
 import { drawTags, drawZone, JOB_NAMES, PLAIN_JOB } from '../workload/job-draws.ts';
 import { submitAndWait } from '../workload/pause.ts';
 import type { Workload } from '../workload/workload.ts';
-
-export const MIGRATION_LEVEL = levelOf('corrected-defaults');
 
 /** The clients edit the first names while they are converted, and leave the others to the leader. */
 const NAMES = [...JOB_NAMES.slice(0, 3), 'old-1', 'old-2', 'old-3', 'old-4'];
@@ -116,5 +109,5 @@ export async function untilMigrated(world: World): Promise<void> {
 }
 
 function isBehind({ knownLevel, heldLevel = knownLevel }: SimNode): boolean {
-  return heldLevel < MIGRATION_LEVEL;
+  return heldLevel < KNOWN_LEVEL;
 }

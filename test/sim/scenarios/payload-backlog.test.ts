@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { levelOf } from '../../../src/base/features.ts';
 import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { ClientResult, Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
@@ -20,7 +19,7 @@ const RUNS_PER_REQUEST = 10;
 const WAIT_MS = 120_000;
 
 for (const seed of [1, 2])
-  test(`a backlog of stored payloads outlives a rise of the level, crashes, low disk space and its failure, seed ${seed}`, {
+  test(`a backlog of stored payloads outlives crashes, low disk space and its failure, seed ${seed}`, {
     slow: true,
   }, async (context) => {
     shrinkPayloadQuota(context, 40);
@@ -28,8 +27,7 @@ for (const seed of [1, 2])
   });
 
 async function simulateBacklog(seed: number): Promise<void> {
-  const firstLevel = levelOf('payload-backlogs') - 1;
-  const world = await healthyWorld(seed, { voters: 3, agents: 0, firstLevel, runMsMax: 20, failedShare: 1 });
+  const world = await healthyWorld(seed, { voters: 3, agents: 0, runMsMax: 20, failedShare: 1 });
   const [random, workload] = [streamFor(seed, STREAMS.queues), new Workload(world)];
   const state = () => stateOf(world.steadyLeader);
   const until = (what: string, isMet: () => boolean) => world.runUntil(isMet, WAIT_MS, () => what);
@@ -62,19 +60,6 @@ async function simulateBacklog(seed: number): Promise<void> {
   const status = () => statusRow(state(), uid);
   const pinned = () => state().get(keys.payloads(uid))?.pinned?.count ?? 0;
 
-  while (await enqueue());
-  assert.equal(state().get(keys.payloads(uid))?.payloads.length, PAYLOAD_QUOTA.count);
-  world.plan = { ...world.plan, newerShare: 1 };
-  while (state().meta.featureLevel === firstLevel) {
-    await crash(
-      pick(
-        random,
-        world.servers.filter(({ knownLevel, heldLevel }) => (heldLevel ?? knownLevel) <= firstLevel),
-      ),
-    );
-    await world.levels.untilRaised();
-  }
-  world.plan = { ...world.plan, newerShare: 0 };
   while (pinned() <= PAYLOAD_QUOTA.count) assert.ok(await enqueue());
 
   const small = pick(random, world.servers);

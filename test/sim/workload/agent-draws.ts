@@ -2,7 +2,6 @@
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { AgentChange } from '../../../src/scheduler/state/model/agent-rows.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { userKey } from '../../helpers/user-key.ts';
 import { chance, pick } from '../draw.ts';
@@ -20,14 +19,11 @@ export function drawAgentChange(random: Random, nowMs: number, nodes: readonly s
   const credentials = { tokenId: id, tokenHash: id, hasClusterKey: false };
   const join: AgentChange = { action: 'join', ...credentials, node, name, key, isServer: false };
   const joinedMs = state.get(keys.agent(node))?.joinedMs ?? 0;
-  const fleetChanges: readonly AgentChange[] = [
+  return pick<AgentChange>(random, [
     { action: 'create-token', token: { id, hash: id, tags: null, maxOfflineMs: 5_000, allowsRejoin: true, pin: id } },
     { ...join, isRejoin: true },
     { action: 'expire', absences: [{ node, joinedMs, session: pick(random, [0, 0, 1]) }] },
     { action: 'pin-tokens', ids: TOKENS, pin: id },
-  ];
-  return pick<AgentChange>(random, [
-    ...(hasFeature(state, 'agent-fleets') ? fleetChanges : []),
     { action: 'create-token', token: { id, hash: id, tags: null, ...(chance(random, 0.8) ? limits : {}) } },
     { action: 'revoke-token', id },
     join,

@@ -4,12 +4,11 @@ import type { Random } from '../../../src/base/random.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { backfillsOf } from '../../../src/scheduler/state/model/backfill-lookup.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { chance, pick } from '../draw.ts';
 import { JOB_NAMES } from './job-draws.ts';
 
-export function drawBackfillInputs(random: Random, state: State) {
-  if (!hasFeature(state, 'backfill-repairs') || chance(random, 0.7)) return {};
+export function drawBackfillInputs(random: Random) {
+  if (chance(random, 0.7)) return {};
   return { change: { inputValues: { CITY: pick(random, ['Rome', 'Oslo']) }, acceptedFor: 'shell' } };
 }
 

@@ -3,7 +3,6 @@ import { parseRunId } from '../../../src/jobs/ids.ts';
 import { RUN_PHASES } from '../../../src/jobs/run.ts';
 import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import { type ActOnRuns, BULK_ACTIONS } from '../../../src/scheduler/state/model/bulk-action.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { retainedRuns } from '../../../src/scheduler/state/model/run-history.ts';
 import { idsIn, partsOfTimer } from '../../../src/scheduler/state/model/run-index.ts';
@@ -27,7 +26,7 @@ export function drawBulkAction({ random, state, nowMs }: JobDrawContext): { read
     ...{ type: 'act-on-runs', name, action: pick(random, BULK_ACTIONS), runs, selector: `job=${name}` },
     ...(chance(random, 0.5) && { phases: RUN_PHASES.filter(() => chance(random, 0.7)) }),
     ...(chance(random, 0.3) && { floorMs: nowMs + 50 }),
-    ...(runs.length % 2 === 1 && hasFeature(state, 'scheduled-retries') && { isAsScheduled: true }),
-    ...(runs.length % 3 === 1 && hasFeature(state, 'owed-work') && { includesOwed: true }),
+    ...(runs.length % 2 === 1 && { isAsScheduled: true }),
+    ...(runs.length % 3 === 1 && { includesOwed: true }),
   };
 }

@@ -1,5 +1,3 @@
-/** Saves with a wrong fence, which no attempt may receive. Valid ones come from `runtime/sim-worker.ts`. */
-import { levelOf } from '../../../src/base/features.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { openRunsOf } from '../checks/active-runs.ts';
 import type { IntentDraws } from './intent-draws.ts';
@@ -8,7 +6,6 @@ import { drawName } from './job-draws.ts';
 export const CHECKPOINT_DRAWS: Pick<IntentDraws, 'save-checkpoint'> = {
   'save-checkpoint': {
     weight: 1,
-    level: levelOf('checkpoints'),
     draw: ({ random, state }) => {
       const uid = state.get(keys.name(drawName(random)))?.uid;
       const attempt = uid === undefined ? undefined : openRunsOf(state, uid)[0]?.attempt;

@@ -4,6 +4,7 @@
  * every seed.
  */
 
+import type { Feature } from '../../../src/base/features.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { ATTENTION_KINDS } from '../../../src/jobs/attention.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
@@ -12,7 +13,7 @@ import { PURGED_KINDS } from '../../../src/jobs/runs/queue-purge.ts';
 import type { RetryPolicy } from '../../../src/jobs/runs/retry.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type {
   CheckedVersion,
   ImportedResults,
@@ -50,8 +51,8 @@ export interface DrawContext extends JobDrawContext {
 }
 
 interface Draw<Drawn> {
-  /** The feature level that it requires. Absent if every level supports it. */
-  readonly level?: number;
+  /** The gate that it needs. */
+  readonly feature?: Feature;
   /** Returns undefined if no such request is possible now. */
   readonly draw: (context: DrawContext) => Drawn | undefined;
 }
@@ -180,7 +181,7 @@ const INTENTS: IntentDraws = {
       const retrying = openRunsOf(state, uid).find(
         (run) => run.phase === 'retrying' && (run.change ?? run.key) === undefined,
       );
-      if (isAtLevel(state, 12) && chance(random, 0.3))
+      if (chance(random, 0.3))
         return {
           type: 'settle-failures',
           name,
@@ -194,20 +195,19 @@ const INTENTS: IntentDraws = {
         action: pick(random, ['retry', 'discard', 'replay'] as const),
         runs,
         ...(finishedNext % 2 === 0 && { isBulk: true }),
-        ...(finishedNext % 3 === 0 && isAtLevel(state, 14) && { isAsScheduled: true }),
+        ...(finishedNext % 3 === 0 && { isAsScheduled: true }),
       };
     },
   },
-  'promote-runs': { weight: 5, level: 12, draw: drawPromotion },
-  'act-on-runs': { weight: 8, level: 13, draw: drawBulkAction },
-  'put-schedules': { weight: 6, level: 12, draw: drawSchedules },
-  'backfill-schedules': { weight: 4, level: 13, draw: drawScheduleBackfill },
-  'remove-schedule': { weight: 2, level: 12, draw: drawUnschedule },
+  'promote-runs': { weight: 5, draw: drawPromotion },
+  'act-on-runs': { weight: 8, draw: drawBulkAction },
+  'put-schedules': { weight: 6, draw: drawSchedules },
+  'backfill-schedules': { weight: 4, draw: drawScheduleBackfill },
+  'remove-schedule': { weight: 2, draw: drawUnschedule },
   'drain-node': { weight: 1, draw: ({ random, nodes }) => ({ type: 'drain-node', name: pick(random, nodes) }) },
   'start-backfill': {
     weight: 4,
-    level: 12,
-    draw: ({ random, nowMs, state }) => {
+    draw: ({ random, nowMs }) => {
       const firstMs = Math.floor((nowMs - randomInteger(random, LIST_MAX * 1_000, PAST_MS_MAX)) / 1_000) * 1_000;
       const times = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, (_, offset) => firstMs + offset * 1_000);
       const options = { parallel: randomInteger(random, 1, 3), waitsForWorkflows: chance(random, 0.5) };
@@ -217,22 +217,21 @@ const INTENTS: IntentDraws = {
         times,
         ...options,
         ...(firstMs % 2_000 === 0 && { isMissingOnly: true }),
-        ...drawBackfillInputs(random, state),
+        ...drawBackfillInputs(random),
       };
     },
   },
-  'cancel-backfill': { weight: 2, level: 12, draw: (context) => drawBackfillChange('cancel-backfill', context) },
-  'resume-backfill': { weight: 2, level: 13, draw: (context) => drawBackfillChange('resume-backfill', context) },
+  'cancel-backfill': { weight: 2, draw: (context) => drawBackfillChange('cancel-backfill', context) },
+  'resume-backfill': { weight: 2, draw: (context) => drawBackfillChange('resume-backfill', context) },
   'undrain-node': { weight: 4, draw: ({ random, nodes }) => ({ type: 'undrain-node', name: pick(random, nodes) }) },
   'set-pause': { weight: 7, draw: drawPause },
   /** An operator acknowledges a job's problem. */
   'take-job': {
     weight: 2,
-    draw: ({ random, nowMs, state }) => {
+    draw: ({ random, nowMs }) => {
       const untilMs = chance(random, 0.3) ? null : nowMs + randomInteger(random, 1_000, 60_000);
       const plain = { type: 'take-job', name: drawName(random), untilMs } as const;
-      if (!state || !hasFeature(state, 'problem-acknowledgements')) return plain;
-      if (hasFeature(state, 'maintenance-periods') && chance(random, 0.2)) return { ...plain, isMaintenance: true };
+      if (chance(random, 0.2)) return { ...plain, isMaintenance: true };
       const problems = ATTENTION_KINDS.filter(() => chance(random, 0.8)).map((kind) => ({ kind, sinceMs: nowMs }));
       return { ...plain, problems, ...(chance(random, 0.7) && { kind: pick(random, ATTENTION_KINDS) }) };
     },
@@ -266,7 +265,7 @@ const INTENTS: IntentDraws = {
       return { type: 'retry-workflow', workflow: row.id, ...(chance(random, 0.6) ? { from: pick(random, jobs) } : {}) };
     },
   },
-  'mark-step': { weight: 2, level: 12, draw: drawStepMark },
+  'mark-step': { weight: 2, draw: drawStepMark },
   /** Runs continue while their limit is deleted, and count again when it is recreated. */
   'set-limit': {
     weight: 3,
@@ -278,7 +277,7 @@ const INTENTS: IntentDraws = {
       return { type: 'set-limit', name, units, ...(hasRateLimit ? { rate } : {}) };
     },
   },
-  'set-record': { weight: 8, draw: ({ random, nowMs, state }) => drawRecord(random, nowMs, state) },
+  'set-record': { weight: 8, draw: ({ random, nowMs }) => drawRecord(random, nowMs) },
   /** Drawn only on request (`Workload.changeAgents`), so that the recorded seeds keep their traces. */
   'change-agents': {
     weight: 0,
@@ -338,7 +337,7 @@ const INTENTS: IntentDraws = {
 
 const SETTINGS: {
   readonly [Name in keyof Required<ClusterSettings>]: {
-    readonly level?: number;
+    readonly feature?: Feature;
     readonly draw: (random: Random) => ClusterSettings[Name];
   };
 } = {
@@ -366,10 +365,10 @@ const RUN_OVERRIDES: { readonly [Name in keyof Required<RunOverrides>]: Draw<Non
   acceptedFor: { draw: ({ random }) => pick(random, ['shell', 'worker']) },
   inputValues: { draw: ({ random }) => ({ A: randomInteger(random, 1, 3) }) },
   payloadInputs: {
-    draw: ({ random, state }) => ({ A: hasFeature(state, 'omitted-inputs') ? pick(random, [0, null]) : 0 }),
+    draw: ({ random }) => ({ A: pick(random, [0, null]) }),
   },
   scope: { draw: ({ random }) => pick(random, TEAMS) },
-  isByOperator: { level: 18, draw: () => true },
+  isByOperator: { feature: 'corrected-defaults', draw: () => true },
   /** Simulated nodes cannot decrypt secrets. */
   hasReferences: { draw: () => undefined },
   /** `withPayloads` adds it for workers, and `event-senders.ts` sends events to jobs with `gather_payloads`. */
@@ -388,10 +387,9 @@ const ENQUEUE_OPTIONS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw
     onSameKey: { draw: ({ random }) => pick(random, ON_SAME_KEY) },
     timeoutMs: { draw: ({ random }) => randomInteger(random, 100, 60_000) },
     retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
-    type: { level: 17, draw: ({ random }) => pick(random, ['resize', 'mail:send']) },
-    startWithinMs: { level: 17, draw: ({ random }) => randomInteger(random, 1, pick(random, [500, 20_000])) },
+    type: { draw: ({ random }) => pick(random, ['resize', 'mail:send']) },
+    startWithinMs: { draw: ({ random }) => randomInteger(random, 1, pick(random, [500, 20_000])) },
     retry: {
-      level: 17,
       draw: ({ random }) =>
         pick<Partial<RetryPolicy>>(random, [
           { on: ['lost'] },
@@ -422,8 +420,8 @@ export function drawIntent(context: DrawContext): Intent | undefined {
   return undefined;
 }
 
-function isSupported(state: State, { level }: { readonly level?: number }): boolean {
-  return level === undefined || isAtLevel(state, level);
+function isSupported(state: State, { feature }: { readonly feature?: Feature }): boolean {
+  return feature === undefined || hasFeature(state, feature);
 }
 
 function drawRunOverrides(context: DrawContext): RunOverrides {
@@ -433,8 +431,8 @@ function drawRunOverrides(context: DrawContext): RunOverrides {
 const { atMs: _at, delayMs: _delay, key: _key, keyForMs: _for, onSameKey: _same, ...FOLLOW_UP_TERMS } = ENQUEUE_OPTIONS;
 
 const FOLLOW_UP_FIELDS: Readonly<Record<string, Draw<unknown>>> = {
-  terms: { level: 17, draw: (context) => drawSome(context, FOLLOW_UP_TERMS) },
-  needsSuccess: { level: 17, draw: () => true },
+  terms: { draw: (context) => drawSome(context, FOLLOW_UP_TERMS) },
+  needsSuccess: { draw: () => true },
 };
 
 function drawEnqueueOptions(context: DrawContext): EnqueueOptions {

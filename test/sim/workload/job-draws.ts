@@ -2,7 +2,6 @@
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../../src/jobs/runs/retry.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { chance, pick } from '../draw.ts';
 import type { Basics, JobDrawContext, Policies, Times } from './job-draw-types.ts';
@@ -55,11 +54,11 @@ export function drawZone(random: Random): string {
 
 export function drawJob(context: JobDrawContext, name = drawName(context.random)): Job {
   const job = { ...PLAIN_JOB, ...drawBasics(context, name), ...drawPolicies(context.random), ...drawTimes(context) };
-  return context.hasAllFields ? withOtherFields({ ...context, job: withJitter(context, job), names: JOB_NAMES }) : job;
+  return context.hasAllFields ? withOtherFields({ ...context, job: withJitter(job), names: JOB_NAMES }) : job;
 }
 
-function withJitter({ state }: JobDrawContext, job: Job): Job {
-  const hasJitter = job.retry?.node === 'any' && hasFeature(state, 'run-policies');
+function withJitter(job: Job): Job {
+  const hasJitter = job.retry?.node === 'any';
   return hasJitter ? { ...job, retry: { ...job.retry, jitter: 0.5 } } : job;
 }
 

@@ -6,10 +6,9 @@
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { CURRENT_DEFAULTS } from '../../../src/jobs/fields/defaults-field.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import { JOB_FIELDS } from '../../../src/jobs/job-fields.ts';
 import { PRIORITY_MAX } from '../../../src/jobs/runs/enqueue-options.ts';
 import { isManualOnly, triggersOf } from '../../../src/jobs/triggers.ts';
-import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { chance, pick } from '../draw.ts';
 import type { BasicField, JobDrawContext } from './job-draw-types.ts';
@@ -37,7 +36,6 @@ interface NotDrawn {
 
 const DISPLAY_ONLY: NotDrawn = { reason: 'only shown to users' };
 const PROCESS_ONLY: NotDrawn = { reason: 'only a real executor acts on it, and simulated attempts start no process' };
-/** A simulated attempt fails with 1 and ignores the lists, like an older agent, so the leader applies them. */
 const EXIT_CODE_LISTS: readonly Record<string, string>[] = [
   { success_exit_codes: '1' },
   { no_retry_exit_codes: '1-3' },
@@ -130,14 +128,11 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   },
 };
 
-/** Adds only fields that all servers support. */
 export function withOtherFields(context: FieldDrawContext): Job {
   const { random, state } = context;
   let { job } = context;
   for (const [field, entry] of Object.entries(FIELD_DRAWS)) {
-    const { level = 1 } = JOB_FIELDS[field as keyof Job];
-    if ('draw' in entry && isAtLevel(state, level) && chance(random, entry.share))
-      job = { ...job, [field]: entry.draw({ ...context, job }) };
+    if ('draw' in entry && chance(random, entry.share)) job = { ...job, [field]: entry.draw({ ...context, job }) };
   }
   if (context.hasMigration === true && hasFeature(state, 'corrected-defaults'))
     job = { ...job, defaults: CURRENT_DEFAULTS };

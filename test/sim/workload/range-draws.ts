@@ -1,5 +1,3 @@
-/** Stream messages that start no run, and operators who run or dismiss them. `stream-readers.ts` runs the ranges. */
-import { levelOf } from '../../../src/base/features.ts';
 import { randomInteger } from '../../../src/base/random.ts';
 import { pass } from '../../../src/jobs/runs/stream-ledger.ts';
 import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
@@ -11,7 +9,6 @@ import { drawName } from './job-draws.ts';
 export const RANGE_DRAWS: Pick<IntentDraws, 'note-stream' | 'settle-ranges'> = {
   'note-stream': {
     weight: 2,
-    level: levelOf('stream-ranges'),
     draw: ({ random, state, nowMs }) => {
       const row = jobNamed(state, drawName(random));
       if (row === undefined) return undefined;
@@ -30,7 +27,6 @@ export const RANGE_DRAWS: Pick<IntentDraws, 'note-stream' | 'settle-ranges'> = {
   },
   'settle-ranges': {
     weight: 2,
-    level: levelOf('stream-ranges'),
     draw: ({ random }) => ({
       type: 'settle-ranges',
       name: drawName(random),

@@ -1,20 +1,18 @@
 /** Draws changes to tokens, secrets, calendars and other records. */
 import { sha256Hex } from '../../../src/base/hash.ts';
 import type { Random } from '../../../src/base/random.ts';
-import type { State } from '../../../src/scheduler/state/core/state.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { RecordChange, RecordKind, Records } from '../../../src/scheduler/state/model/record-rows.ts';
 import { chance, pick } from '../draw.ts';
 import { drawClosure, TEAMS } from './job-draws.ts';
 
 type SetRecord = { readonly type: 'set-record' } & RecordChange;
 
-export function drawRecord(random: Random, nowMs: number, state: State): SetRecord {
+export function drawRecord(random: Random, nowMs: number): SetRecord {
   // Prefer calendars: other records affect nothing that the simulator checks.
   const isCalendar = chance(random, 0.6);
   const drawn = isCalendar ? 'calendar' : pick(random, ['token', 'secret', 'calendar', 'sign-out'] as const);
   // Takes no random number, so that the recorded seeds keep their traces.
-  const isReceiver = drawn === 'secret' && nowMs % 2 < 1 && hasFeature(state, 'stored-receivers');
+  const isReceiver = drawn === 'secret' && nowMs % 2 < 1;
   const kind = isReceiver ? 'receiver' : drawn;
   const value = chance(random, 0.2) ? null : RECORDS[kind](random, nowMs);
   const isNew = value !== null && chance(random, 0.2) ? { isNew: true } : {};

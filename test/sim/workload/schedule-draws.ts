@@ -4,7 +4,6 @@
  */
 import { randomInteger } from '../../../src/base/random.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { findSchedule } from '../../../src/scheduler/state/model/schedule-lookup.ts';
 import type { QueueSchedule, Timing } from '../../../src/scheduler/state/model/schedule-rows.ts';
@@ -44,7 +43,7 @@ export function drawSchedules(context: JobDrawContext): Extract<Intent, { type: 
       { priority: 3 },
       { concurrencyKey: key },
       { retries: 1, headers: { key } },
-      hasFeature(state, 'run-policies') ? { retries: 1, retry: { jitter: 1 }, startWithinMs: 3_000 } : {},
+      { retries: 1, retry: { jitter: 1 }, startWithinMs: 3_000 },
       { type: 'resize' },
     ]);
     return {

@@ -1,5 +1,3 @@
-/** Uploads of payloads that no run takes. */
-import { levelOf } from '../../../src/base/features.ts';
 import { randomInteger } from '../../../src/base/random.ts';
 import type { IntentDraws } from './intent-draws.ts';
 import { drawName } from './job-draws.ts';
@@ -17,7 +15,6 @@ export const UPLOAD_DRAWS: Pick<IntentDraws, 'stage-payload' | 'discard-upload'>
   },
   'discard-upload': {
     weight: 1,
-    level: levelOf('late-eviction'),
     draw: ({ random }) => ({ type: 'discard-upload', name: drawName(random), id: 'upload' }),
   },
 };

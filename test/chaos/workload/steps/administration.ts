@@ -1,7 +1,6 @@
 /** Steps that edit jobs and the cluster while work is under way. */
 
 import type { QueueSchedules } from '../../../../src/api/queue-schedules/schemas.ts';
-import { levelOf } from '../../../../src/base/features.ts';
 import { restoredRun, restoreStep } from '../../../helpers/job-restore.ts';
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
@@ -103,12 +102,9 @@ export const ADMINISTRATION_STEPS: Steps = {
       await team.write(`DELETE /v1/jobs/${job.name}`, edit(job.name));
     },
   },
-  'job-restore': jobRestore(levelOf('job-restores'), [restoredRun(), restoredRun({ phase: 'failed' })]),
-  'purge-restore': jobRestore(levelOf('lost-runs'), [
-    restoredRun({ original: 'dropped' }),
-    restoredRun({ isSettled: true }),
-  ]),
-  'ordered-restore': jobRestore(levelOf('faithful-restores'), [
+  'job-restore': jobRestore([restoredRun(), restoredRun({ phase: 'failed' })], {}),
+  'purge-restore': jobRestore([restoredRun({ original: 'dropped' }), restoredRun({ isSettled: true })]),
+  'ordered-restore': jobRestore([
     restoredRun({ line: 'ann', dueMs: 2 }),
     restoredRun({ line: 'ann', phase: 'delayed' }),
   ]),
@@ -190,9 +186,11 @@ function temporaryJob(team: Team): { readonly name: string; readonly [field: str
   return { name: team.job('mai'), schedule: '@manually', command: 'true', metadata: { team: team.options.name } };
 }
 
-function jobRestore(level: number, runs: readonly ReturnType<typeof restoredRun>[]): Steps[string] {
+function jobRestore(
+  runs: readonly ReturnType<typeof restoredRun>[],
+  fields: object = { knownRetries: 0 },
+): Steps[string] {
   return {
-    level,
     operations: ['job-restore'],
     async run(team) {
       const { admin } = team.world;
@@ -201,10 +199,7 @@ function jobRestore(level: number, runs: readonly ReturnType<typeof restoredRun>
         ...temporaryJob(team),
         name,
       });
-      const restore = restoreStep(created.body.uid, {
-        runs,
-        ...(level >= levelOf('lost-runs') && { knownRetries: 0 }),
-      });
+      const restore = restoreStep(created.body.uid, { runs, ...fields });
       for (const _copy of created.outcome === 'accepted' ? [1, 2] : []) {
         const { outcome, body } = await team.send<{ items: { runs: number }[] }>(
           admin,

@@ -1,18 +1,16 @@
 /** An admin stores, widens, tests and deletes a notification receiver, while other teams do the same and rotate keys. */
 import { randomUUID } from 'node:crypto';
 import type { Messages, Tested } from '../../../../src/api/notifications/schemas.ts';
-import { levelOf } from '../../../../src/base/features.ts';
 import { subscribeToIncidents } from '../incident-receiver.ts';
 import { LASTING } from '../reads.ts';
 import type { Steps } from './step.ts';
 
 export const RECEIVER_STEPS: Steps = {
   receivers: {
-    level: levelOf('stored-receivers'),
     operations: ['receiver-set', 'receiver-update', 'receiver-delete', 'message-dismiss'],
     checks: ['test-notifications'],
     async run(team) {
-      const { admin, witness, coverage, level } = team.world;
+      const { admin, witness, coverage } = team.world;
       await subscribeToIncidents(team.world);
       // A name is used once, so that a delayed request cannot affect a later step.
       const name = team.job(String(team.nextSerial()));
@@ -35,8 +33,7 @@ export const RECEIVER_STEPS: Steps = {
       await expectListed('refusal', false);
       await team.send(admin, 'POST /v1/messages/dismiss', []);
       const { outcome } = await team.send(admin, `PUT ${path}`, [], body);
-      // Old nodes and a held level refuse it.
-      if (outcome === 'refused' || level < levelOf('stored-receivers')) return expectListed('refusal', false);
+      if (outcome === 'refused') return expectListed('refusal', false);
       if (outcome === 'accepted') {
         await expectListed('effect', true);
         const widened = await team.send(admin, `PATCH ${path}`, [], { on: 'problem,resolved' });

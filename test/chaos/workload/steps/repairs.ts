@@ -101,13 +101,12 @@ export async function untilPurged(team: Team, job: string): Promise<void> {
   );
 }
 
-/** `fields` are sent only if the preview accepts them, which an older server or a held level does not. */
 function bySelector(action: BulkAction, effect: Target['effect'], fields = ''): Action {
   return async (team, { job, key }) => {
     const route = `POST /v1/runs/${action}?job=${job}&key=${key}`;
-    const preview = await team.send(team.options.operator, `${route}${fields}&preview=true`, []);
+    await team.send(team.options.operator, `${route}${fields}&preview=true`, []);
     await team.observe();
-    await team.write(preview.status === 200 ? `${route}${fields}` : route, [{ effect, job, key }]);
+    await team.write(`${route}${fields}`, [{ effect, job, key }]);
   };
 }
 

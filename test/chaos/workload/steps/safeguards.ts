@@ -1,6 +1,6 @@
 /** Steps whose requests could do harm by accident, and so need an explicit option or are refused. */
 
-import { levelOf } from '../../../../src/base/features.ts';
+import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { pick } from '../../../sim/draw.ts';
 import { type Response, untilAccepted } from '../api.ts';
 import type { Team } from '../team.ts';
@@ -11,8 +11,6 @@ interface JobJson {
   readonly modified_index: number;
   readonly paused: { readonly until: string | null } | null;
 }
-
-const LEVEL = levelOf('corrected-defaults');
 
 export const SAFEGUARD_STEPS: Steps = {
   'longer-pause': safeguard('longer-pauses', async (team, name) => {
@@ -73,11 +71,11 @@ export const SAFEGUARD_STEPS: Steps = {
 /** Runs the action on a job of its own. The previous release has no such safeguards, so it waits for the upgrade. */
 function safeguard(check: string, action: (team: Team, name: string) => Promise<void>): Steps[string] {
   return {
-    level: LEVEL,
+    level: KNOWN_LEVEL,
     checks: [check],
     async run(team) {
       const { hasOldNodes, level, coverage } = team.world;
-      if (hasOldNodes || level < LEVEL) return;
+      if (hasOldNodes || level < KNOWN_LEVEL) return;
       const name = team.job(String(team.nextSerial()));
       await team.require('POST /v1/jobs', edit(name), jobOf(team, name));
       await action(team, name);
