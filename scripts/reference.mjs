@@ -188,7 +188,6 @@ export const WRITTEN_PAGES = {
   'nodes.md': ['Nodes and installations', 'the package, Helm, Compose, restores, quarantine, proxies'],
   'security.md': ['Security', 'token scopes, SSO, secrets, agent identities, TLS, job isolation'],
   'threat-model.md': ['Threat model', 'what each role, job and machine can and cannot do'],
-  'upgrade-notes.md': ['Upgrade notes', 'changes between versions, and migrations of older installations'],
   'imports.md': ['Imports', 'how jobs from cron, Kubernetes and Dkron compare with their source'],
   'lost-or-repeated-work.md': ['How work can be lost or repeated', 'each exception to the guarantees, and its remedy'],
   'dkron.md': ['Differences from Dkron', 'validation and API behaviour'],

@@ -13,7 +13,7 @@ const PAGES: readonly string[] = [
   ...['docs', 'examples'].flatMap((folder) =>
     readdirSync(join(projectRoot(), folder), { recursive: true }).map((name) => `${folder}/${name}`),
   ),
-].filter((path) => path.endsWith('.md') && !/node_modules|internals|upgrade-notes/.test(path));
+].filter((path) => path.endsWith('.md') && !/node_modules|internals/.test(path));
 
 test('no page selects a set of defaults or literal payloads', () => {
   const setting =

@@ -1,24 +1,10 @@
-// Pages that a release had, and where their topic is now. Bookmarks and older command lines still use these addresses.
+// Pages of the previous release, and where their topic is now. Its command line and alert rules link to these addresses.
 const MOVED_PAGES = {
-  actors: 'internals/actors',
-  agents: 'operations#agents-and-join-tokens',
-  bullmq: 'migrate#from-bullmq-or-pg-boss',
-  cluster: 'internals/cluster',
-  concepts: 'guarantees#concepts',
   defaults: 'jobs',
-  deploy: 'production',
-  dkron: 'migrate#from-dkron',
-  encryption: 'networking#encryption',
-  'lost-or-repeated-work': 'reference/lost-or-repeated-work',
-  proxy: 'networking#outbound-proxy',
-  regions: 'networking#zones-and-regions',
-  'reverse-proxy': 'networking#reverse-proxies-and-load-balancers',
-  sso: 'access#single-sign-on-sso',
-  'web-ui': 'reference/web-ui',
-  webhooks: 'api#incoming-webhooks',
+  'reference/upgrade-notes': '../production#upgrade',
 };
 
-/** `web/manual/main.ts` follows the link on such a page, and keeps the anchor that the reader asked for. */
+/** `web/manual/main.ts` follows the link on such a page, and keeps the reader's anchor unless the link has one. */
 export function forwardingPages() {
   return Object.entries(MOVED_PAGES).map(([name, section]) => ({
     path: `${name}.html`,

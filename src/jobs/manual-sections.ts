@@ -15,7 +15,7 @@ export function sectionFile(section: Section): string {
 
 /** Warnings have no codes in the API, so they are matched by their terms. The first match applies. */
 export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
-  [/feature level|older version/, 'reference/upgrade-notes#older-feature-levels'],
+  [/feature level|older version/, 'production#roll-back'],
   [/so the result may be incomplete/, 'statistics#incomplete-results'],
   [/url is not replaced/, 'jobs-in-git#staging-and-production'],
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],

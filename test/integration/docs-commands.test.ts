@@ -192,7 +192,6 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
         "carillon dev; until_up; carillon queue create reports; carillon queue schedule reports customer-7 --schedule '0 8 * * *'",
     },
   ],
-  'docs/reference/upgrade-notes.md': [{ prefix: 'docker compose', skipped: NEEDS_DOCKER }],
   'docs/disaster-recovery.md': [
     { prefix: 'export CARILLON_TOKEN', skipped: NEEDS_ROOT },
     { prefix: 'sudo', skipped: NEEDS_ROOT },

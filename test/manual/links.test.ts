@@ -41,13 +41,14 @@ test('every link and image in the manual is relative and exists, except for link
   assert.deepEqual(dead, []);
 });
 
-test('every link that a release prints or ships still leads to its section', () => {
+test('every link that the previous release prints or ships still leads to its section', () => {
   const sections = readFileSync(join(projectRoot(), 'test/manual/released-links.txt'), 'utf8').trim().split('\n');
 
   const dead = sections.filter((section) => {
     const [page, anchor = ''] = section.split(/(?=#)/);
-    const [, file = `${page}.html`] = /class="moved" href="([^"#]+)/.exec(read(`${page}.html`)) ?? [];
-    return isDead(file + anchor);
+    const [, target] = /class="moved" href="([^"]+)/.exec(read(`${page}.html`)) ?? [];
+    if (target === undefined) return isDead(`${page}.html${anchor}`);
+    return isDead(join(page, '..', target.includes('#') ? target : target + anchor));
   });
 
   assert.ok(sections.length > 100);

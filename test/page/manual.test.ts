@@ -70,7 +70,10 @@ for (const root of ['/cron/ui/manual', '/static'])
   });
 
 test('the address of a merged page leads to its section on the new page', async () => {
-  for (const [old, heading] of Object.entries({ 'sso.html#sessions': 'Sessions', 'regions.html': 'Zones and regions' }))
+  for (const [old, heading] of Object.entries({
+    'defaults.html#retries': 'Retries',
+    'reference/upgrade-notes.html#from-0160': 'Upgrade',
+  }))
     await (await open(`/cron/ui/manual/${old}`)).locator(':target', { hasText: heading }).waitFor();
 });
 

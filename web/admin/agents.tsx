@@ -42,8 +42,7 @@ export function AgentsSection(): ReactNode {
         {keyed > 0 && (
           <p className="warning">
             {count(keyed, 'agent has', 'agents have')} the cluster key instead, which gives full access. Only a key
-            rotation shuts such an agent out.{' '}
-            <ManualLink section="reference/upgrade-notes#move-an-existing-cluster-to-agent-identities" />
+            rotation shuts such an agent out. <ManualLink section="networking#move-to-agent-identities" />
           </p>
         )}
       </PageHeader>

@@ -20,7 +20,7 @@ if (isSecureContext) document.querySelectorAll('.code').forEach(addCopyButton);
 
 function followMovedPage(): void {
   const link = document.querySelector<HTMLAnchorElement>('a.moved');
-  if (link !== null) location.replace(new URL(location.hash || link.hash, link.href));
+  if (link !== null) location.replace(new URL(link.hash || location.hash, link.href));
 }
 
 /** A copy of the manual on a static host has no web UI to link to. */

@@ -34,7 +34,7 @@ const AMOUNT = /\b(?<!every )(?:\d+|two|three|four|five|six|ten|twenty|thirty) (
 
 /** Guides rank above the reference, and that above pages for contributors and about earlier versions. */
 const WEIGHTS: readonly (readonly [RegExp, number])[] = [
-  [/^(internals|project|architecture|reference\/(answers|upgrade-notes))/, 0.4],
+  [/^(internals|project|architecture|reference\/answers)/, 0.4],
   [/^(reference|clients)\//, 0.75],
 ];
 
