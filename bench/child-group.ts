@@ -134,11 +134,9 @@ export class ChildGroup {
   };
 }
 
-/** Nodes inherit no settings, except the choice of their data format. */
-export function childEnvironment(
-  isFormat2: boolean = process.env['CARILLON_TEST_FORMAT_2'] !== '0',
-): NodeJS.ProcessEnv {
-  return { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '', ...(!isFormat2 && { CARILLON_TEST_FORMAT_2: '0' }) };
+/** Nodes inherit no settings. */
+export function childEnvironment(): NodeJS.ProcessEnv {
+  return { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '' };
 }
 
 function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {

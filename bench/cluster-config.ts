@@ -17,8 +17,6 @@ export interface ClusterConfig {
   readonly agentSettings?: readonly string[];
   /** Holds each node's data directory, and is kept. By default the data is new, and is removed with the cluster. */
   readonly dataDirectory?: string;
-  /** Whether the nodes may use data format 2. Default: as `CARILLON_TEST_FORMAT_2` specifies. */
-  readonly isFormat2?: boolean;
   /** How long the nodes may take to form the cluster. Default: a minute. */
   readonly startMsMax?: number;
 }

@@ -39,7 +39,7 @@ export async function startCluster(
   const commonFlags = ['--cluster', 'bench', '--nats-url', `nats://127.0.0.1:${natsPort}`, '--log-level', 'warn'];
   const workerFlags = ['--tag', 'my_role=web', '--functions-dir', FUNCTIONS];
   const program = config.program ?? carillon(config.runtimeFlags);
-  const env = childEnvironment(config.isFormat2);
+  const env = childEnvironment();
   const start = (kind: 'server' | 'agent', name: string, nodeFlags: readonly string[]) => {
     const directory = join(config.dataDirectory ?? group.directory, name);
     const args = [kind, '--node-name', name, '--data-dir', directory, ...nodeFlags, ...commonFlags];

@@ -36,8 +36,6 @@ export const FULL_SCALE: Scale = {
   archivedSegments: 28_800,
   searchedRuns: 1_000_000,
   dueSchedules: 30_000,
-  switchRuns: 100_000,
-  switchServers: 3,
   preparedDirectory: null,
   isFillOnly: false,
   idleSettleMs: 5_000,

@@ -29,7 +29,6 @@ import {
   TARGETS,
 } from './figure.ts';
 import { file } from './file.ts';
-import { formatSwitch, formatSwitchTargets } from './format-switch/format-switch.ts';
 import { type BenchContext, type Benchmark, externalCluster, FULL_SCALE } from './harness.ts';
 import { herd, shellHerd, steady } from './herd.ts';
 import { idle } from './idle.ts';
@@ -87,7 +86,6 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['scrub', scrub],
   ['archive', archive],
   ['archive-s3', archiveS3],
-  ['format-switch', formatSwitch],
   ['burst', burst],
   ['herd', herd],
   ['shell-herd', shellHerd],
@@ -165,7 +163,6 @@ const targets = [
   ...JOBS_TARGETS,
   ...backlogTargets(scale.isFillOnly ? [] : scale.backlogs),
   ...RECLAIM_TARGETS,
-  ...formatSwitchTargets(scale),
   ...DKRON_TARGETS,
   ...LATENESS_TARGETS,
   ...QUEUE_TARGETS,
@@ -204,7 +201,7 @@ process.exit(hasFailed ? 1 : 0);
 
 function readCommandLine() {
   const names = [...BENCHMARKS.keys()].join(', ');
-  const usage = `npm run bench -- [BENCHMARK…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--servers N] [--prepared DIR [--fill-only]] [--rounds N] [--sides NAME,…] [--loads NAME,…] [--baseline DIR] [--keep N] [--rate N] [--workers N] [--agents N] [--cluster] [--url URL,…] [--out DIR] [--save NAME]; benchmarks: ${names}`;
+  const usage = `npm run bench -- [BENCHMARK…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--prepared DIR [--fill-only]] [--rounds N] [--sides NAME,…] [--loads NAME,…] [--baseline DIR] [--keep N] [--rate N] [--workers N] [--agents N] [--cluster] [--url URL,…] [--out DIR] [--save NAME]; benchmarks: ${names}`;
   const parsed = readArguments('bench', usage, {
     allowPositionals: true,
     options: {
@@ -215,7 +212,6 @@ function readCommandLine() {
       stored: { type: 'string' },
       backlogs: { type: 'string' },
       runs: { type: 'string' },
-      servers: { type: 'string' },
       prepared: { type: 'string' },
       'fill-only': { type: 'boolean' },
       rounds: { type: 'string' },
@@ -273,8 +269,6 @@ function readScale(): Scale {
     largePayloads: parseInteger('runs', values.runs, FULL_SCALE.largePayloads, 10_000_000),
     archivedSegments: parseInteger('runs', values.runs, FULL_SCALE.archivedSegments, 10_000_000),
     dueSchedules: parseInteger('runs', values.runs, FULL_SCALE.dueSchedules, 10_000_000),
-    switchRuns: parseInteger('runs', values.runs, FULL_SCALE.switchRuns, 10_000_000),
-    switchServers: parseInteger('servers', values.servers, FULL_SCALE.switchServers, 5),
     preparedDirectory: values.prepared === undefined ? null : resolve(values.prepared),
     isFillOnly,
     kills: parseInteger('kills', values.kills, FULL_SCALE.kills),

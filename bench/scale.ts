@@ -37,10 +37,7 @@ export interface Scale {
   readonly searchedRuns: number;
   /** Queue schedules in the load `due-at-once`. */
   readonly dueSchedules: number;
-  /** The stored runs and the servers of `format-switch`. */
-  readonly switchRuns: number;
-  readonly switchServers: number;
-  /** Keeps the filled clusters of `backlog` and `format-switch` for later measurements. Null: they are temporary. */
+  /** Keeps the filled clusters of `backlog` for later measurements. Null: they are temporary. */
   readonly preparedDirectory: string | null;
   /** Fill these clusters, and measure nothing. */
   readonly isFillOnly: boolean;

@@ -72,7 +72,6 @@ export const LONG = {
     'integration/capacity-page',
   ],
   upgrade: [
-    'integration/format-conversion',
     'integration/lifecycle-phases',
     'integration/upgrade-hold',
     'integration/upgrade-incidents',

@@ -110,7 +110,7 @@ export class Attempts {
 
   /** Handles a new session from the leader. Waiting attempts of older sessions are refused. */
   welcomed(session: number): void {
-    this.#firstSession ??= this.#options.firstSession ?? session;
+    this.#firstSession ??= session;
     const deferred = this.#deferred;
     this.#deferred = [];
     for (const take of deferred) take();

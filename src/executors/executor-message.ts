@@ -77,8 +77,6 @@ export interface ExecutorActorOptions
   readonly stored: NodeStoreState;
   /** Runs that survived the node's restart. Default: none. */
   readonly resumed?: readonly Resumed[];
-  /** Set if `resumed` and `stored` list every unacknowledged attempt that was started in this or a later session. */
-  readonly firstSession?: number | undefined;
   /** Delivery is not guaranteed, as with all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
   readonly toServer: (server: string, message: OutputChunk | PartResponse) => void;

@@ -103,7 +103,6 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     slots,
     version,
     address,
-    firstSession: config.firstSession,
     unpacker: new PayloadUnpacker(platform.gunzip),
     isTraced: config.isTraced === true,
     isExposed: config.isExposed === true,

@@ -46,8 +46,6 @@ export interface NodeConfig {
   readonly knownLevel?: number;
   /** A server's `hold-feature-level`. */
   readonly heldLevel?: number | undefined;
-  /** The first session of the frozen server that ran in this process before. */
-  readonly firstSession?: number | undefined;
   /** The API address, shown in the member list. */
   readonly address: string;
   /** Whether attempts receive their trace context. Default: false. */

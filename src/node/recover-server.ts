@@ -25,7 +25,8 @@ import { State } from '../scheduler/state/core/state.ts';
 import { commandOf } from '../scheduler/storage/entry-command.ts';
 import { openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
-import { repairPointer, revertToFormat1 } from '../scheduler/storage/state-names.ts';
+import { repairPointer } from '../scheduler/storage/state-names.ts';
+import { format1Error } from '../scheduler/storage/system-data-format.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import { readHeldLevel } from './level-hold-file.ts';
@@ -173,7 +174,7 @@ async function applyAll(state: State, store: LogStore, disk: Disk): Promise<void
       );
     for (const entry of entries) {
       const command = commandOf(state, entry);
-      if (command === 'format-1') return revertToFormat1(disk);
+      if (command === 'format-1') throw format1Error(disk.label);
       apply(state, entry, command);
     }
     if (state.unflushed >= UNFLUSHED_ROWS_MAX) await flush(state);

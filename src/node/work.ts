@@ -28,7 +28,7 @@ import { WorkerRegistry, type WorkerRegistryOptions } from './workers/worker-reg
 export const WORK_STORAGE = 'node';
 
 export interface WorkOptions
-  extends Pick<NodeConfig, 'isServer' | 'tags' | 'slots' | 'version' | 'address' | 'firstSession' | 'isExposed'>,
+  extends Pick<NodeConfig, 'isServer' | 'tags' | 'slots' | 'version' | 'address' | 'isExposed'>,
     Pick<Platform, 'disk' | 'executors' | 'executorsHere' | 'secretBox'> {
   readonly self: Self;
   readonly timing: Timing;

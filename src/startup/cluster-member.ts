@@ -17,7 +17,7 @@ import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { PeerBoots } from '../cluster/transport/replay-guard.ts';
 import { authenticationOf, type NatsAccess, openWorkConnection } from '../node/nats-connections.ts';
 import { WORK_STORAGE } from '../node/work.ts';
-import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
 import type { CredentialStore } from './agents/agent-credentials.ts';
@@ -74,8 +74,6 @@ export interface JoinOptions {
   readonly metrics: Metrics;
   readonly onStopProcess: StopProcess;
   readonly stopAsked: Promise<void>;
-  /** Only a running node can drain the frozen server's attempts, so a signal ends the wait but not the start-up. */
-  readonly hasPredecessor?: boolean;
   /** Called with what the node is waiting for. `isAlone` means that no other server could answer clients. */
   readonly onWaiting: (reason: string, isAlone: boolean) => void;
 }
@@ -124,7 +122,7 @@ async function findCluster(
   signal: AbortSignal,
 ): Promise<Member> {
   const { settings, secrets, peers, own, agents, log, isServer, metrics, onStopProcess } = options;
-  const { hasPredecessor = false, onFresh = () => {} } = options;
+  const { onFresh = () => {} } = options;
   const enterPhase = (): void => phases.starting('NATS and the other nodes');
   enterPhase();
   const onWaiting: JoinOptions['onWaiting'] = (reason, isAlone) => {
@@ -200,7 +198,6 @@ async function findCluster(
       log,
       mint,
       signal: mismatch === undefined ? signal : AbortSignal.any([signal, mismatch.signal]),
-      wasRunning: hasPredecessor,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
       // Records a peer's boot number (its start count), after which messages from its earlier processes are dropped. It
@@ -244,12 +241,6 @@ function whileIsolated(clock: SystemClock, search: () => void): () => void {
 }
 
 const ISOLATION_POLL_MS = 1_000;
-
-/** Whether a server without a log has founded or joined a cluster in which another server runs data format 1. */
-export function isNewInFormat1({ identity, formation, presence }: Member): boolean {
-  const levels = formation.voters.map((voter) => presence.peers.get(voter)?.here.knownLevel ?? KNOWN_LEVEL);
-  return !identity.hasLog && Math.min(...levels) < FORMAT_2_LEVEL;
-}
 
 export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly KnownServer[] {
   return presence.peers

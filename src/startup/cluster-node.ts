@@ -28,7 +28,6 @@ export function initProcess(
   loaded: LoadedConfig,
   version: string,
   load: () => Promise<LoadedConfig>,
-  inheritedStop?: StopSignals,
 ) {
   const { settings, secrets } = loaded;
   // `plainLog` lacks the node name, because `startNode` adds it.
@@ -38,7 +37,7 @@ export function initProcess(
   for (const warning of secrets.warnings) log.warn(warning);
   logProxy(log);
   logHelperFailures(log);
-  const stop = inheritedStop ?? new StopSignals(settings.drainMs, log);
+  const stop = new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
   const metrics = createPromMetrics({ process: true });
   renewal.certificate?.watch(metrics);

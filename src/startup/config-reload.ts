@@ -13,12 +13,10 @@ import type { Log } from '../base/telemetry.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
 import { HttpCertificate } from './http-certificate.ts';
 import type { Secrets } from './secrets.ts';
-import type { SettingSources } from './settings/read-settings.ts';
 import { type NodeSettings, SETTINGS, type SettingRow } from './settings/table.ts';
 
 export interface LoadedConfig<Read extends NodeSettings = NodeSettings> {
   readonly settings: Read;
-  readonly sources: SettingSources;
   readonly secrets: Secrets;
   readonly post: NotificationConfig;
   readonly sso?: SsoConfig;
@@ -36,10 +34,6 @@ export function deferEarlySighup(): void {
   process.on('SIGHUP', () => {
     hasEarlySighup = true;
   });
-}
-
-export function hadSighup(): boolean {
-  return hasEarlySighup;
 }
 
 export class ConfigReloader {

@@ -21,7 +21,6 @@ import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
 import { ConfigReloader, type LoadedConfig } from './config-reload.ts';
 import type { DevNode } from './dev-banner.ts';
-import type { Predecessor } from './frozen-node.ts';
 import { type DevNats, startDevNats, temporaryDirectory } from './nats/dev-nats.ts';
 import { advertisedAddress, devSecretKey, nodeConfig, reserveAddress, stopProcessWith } from './node-parts.ts';
 import { phases } from './phases.ts';
@@ -30,7 +29,7 @@ import type { Secrets } from './secrets.ts';
 import { startServing } from './serving-node.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 import type { HttpAddress } from './settings/table.ts';
-import { inheritedServer, type StartupServer } from './startup-server.ts';
+import type { StartupServer } from './startup-server.ts';
 import { StopSignals } from './stop-signals.ts';
 
 /** During shutdown, how long clients have to receive their responses after the running jobs have finished. */
@@ -42,7 +41,6 @@ export async function startDevNode(
   version: string,
   load: () => Promise<LoadedConfig>,
   afterHttp: (ask: LocalRequest) => Promise<void>,
-  predecessor?: Predecessor,
 ): Promise<DevNode> {
   const sinceMs = performance.now();
   const { settings, secrets } = loaded;
@@ -51,16 +49,14 @@ export async function startDevNode(
   logProxy(log);
   logHelperFailures(log);
   phases.starting('its HTTP port');
-  const socket =
-    predecessor === undefined ? await reserveSocket(settings.http) : inheritedServer(settings.http, predecessor);
-  const stop = predecessor?.stop ?? new StopSignals(settings.drainMs, log);
+  const socket = await reserveSocket(settings.http);
+  const stop = new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
   phases.starting('its data directory');
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
   const disk = await openSystemDisk(directory, { log });
-  const devNats = predecessor?.devNats ?? null;
-  const startingNats = settings.natsUrl === '' && devNats === null ? startDevNats(log) : Promise.resolve(devNats);
+  const startingNats = settings.natsUrl === '' ? startDevNats(log) : Promise.resolve(null);
   // Awaited below; avoid an unhandled rejection until then.
   startingNats.catch(() => {});
   const removeTemporary = async () => {
@@ -70,7 +66,7 @@ export async function startDevNode(
     temporary.forget();
   };
   try {
-    const options = { settings, version, log, stop, renewal, secrets, socket, directory, afterHttp, predecessor };
+    const options = { settings, version, log, stop, renewal, secrets, socket, directory, afterHttp };
     const { close, ...urls } = await startOn(disk, startingNats, options);
     const startMs = Math.round(performance.now() - sinceMs);
     phases.end();
@@ -105,7 +101,6 @@ interface StartOptions {
   readonly renewal: ConfigReloader;
   readonly secrets: Secrets;
   readonly socket: Socket;
-  readonly predecessor: Predecessor | undefined;
   readonly directory: string;
   readonly afterHttp: (ask: LocalRequest) => Promise<void>;
 }
@@ -185,11 +180,11 @@ function natsEndpointOf({ secrets }: StartOptions, url: string | undefined): Nat
   return url === undefined ? null : parseNatsAddress(url);
 }
 
-async function startNatsApi({ settings, version, predecessor }: StartOptions, context: ApiContext, door: NatsEndpoint) {
+async function startNatsApi({ settings, version }: StartOptions, context: ApiContext, door: NatsEndpoint) {
   // Loaded late, so that it does not delay HTTP or the first run.
   const { startNatsService } = await import('../api/transports/nats-service.ts');
   const { cluster, nodeName } = settings;
-  const service = startNatsService({ context, cluster, nodeName, version, door, held: predecessor?.natsService });
+  const service = startNatsService({ context, cluster, nodeName, version, door });
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   return service;

@@ -39,12 +39,11 @@ const FLAGS = { cluster: 'drill', 'node-name': 'drill', 'http-addr': '127.0.0.1:
 
 /** Its directory is removed when the process exits. */
 export async function startDrillNode(version: string): Promise<DrillNode> {
-  const sources = { flags: FLAGS, environment: {}, file: undefined };
-  const settings = readSettings('dev', sources, openZones());
+  const settings = readSettings('dev', { flags: FLAGS, environment: {}, file: undefined }, openZones());
   const token = mint();
   const secrets = { ...(await checkSecrets({})).secrets, apiToken: token };
   const post = buildNotificationConfig({ ...settings, webhookSecret: '' }, null, []);
-  const loaded = { settings, sources, secrets, post };
+  const loaded = { settings, secrets, post };
   const log = createPinoLog({ level: 'error' });
   phases.log = log;
   const renewal = new ConfigReloader(async () => loaded, loaded, log);
@@ -54,7 +53,7 @@ export async function startDrillNode(version: string): Promise<DrillNode> {
   const address = await reserveAddress(settings.http);
   const onStopProcess = stopProcessWith(log);
   const { node, backend, context } = await startServing({
-    ...{ settings, version, log, renewal, onStopProcess, disk, directory, predecessor: undefined },
+    ...{ settings, version, log, renewal, onStopProcess, disk, directory },
     executors: { executors: new Map(), executorsHere: () => [], programs: new Map() },
     metrics: createPromMetrics({ process: false }),
     secretKey: await devSecretKey(disk),

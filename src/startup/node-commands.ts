@@ -7,14 +7,13 @@ import { isJournal, withPriority } from '../base/log/system-journald.ts';
 import { readProxyConfig, setProxy } from '../base/net/system-proxy-settings.ts';
 import { exitWithCode } from '../base/process/system-native-work.ts';
 import type { Log } from '../base/telemetry.ts';
-import { needsFrozenServer } from '../format-1/system-frozen-server.ts';
+import { format1Error, isFormat1Directory } from '../scheduler/storage/system-data-format.ts';
 import { releaseReserveToStart } from '../store/system-disk-reserve.ts';
 import { describeSearch, describeUp } from './banners.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
 import { asDirectoryError, checkJobDirectory, ownershipWarning } from './directories.ts';
 import { NODE_EXIT_CODES } from './exit-codes.ts';
-import type { FrozenNodeOptions, Predecessor } from './frozen-node.ts';
 import { prepareJobUsers } from './job-users.ts';
 import { phases } from './phases.ts';
 import { isNewDirectory, type LocalRequest, putDemoJobs, putSampleJob } from './sample-jobs.ts';
@@ -28,24 +27,21 @@ export function devCommand(version: string): Command {
     'dev',
     'start a single-node cluster; NATS is optional, and nats-server is started if installed',
     'carillon dev --demo\n  carillon dev --data-dir ./data --tag my_role=web',
-    (first, load, options) => {
-      const hasDemo = options['demo'] === true && isNewDirectory(first.settings.dataDir);
+    async (loaded, load, options) => {
+      const hasDemo = options['demo'] === true && isNewDirectory(loaded.settings.dataDir);
       const hasSample = options['sample'] === true || hasDemo;
-      const preload = () => Promise.all([import('./dev-node.ts'), import('./dev-banner.ts')]);
-      return runServer(
-        { command: 'dev', version, hasSample, loaded: first, load, preload },
-        async (loaded, predecessor) => {
-          const [{ startDevNode }, { describeStart, ownCommand }] = await preload();
-          const afterHttp = async (ask: LocalRequest): Promise<void> => {
-            if (hasSample) await putSampleJob(ask, loaded.secrets.apiToken);
-            if (hasDemo) await putDemoJobs(ask, loaded.secrets.apiToken);
-          };
-          const node = await startDevNode(loaded, version, load, afterHttp, predecessor);
-          printBanner(describeStart(loaded.settings, node, { hasSample, hasDemo }, ownCommand()));
-          await node.ended;
-          return 'stopped';
-        },
-      );
+      await prepareServer(loaded.settings);
+      const [{ startDevNode }, { describeStart, ownCommand }] = await Promise.all([
+        import('./dev-node.ts'),
+        import('./dev-banner.ts'),
+      ]);
+      const afterHttp = async (ask: LocalRequest): Promise<void> => {
+        if (hasSample) await putSampleJob(ask, loaded.secrets.apiToken);
+        if (hasDemo) await putDemoJobs(ask, loaded.secrets.apiToken);
+      };
+      const node = await startDevNode(loaded, version, load, afterHttp);
+      printBanner(describeStart(loaded.settings, node, { hasSample, hasDemo }, ownCommand()));
+      await node.ended;
     },
   )
     .option('--sample', 'create a sample job that runs every second')
@@ -58,21 +54,14 @@ export function serverCommand(version: string): Command {
     'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
     'carillon cluster key carillon.key     # once; copy it to the servers\n' +
       '  carillon server --join s1 --cluster-key-file carillon.key   # on each',
-    (first, load) => {
-      const { settings } = first;
-      const preload = () => import('./server-node.ts');
+    async (loaded, load) => {
+      const { settings } = loaded;
+      await prepareServer(settings);
+      const { startServerNode } = await import('./server-node.ts');
       const onFresh = (directory: string): void => {
         if (settings.join.length > 0) printBanner(describeSearch(settings, version, directory));
       };
-      return runServer(
-        { command: 'server', version, hasSample: false, loaded: first, load, preload },
-        async (loaded, predecessor) => {
-          const node = await (await preload()).startServerNode(loaded, version, load, onFresh, predecessor);
-          if (node === 'format-1') return node;
-          await runUntilStopped('server', settings, version, node);
-          return 'stopped';
-        },
-      );
+      await runUntilStopped('server', settings, version, await startServerNode(loaded, version, load, onFresh));
     },
   );
 }
@@ -90,25 +79,12 @@ export function agentCommand(version: string): Command {
   );
 }
 
-/** Runs the frozen server for as long as the directory or the cluster is in data format 1, and otherwise the current one. */
-async function runServer(
-  options: Omit<FrozenNodeOptions, 'log'>,
-  runCurrent: (loaded: LoadedConfig<ServerSettings>, predecessor?: Predecessor) => Promise<'stopped' | 'format-1'>,
-): Promise<void> {
-  const { dataDir, threads, logLevel, heldLevel } = options.loaded.settings;
+/** The first steps of `dev` and `server`, before their code is loaded. */
+async function prepareServer({ dataDir, threads, logLevel, heldLevel }: ServerSettings): Promise<void> {
   if (heldLevel !== null)
     startupLog(logLevel).info(`hold-feature-level is set: the feature level will not be raised above ${heldLevel}`);
-  const preload = async (): Promise<void> => {
-    if (threads > 1) (await import('../node/consensus-prestart.ts')).startWorkerEarly();
-    await options.preload();
-  };
-  if (!needsFrozenServer(dataDir)) {
-    await preload();
-    if ((await runCurrent(options.loaded)) === 'stopped') return;
-  }
-  const { runFrozenNode } = await import('./frozen-node.ts');
-  const switched = await runFrozenNode({ ...options, preload, log: startupLog(logLevel) });
-  if (switched !== null) await runCurrent(switched.loaded, switched.predecessor);
+  if (isFormat1Directory(dataDir)) throw format1Error(dataDir);
+  if (threads > 1) (await import('../node/consensus-prestart.ts')).startWorkerEarly();
 }
 
 function nodeCommand(

@@ -46,8 +46,8 @@ export interface Secrets {
   readonly warnings: readonly string[];
 }
 
-/** The content of the secret files that were pipes, by path. The frozen server cannot read them a second time. */
-export const pipedFiles = new Map<string, Uint8Array>();
+/** The paths of the secret files that were pipes, which cannot be read a second time. */
+export const pipedFiles: Set<string> = new Set();
 
 const FILE_BYTES_MAX = 65_536;
 const OTHERS_READ = 0o004;
@@ -198,7 +198,7 @@ async function readBounded(path: string): Promise<SecretFile | string> {
     }
     if (length > FILE_BYTES_MAX) return `has more than ${FILE_BYTES_MAX} bytes`;
     const bytes = new Uint8Array(buffer.subarray(0, length));
-    if (!(await file.stat()).isFile()) pipedFiles.set(path, bytes);
+    if (!(await file.stat()).isFile()) pipedFiles.add(path);
     return { bytes, isOpenToOthers: await isOpenToOthers(file, path) };
   } catch (error) {
     const { code = String(error) } = error as NodeJS.ErrnoException;

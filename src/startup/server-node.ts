@@ -29,7 +29,6 @@ import {
   exposedNodes,
   heardName,
   heardNodes,
-  isNewInFormat1,
   joinAsMember,
   type Member,
   newAddressOf,
@@ -39,7 +38,6 @@ import {
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
 import { NODE_EXIT_CODES } from './exit-codes.ts';
-import type { Predecessor } from './frozen-node.ts';
 import { exposesKeys } from './job-users.ts';
 import { admitsIdentities, joinTermsOf } from './join-terms.ts';
 import { LinkHealth } from './link-health.ts';
@@ -52,7 +50,7 @@ import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
 import { phases } from './phases.ts';
 import { startServing } from './serving-node.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
-import { inheritedServer, openStartupServer, type Waiting } from './startup-server.ts';
+import { openStartupServer, type Waiting } from './startup-server.ts';
 import type { StopSignals } from './stop-signals.ts';
 
 /** During shutdown, how long clients have to receive their responses after the running jobs have finished. */
@@ -60,23 +58,16 @@ const GRACE_MS = 1_000;
 /** Timeout for the leadership transfer, longer than an election. After it, the others elect a leader themselves. */
 const TRANSFER_MS = 2_000;
 
-/** Returns null if a signal arrives before the node has joined a cluster, and `format-1` if the frozen server must run it. */
+/** Returns null if a signal arrives before the node has joined a cluster. */
 export async function startServerNode(
   loaded: LoadedConfig<ServerSettings>,
   version: string,
   load: () => Promise<LoadedConfig>,
   onFresh: (directory: string) => void,
-  predecessor?: Predecessor,
-): Promise<ClusterNode | null | 'format-1'> {
+): Promise<ClusterNode | null> {
   const { settings, secrets } = loaded;
   const { nodeName } = settings;
-  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess(
-    'server',
-    loaded,
-    version,
-    load,
-    predecessor?.stop,
-  );
+  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('server', loaded, version, load);
   const { cluster } = settings;
   const { apiToken } = renewal;
   const peers = openPeers(settings);
@@ -85,7 +76,7 @@ export async function startServerNode(
   const issued = await startClusterCertificate(settings, secrets.clusterKey, publicUrl, { log, metrics });
   const certificate = renewal.certificate ?? issued;
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
-  const managed = { settings, secrets, apiToken, encryption, log, inherited: predecessor?.managedNats };
+  const managed = { settings, secrets, apiToken, encryption, log };
   const agents = admitsIdentities(settings) ? new KnownAgents() : undefined;
   phases.starting('the built-in nats-server and its port');
   const nats = peers === null ? undefined : await startManagedNats({ ...managed, peers, agents });
@@ -96,26 +87,19 @@ export async function startServerNode(
     startWaitingNatsService({ door, cluster, version, ...rest, context: { ...context, operations: API } });
   const startup = { hasSso: loaded.sso !== undefined, nodeName, apiToken, certificate, log, metrics, startNats };
   phases.starting('its HTTP port');
-  const waiting =
-    predecessor === undefined
-      ? await openStartupServer(settings.http, startup)
-      : inheritedServer(settings.http, predecessor);
-  const onWaiting = waiting.setReason;
+  const waiting = await openStartupServer(settings.http, startup);
   const member = await joinAsMember({
-    ...{
-      settings,
-      secrets,
-      door,
-      peers,
-      isServer: true,
-      log,
-      metrics,
-      onStopProcess,
-      stopAsked: stop.asked,
-      hasPredecessor: predecessor !== undefined,
-      onWaiting,
-      onFresh,
-    },
+    settings,
+    secrets,
+    door,
+    peers,
+    isServer: true,
+    log,
+    metrics,
+    onStopProcess,
+    stopAsked: stop.asked,
+    onWaiting: waiting.setReason,
+    onFresh,
     own,
     agents,
     plainRoutes: nats?.plainRoutes,
@@ -124,13 +108,6 @@ export async function startServerNode(
     phases.stopping('its client connections to close');
     await waiting.close();
     return null;
-  }
-  if (isNewInFormat1(member)) {
-    phases.starting('its connections to close, to continue in data format 1');
-    await Promise.all([waiting.close(), member.close()]);
-    await Promise.all([member.disk.close(), nats?.stop()]);
-    renewal.close();
-    return stop.close() ? null : 'format-1';
   }
   waiting.setReason('it has found its cluster, and is opening its log and state');
   const { directory, disk, natsAccess, natsHealth, presence, mesh } = member;
@@ -141,10 +118,8 @@ export async function startServerNode(
   presence.newAddress = () => (addressNow() === address ? undefined : addressNow());
   const links = new LinkHealth(member, clock);
   let isMember = () => true;
-  // The frozen server's service stays subscribed until this one takes over.
-  let isSubscribed = predecessor !== undefined;
+  let isSubscribed = false;
   const { node, backend, context, keepFresh, moveNats } = await startServing({
-    predecessor,
     settings,
     version,
     log: plainLog,
@@ -215,7 +190,6 @@ export async function startServerNode(
     nodeName,
     version,
     door: natsAccess.door,
-    held: predecessor?.natsService,
     logins: nats &&
       own && {
         inbound: { ...door, ...account('inbound', secrets.clusterKey), only: own.loopback },

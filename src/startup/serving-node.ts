@@ -48,7 +48,6 @@ import type { Disk } from '../store/disk.ts';
 import { watchLog } from '../store/system-log-watch.ts';
 import { clusterSettingWarnings, firstSettings } from './cluster-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
-import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { createAccess } from './node-access.ts';
 import { NodeBackups } from './node-backups.ts';
@@ -71,7 +70,6 @@ export interface ServingOptions {
   readonly metrics: PromMetrics;
   readonly renewal: ConfigReloader;
   readonly onStopProcess: StopProcess;
-  readonly predecessor: Predecessor | undefined;
   /** Default: those that the settings describe. */
   readonly executors?: NodeExecutors;
   readonly disk: Disk;
@@ -121,7 +119,6 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     config,
     platform,
     secretKey,
-    predecessor,
   } = options;
   phases.starting('its data directory');
   await repairPointer(disk, log.with({ node: settings.nodeName }));
@@ -132,11 +129,11 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const messengerOptions = { ...options, ...config, zones, linkUrl: settings.linkUrl };
   const { sender, receivers, messenger, close: closeMessenger } = startMessenger(messengerOptions);
   const { executors, executorsHere, programs } =
-    options.executors ?? predecessor?.executors ?? createExecutors(settings, version, log, directory);
+    options.executors ?? createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' }, log);
   const mainText = () => mainMetrics.text();
   const started = await startNode(
-    { ...config, isServer: true, firstSession: predecessor?.firstSession ?? undefined },
+    { ...config, isServer: true },
     {
       clock: new SystemClock(),
       random: Math.random,

@@ -67,7 +67,7 @@ export async function loadSettings<Read extends NodeSettings>(
     ...readProxyConfig(settings as Read, ENVIRONMENT).warnings,
   ];
   const allSecrets = { ...secrets, ...token, warnings: allWarnings };
-  return { settings: settings as Read, sources, secrets: allSecrets, post, ...(sso && { sso }) };
+  return { settings: settings as Read, secrets: allSecrets, post, ...(sso && { sso }) };
 }
 
 /** Loads `--sso-file` and the secret files that it refers to. Throws `settings`. Called again on SIGHUP. */

@@ -4,7 +4,6 @@
  * its address.
  */
 
-import type { AddressInfo } from 'node:net';
 import type { ServerCertificate } from '../api/transports/fastify-https.ts';
 import { createNotReadyServer } from '../api/transports/fastify-probes.ts';
 import type { HttpTransport } from '../api/transports/fastify-server.ts';
@@ -12,7 +11,6 @@ import type { ProbeContext } from '../api/transports/http-status-routes.ts';
 import type { NatsService } from '../api/transports/nats-service.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
-import type { HandOver } from '../format-1/contract.ts';
 import type { HttpAddress } from './settings/table.ts';
 
 export interface StartupServer {
@@ -77,19 +75,5 @@ export async function openStartupServer(wanted: HttpAddress, options: StartupSer
       return url;
     },
     close: async () => void (await Promise.all([service?.stop(0), transport.close(GRACE_MS)])),
-  };
-}
-
-/** The frozen server's socket takes the place of the temporary server. */
-export function inheritedServer({ host }: HttpAddress, { server, url, release }: HandOver): StartupServer {
-  return {
-    address: { host, port: (server.address() as AddressInfo).port },
-    setReason() {},
-    async handOver(next) {
-      await next.takeOver(server, host);
-      release();
-      return url;
-    },
-    close: async () => void server.close(),
   };
 }

@@ -16,7 +16,6 @@ export class StopSignals {
   #deadline: NodeJS.Timeout | null = null;
   /** SIGTERM may be a service restart; SIGINT (Ctrl-C) means stop everything. */
   #isRestart = false;
-  #onSignal: (signal: NodeJS.Signals) => void = () => {};
   /** Resolves on the first signal, even if it arrives during start-up. */
   readonly asked: Promise<void>;
 
@@ -25,7 +24,7 @@ export class StopSignals {
     this.#log = log;
     this.asked = new Promise((resolve) => {
       let firstSignalMs: number | null = null;
-      this.#onSignal = (signal) => {
+      const onSignal = (signal: NodeJS.Signals): void => {
         const nowMs = performance.now();
         if (firstSignalMs !== null) return nowMs - firstSignalMs < DUPLICATE_SIGNAL_MS ? undefined : exitWithCode(1);
         firstSignalMs = nowMs;
@@ -37,20 +36,14 @@ export class StopSignals {
         this.startDeadline();
         resolve();
       };
-      process.on('SIGINT', this.#onSignal);
-      process.on('SIGTERM', this.#onSignal);
+      process.on('SIGINT', onSignal);
+      process.on('SIGTERM', onSignal);
     });
   }
 
   /** Bounds the shutdown. Call it if the node stops for a reason other than a signal. */
   startDeadline(): void {
     if (this.#deadline === null) this.#exitWithin(this.#drainMs + STOP_MS);
-  }
-
-  /** Stops listening. Returns true if a signal has arrived. */
-  close(): boolean {
-    process.off('SIGINT', this.#onSignal).off('SIGTERM', this.#onSignal);
-    return this.#deadline !== null;
   }
 
   /** Drains the node, extending the shutdown deadline by the grace period of any jobs still running. */

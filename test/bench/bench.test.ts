@@ -13,7 +13,6 @@ import { repeatIfVoid } from '../../bench/due-time.ts';
 import { EXPORT_TARGETS, exportRuns } from '../../bench/export.ts';
 import { checkTargets, type Figure, TARGETS } from '../../bench/figure.ts';
 import { file } from '../../bench/file.ts';
-import { formatSwitch, formatSwitchTargets } from '../../bench/format-switch/format-switch.ts';
 import { type BenchContext, type Benchmark, FULL_SCALE, waitFor } from '../../bench/harness.ts';
 import { herd } from '../../bench/herd.ts';
 import { idle } from '../../bench/idle.ts';
@@ -56,7 +55,6 @@ const BENCHMARKS: readonly (readonly [string, Benchmark])[] = [
   ['ranking', ranking],
   ['page', page],
   ['jobs', (context) => jobs({ ...context, scale: { ...context.scale, loadSeconds: null } })],
-  ['format-switch', formatSwitch],
   ['schedules', schedules],
   ['burst', (context) => burst({ ...context, scale: { ...context.scale, loads: ['16-slots'], loadSeconds: null } })],
   ['herd', herd],
@@ -92,8 +90,6 @@ const SMALL_CONTEXT: BenchContext = {
     archivedSegments: 300,
     searchedRuns: 300,
     dueSchedules: 300,
-    switchRuns: 300,
-    switchServers: 1,
     idleSettleMs: 100,
     sides: ['cluster'],
     keptResults: 200,
@@ -121,7 +117,6 @@ for (const [benchmark, run] of BENCHMARKS) {
       ...MEMORY_TARGETS,
       ...EXPORT_TARGETS,
       ...PAYLOAD_TARGETS.filter(({ label }) => label.includes('three servers')),
-      ...formatSwitchTargets(SMALL_CONTEXT.scale),
     ].filter((target) => target.benchmark === benchmark);
 
     const figures = await run(SMALL_CONTEXT);

@@ -64,7 +64,6 @@ test('on a Debian without Node, the package runs a job, upgrades during a run, a
   assert.match(output, /^ {2}carillon job fires hello$/m);
   assert.match(output, /^one plus one is 2$/m);
   assert.match(output, /^went on$/m);
-  assert.match(output, /^in format 2: one plus one is 2$/m);
   assert.match(output, /^Environment=CARILLON_JOB_USER=carillon-job$/m);
   assert.match(output, /^job directory: carillon-job 751$/m);
   // Only the user accounts remain.
@@ -106,7 +105,7 @@ end
 
 carillon cluster key carillon.key
 export CARILLON_TOKEN=$(carillon cluster token carillon.key)
-export CARILLON_DATA_DIR=data CARILLON_CLUSTER_KEY_FILE=carillon.key CARILLON_FUNCTIONS_DIR=. CARILLON_TEST_FORMAT_2=0
+export CARILLON_DATA_DIR=data CARILLON_CLUSTER_KEY_FILE=carillon.key CARILLON_FUNCTIONS_DIR=.
 server='server --join 127.0.0.1 --bootstrap-expect 1 --survive-restarts --drain-timeout 1s'
 begin $server
 carillon job put --name long --schedule @manually --command "until [ -e $PWD/go ]; do sleep 0.1; done; echo went on"
@@ -120,12 +119,6 @@ end
 begin $server
 touch go
 carillon run wait "$run"
-end
-
-unset CARILLON_TEST_FORMAT_2
-begin $server
-timeout 120 sh -c 'until grep --only-matching "converted the state to data format 2" log; do sleep 0.1; done'
-echo "in format 2: $(carillon job run add)"
 end
 
 dpkg --purge carillon

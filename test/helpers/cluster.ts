@@ -2,12 +2,14 @@
  * A cluster of real server and agent processes from the build, on one machine with a real nats-server. A killed node
  * keeps its directory when it is restarted under the same name.
  */
+
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect } from 'nats';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { callWithRetry, type RetryOptions } from './call-with-retry.ts';
 import {
   carillon,
@@ -15,7 +17,6 @@ import {
   type DevNodeOptions,
   MAIN,
   MAIN_COMMAND,
-  NEWEST_LEVEL,
   type ProcessResult,
   type Reply,
   spawnNode,
@@ -290,7 +291,7 @@ export class Cluster {
   async untilNewestLevel(): Promise<void> {
     for (const server of this.servers.values()) {
       const level = async () => (await this.probe(server, '/v1/cluster'))?.body['feature_level'];
-      await until('the feature level is the newest', async () => (await level()) === NEWEST_LEVEL || undefined);
+      await until('the feature level is the newest', async () => (await level()) === KNOWN_LEVEL || undefined);
     }
   }
 

@@ -14,7 +14,6 @@ import { dirname, join } from 'node:path';
 import { after } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { COMPILE_CACHE } from './compile-cache.ts';
 import { type ResponseSchema, routeMismatches } from './schema-mismatches.ts';
 
@@ -77,10 +76,6 @@ export const MAIN = process.env['CARILLON_TEST_MAIN'] ?? MODULES_MAIN;
 export const MAIN_COMMAND: readonly [string, ...string[]] = [process.execPath, MAIN];
 /** Runs it from the modules, as `npm start` does. */
 export const MODULES_COMMAND: readonly [string, ...string[]] = [process.execPath, MODULES_MAIN];
-
-/** With `CARILLON_TEST_FORMAT_2=0`, nodes stay in data format 1, on the bundled server of the previous release. */
-export const FORMAT = { CARILLON_TEST_FORMAT_2: process.env['CARILLON_TEST_FORMAT_2'] ?? '' };
-export const NEWEST_LEVEL = FORMAT.CARILLON_TEST_FORMAT_2 !== '0' ? KNOWN_LEVEL : FORMAT_2_LEVEL - 1;
 
 /** Generous, because other tests may be loading the machine. */
 const START_MS_MAX = 90_000;
@@ -244,7 +239,6 @@ function run(
       HOME: process.env['HOME'] ?? '',
       DOCKER_HOST: INVALID_DOCKER_HOST,
       ...COMPILE_CACHE,
-      ...FORMAT,
       ...environment,
     },
     stdio: 'pipe',

@@ -1,12 +1,14 @@
 /** Messages for jobs in a `--join` cluster, and the permissions of those who publish them. */
+
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { type ConnectionOptions, connect, headers as createHeaders } from 'nats';
 import { Subjects } from '../../src/cluster/nats/nats-transport.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { noise } from '../api/webhook-job.ts';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
-import { carillon, NEWEST_LEVEL, spawnNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { carillon, spawnNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 
 /** Above those of `cluster-peers.test.ts`; routes listen 2,000 higher. */
@@ -52,7 +54,7 @@ test('publishers and clients start jobs with NATS messages in a --join cluster',
   for (const server of servers)
     await until('the feature level has risen', async () => {
       const { body } = await server.call('GET', '/v1/cluster', { headers });
-      return body['feature_level'] === NEWEST_LEVEL || undefined;
+      return body['feature_level'] === KNOWN_LEVEL || undefined;
     });
   const body = { name: 'order', executor: 'worker', targets: 1, nats_subjects: ['orders.*'] };
   await callWithRetry(() => servers, 'POST', '/v1/jobs', { body, headers, status: 201 });

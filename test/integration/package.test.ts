@@ -129,8 +129,7 @@ async function assertFires(program: string, natsUrl: string): Promise<void> {
   const node = await startDevNode({
     command: [program],
     workingDirectory: await temporaryDirectory(),
-    // Selects the bundled server of the previous release, which every installation must contain.
-    environment: { PATH, CARILLON_TEST_FORMAT_2: '0' },
+    environment: { PATH },
     args: ['--sample', '--nats-url', natsUrl],
   });
 

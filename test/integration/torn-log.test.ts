@@ -1,18 +1,15 @@
 /** A single server starts by itself on a log that ends in zeros or in a torn write. So do earlier builds, after a kill. */
 import assert from 'node:assert/strict';
-import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { HEAD_KEY } from '../../src/raft/log/log-head.ts';
 import { encodeRecord } from '../../src/store/segment-record.ts';
 import { readSegment } from '../../src/store/segment-replay.ts';
-import { openSystemJournal } from '../../src/store/system-journal.ts';
 import { segmentPath } from '../../src/store/system-segment.ts';
 import { type DevNodeOptions, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { buildMutant } from '../helpers/mutant-build.ts';
 import { LATEST_RELEASE_LEVEL, releasedMain } from '../helpers/released-build.ts';
 import { changedSectors, withSectors } from '../store/torn-write.ts';
-import { write } from '../suites/storage-calls.ts';
 
 const logOf = (directory: string): string => join(directory, 'log.journal');
 
@@ -90,20 +87,4 @@ test('the latest release opens the log of a killed server, across a change of se
   await assertEndsInZerosInLaterSegment(directory);
 
   await assertStartsWith(names, { directory, command: [process.execPath, await releasedMain()], checksSchemas: false });
-});
-
-test('the frozen server opens a log that this build did not close, across a change of segment', async () => {
-  const frozen = { environment: { CARILLON_TEST_FORMAT_2: '0' }, checksSchemas: false };
-  const directory = await saveJobsAndKill(['a'], frozen);
-  const journal = await openSystemJournal(logOf(directory), { segmentBytes: 16_384 });
-  const head = { type: 'put', key: HEAD_KEY, value: journal.get(HEAD_KEY) ?? assert.fail('no head') } as const;
-  while ((await readdir(logOf(directory))).length < 2) await write(journal, head);
-  await write(journal, head);
-  const unclosed = await copyOf(logOf(directory));
-  await journal.close();
-  await rm(logOf(directory), { recursive: true });
-  await rename(unclosed, logOf(directory));
-  await assertEndsInZerosInLaterSegment(directory);
-
-  await assertStartsWith(['a'], { directory, ...frozen });
 });

@@ -7,9 +7,8 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
-import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
-import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { type DevNode, startNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import type { ApiClient } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
@@ -55,7 +54,7 @@ export async function unpack(name: string, script: 'start' | 'restore' = 'start'
     async start(natsUrl = '', environment = {}, flags = []) {
       const hasData = commands.some((line) => existsSync(join(folder, /--data-dir (\S+)/.exec(line)?.[1] ?? '')));
       const nodes = await Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags)));
-      if (hasData && FORMAT.CARILLON_TEST_FORMAT_2 !== '0') await untilMigrated(nodes);
+      if (hasData) await untilMigrated(nodes);
       return nodes;
     },
   };
@@ -79,19 +78,12 @@ async function startAsListed(
   const index = args.indexOf('--data-dir');
   const [, directory = ''] = args.splice(index, 2);
   const path = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
-  const node = await startNode(kind, {
+  return startNode(kind, {
     directory: join(folder, directory),
     args: [...args, ...flags],
     environment: { ...path, ...environment },
     workingDirectory: folder,
   });
-  if (kind !== 'agent' && FORMAT.CARILLON_TEST_FORMAT_2 !== '0')
-    await until('the state is converted', () => isConverted(node), READY_MS_MAX);
-  return node;
-}
-
-async function isConverted({ directory }: DevNode): Promise<true | undefined> {
-  return isFormat2(await readFile(join(directory, 'state-name')).catch(() => undefined)) || undefined;
 }
 
 /** Retries requests, because a busy machine may cause a leader election. */

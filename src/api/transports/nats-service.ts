@@ -17,8 +17,6 @@ import { BusyServers } from '../../cluster/nats/reconnect-backoff.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { notReadyYet } from '../problem.ts';
 import type { ApiContext, ApiResponse, Operation } from '../request.ts';
-import type { JobMessage } from './nats-buffer.ts';
-import type { NatsRequest } from './nats-events.ts';
 import { type LoginServer, TokenGateway } from './nats-gateway.ts';
 import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
 import { JobSubjects } from './nats-subjects.ts';
@@ -37,17 +35,6 @@ interface TransportOptions {
   readonly door: NatsEndpoint;
   /** An external NATS may deny subjects outside the cluster's own, or have another cluster on them. */
   readonly ownsNats?: boolean;
-  /** Released once this service has subscribed, so that there is always a subscriber. */
-  readonly held?: HeldService | undefined;
-}
-
-/** The frozen server's service. It is still subscribed, and holds what it receives. */
-export interface HeldService {
-  /** Passes on what it holds and what still arrives, in order, and disconnects. The successor sends the responses. */
-  release(successor: {
-    request(request: Omit<NatsRequest, 'respond'>): void;
-    message(job: string, message: JobMessage): void;
-  }): Promise<void>;
 }
 
 export interface NatsService {
@@ -82,8 +69,6 @@ const RESTART_MS = 5_000;
 const LINES_PER_MINUTE = 6;
 /** Extra time at shutdown for NATS to confirm that the service has left. */
 const LEAVE_MS = 500;
-/** A server that does not become ready releases the held service after this time, which leaves the traffic to the others. */
-const HELD_MS = 30_000;
 
 /** The service's own subjects, which no job can subscribe to. */
 const SERVICE_SUBJECT = /^(carillon\.|\$)/;
@@ -108,8 +93,6 @@ class NatsApiService implements NatsService {
   readonly #busy = new BusyServers();
   #retry: Timer | undefined;
   #restart: Timer | undefined;
-  readonly #heldLimit: Timer | undefined;
-  #released: Promise<void> | undefined;
   /** Serialises starting and stopping the service. */
   #changes: Promise<void> = Promise.resolve();
 
@@ -132,7 +115,6 @@ class NatsApiService implements NatsService {
       this.#resolveSubscribed = resolve;
     });
     this.subscribed = Promise.all([subscribed, gateway?.started]);
-    this.#heldLimit = options.held && options.context.clock.after(HELD_MS, () => void this.#releaseHeld());
     this.#gauge(0);
     void this.#connect();
   }
@@ -158,7 +140,6 @@ class NatsApiService implements NatsService {
     this.#restart?.cancel();
     this.#change();
     await this.#within(LEAVE_MS, this.#gateway?.leave());
-    await this.#releaseHeld();
     await this.#subjects?.close();
     await this.#within(graceMs + LEAVE_MS, Promise.all([this.#leave(graceMs), this.#gateway?.finish(graceMs)]));
     await Promise.all([this.#connection?.close(), this.#gateway?.close()]);
@@ -289,29 +270,10 @@ class NatsApiService implements NatsService {
     await this.#subjects?.refresh();
     // If the connection drops here, the library subscribes again when it reconnects.
     await connection.flush().finally(this.#resolveSubscribed);
-    void this.#releaseHeld();
     if (this.#hasEnded && !service.isStopped) {
       this.#hasEnded = false;
       this.#log.info('the NATS service is responding again');
     }
-  }
-
-  #releaseHeld(): Promise<void> | undefined {
-    const { held, cluster, context } = this.#options;
-    this.#heldLimit?.cancel();
-    this.#released ??= held?.release({
-      message: (job, message) => this.#subjects?.add(job, message),
-      request: ({ subject, reply, headers, data }) => {
-        const operation = context.operations.find(({ nats }) => subject === `carillon.${cluster}.api.${nats}`);
-        // The connection that received the request is about to close.
-        const respond: ServiceMsg['respond'] = (body, options) => {
-          if (reply) this.#connection?.publish(reply, body, options);
-          return Boolean(reply);
-        };
-        if (operation !== undefined) void this.#requests.answer(operation, { subject, reply, headers, data, respond });
-      },
-    });
-    return this.#released;
   }
 
   async #answer(operation: Operation, message: ServiceMsg, stats: EndpointStats): Promise<void> {

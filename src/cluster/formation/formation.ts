@@ -65,8 +65,6 @@ export interface FormationOptions extends SupportedLevels {
   /** Called repeatedly with what the node is waiting for. `isAlone`: no member of a cluster is reachable. */
   readonly onWaiting?: (reason: string, isAlone: boolean) => void;
   readonly signal: AbortSignal;
-  /** This process has already run as this member. `signal` then ends the wait with success. */
-  readonly wasRunning?: boolean;
   /** Called once if the process must stop after start-up, because a newer one replaced it or the disk failed. */
   readonly onMustStop: (error: unknown) => void;
   /** Called with a peer's boot number from its first announcement after the starting stage on. */
@@ -92,9 +90,7 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   // favour.
   if (options.identity.clusterUuid === null) presence.hadJobs = () => false;
   try {
-    await listen(options, presence).catch((error: unknown) =>
-      options.wasRunning && error === options.signal.reason ? undefined : undoBoot(options, presence, error),
-    );
+    await listen(options, presence).catch((error: unknown) => undoBoot(options, presence, error));
     const formation = knownFormation(presence.identity, isServer) ?? (await form(options, presence));
     presence.update({ stage: 'running' });
     if (!isServer) watchVoters({ ...options, onMustStop }, presence);

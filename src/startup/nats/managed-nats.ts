@@ -22,7 +22,6 @@ import type { Log } from '../../base/telemetry.ts';
 import type { KnownAgents } from '../../cluster/agents/known-agents.ts';
 import { acceptsRouteLogin, type RouteTls } from '../../cluster/links/system-route-login.ts';
 import { lacksClientAuth } from '../../cluster/links/system-route-probe.ts';
-import type { DetachedNats } from '../../format-1/nats-contract.ts';
 import { account } from '../nats-logins.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import {
@@ -38,7 +37,7 @@ import type { NatsPeers } from './nats-peers.ts';
 import { NatsRoutes } from './nats-routes.ts';
 import { readServerLog } from './nats-server-log.ts';
 import { readCertificate } from './own-address.ts';
-import { findNatsServer, reloadNatsServer, startNatsServer, stopNatsServer } from './system-nats-server.ts';
+import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
 import { readLogins, type TokenAccount, writeLogins } from './token-accounts.ts';
 
 const RESTART_MS = 1_000;
@@ -64,7 +63,6 @@ interface ManagedNatsOptions {
   /** Null if NATS does not use the cluster's CA. */
   readonly encryption: NatsEncryption | null;
   readonly agents: KnownAgents | undefined;
-  readonly inherited?: DetachedNats | undefined;
   readonly log: Log;
 }
 
@@ -76,16 +74,14 @@ export interface ManagedNats {
   admit(logins: readonly TokenLogin[]): Promise<void>;
   /** Dials the route port at `address` again. */
   repairRoute(address: string): void;
-  /** Needed only if the process continues: the `nats-server` exits with it. */
-  stop(): Promise<void>;
 }
 
 /**
- * Starts or adopts the `nats-server`. Restarts it if it exits, and reloads it when its peers, users or
- * certificate change. Throws `settings` if it is not installed.
+ * Starts the `nats-server`, which exits with this process. Restarts it if it exits, and reloads it when its peers, users
+ * or certificate change. Throws `settings` if it is not installed.
  */
 export async function startManagedNats(options: ManagedNatsOptions): Promise<ManagedNats> {
-  const { settings, inherited, log } = options;
+  const { settings, log } = options;
   const binary = findNatsServer();
   if (binary === undefined) {
     const message = `${nameOf(settings)}: there is no nats-server on the PATH; install it (Debian: nats-server), or give --nats-url`;
@@ -98,15 +94,12 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   const routes = openRoutes(options, () => tls);
   const updateRoutes = (): Promise<void> => routes.update(options.peers.addresses.map(routeAddress));
   await updateRoutes();
-  const port = inherited?.port ?? (await ownPort(settings));
-  // An empty list would disconnect the agents.
-  if (inherited?.agents !== undefined) await options.agents?.update(inherited.agents);
+  const port = await ownPort(settings);
   let logins: readonly TokenAccount[] = await readLogins(directory);
-  let written = inherited?.written ?? (await readDesired(options, { port, logins, tls, routes }));
-  if (inherited === undefined) await writeFile(file, written.config, { mode: 0o600 });
+  let written = await readDesired(options, { port, logins, tls, routes });
+  await writeFile(file, written.config, { mode: 0o600 });
   // Rate-limit the logged errors, because rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
-  let isStopped = false;
   const plainRoutes = Promise.withResolvers<void>();
   let plainCount = 0;
   const onError = (error: string): void => {
@@ -115,23 +108,19 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
     if (PLAIN_ROUTE.test(error)) plainCount += 1;
     if (plainCount === PLAIN_ROUTES_MIN) plainRoutes.resolve();
   };
-  const start = (): ChildProcess => watch(startNatsServer(binary, ['--config', file]));
-  const watch = (started: ChildProcess): ChildProcess => {
+  const start = (): ChildProcess => {
+    const started = startNatsServer(binary, ['--config', file]);
     if (started.stderr !== null) createInterface(started.stderr).on('line', readServerLog(onError));
     started.once('exit', (code) => {
-      if (isStopped) return;
       log.warn(`nats-server exited: restarting it in ${RESTART_MS / 1_000} s`, { code });
       setTimeout(() => {
-        if (!isStopped) child = start();
+        child = start();
       }, RESTART_MS).unref();
     });
     return started;
   };
-  inherited?.child.stderr?.removeAllListeners('data');
-  const isRunning = inherited?.child.exitCode === null && inherited.child.signalCode === null;
-  let child = isRunning ? watch(inherited.child) : start();
+  let child = start();
   const reloadIfChanged = async (): Promise<void> => {
-    if (isStopped) return;
     tls = await writeTlsFiles(options);
     const wanted = await readDesired(options, { port, logins, tls, routes });
     if (wanted.config === written.config && wanted.certificate === written.certificate) return;
@@ -156,8 +145,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   routes.onChange = () => void reload();
   options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
-  if (isRunning) await reload();
-  else log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
+  log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return {
     port,
     plainRoutes: plainRoutes.promise,
@@ -173,11 +161,6 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
     repairRoute(address) {
       log.info('a route is missing although its port is open: dialling it again', { address });
       void routes.repair(address);
-    },
-    async stop() {
-      isStopped = true;
-      await reloading;
-      await stopNatsServer(child);
     },
   };
 }
@@ -237,7 +220,7 @@ interface ConfigParts {
 }
 
 async function readDesired(
-  { settings, peers, secrets, apiToken, agents, inherited }: ManagedNatsOptions,
+  { settings, peers, secrets, apiToken, agents }: ManagedNatsOptions,
   { port, logins, tls: { natsTlsCa, clusterTls }, routes }: ConfigParts,
 ): Promise<DesiredConfig> {
   const { natsTlsCert, natsTlsKey } = settings;
@@ -249,7 +232,7 @@ async function readDesired(
       secrets,
       apiToken?.() ?? null,
       port,
-      inherited?.instanceId ?? INSTANCE_ID,
+      INSTANCE_ID,
       clusterTls,
       agents?.directory,
       logins,

@@ -9,12 +9,12 @@ import { CodedError, messageOf } from '../../../base/errors.ts';
 import { SystemClock } from '../../../base/system-clock.ts';
 import type { ClientFile } from '../../../client/client.ts';
 import { readIdentity } from '../../../cluster/identity.ts';
-import { needsFrozenServer } from '../../../format-1/system-frozen-server.ts';
 import { HASH_KEY } from '../../../scheduler/state/core/overlay.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { verifiedMeta, verifiedRow } from '../../../scheduler/storage/row-checksum.ts';
 import { findStateToSave, POINTER_FILE } from '../../../scheduler/storage/state-names.ts';
+import { isFormat1Directory } from '../../../scheduler/storage/system-data-format.ts';
 import { noteBadBlocks } from '../../../scheduler/storage/verify.ts';
 import { isCorruptionError } from '../../../store/open-error.ts';
 import type { Row, ScanRange, StorageSnapshot } from '../../../store/storage.ts';
@@ -26,7 +26,7 @@ const DAMAGED: Uint8Array = new Uint8Array(0);
 
 export async function directoryBackup(directory: string, version: string, warn: Warn): Promise<ClientFile> {
   const isDataDirectory = ['node.json', POINTER_FILE].some((file) => existsSync(join(directory, file)));
-  if (!isDataDirectory || needsFrozenServer(directory)) throw noStateError(directory);
+  if (!isDataDirectory || isFormat1Directory(directory)) throw noStateError(directory);
   const disk = await openSystemDisk(directory);
   try {
     const [identity, name] = [await readIdentity(disk).catch(ignoreDamage), await findStateToSave(disk)];

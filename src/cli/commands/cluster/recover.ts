@@ -5,8 +5,8 @@ import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { silentLog } from '../../../base/telemetry.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import type { Recovered } from '../../../format-1/contract.ts';
-import { IS_FORMAT_2_ENABLED, needsFrozenServer, withFrozenServer } from '../../../format-1/system-frozen-server.ts';
+import type { Recovered } from '../../../node/recover-server.ts';
+import { format1Error, isFormat1Directory } from '../../../scheduler/storage/system-data-format.ts';
 import { formatTime } from '../common/output.ts';
 import { fail } from '../common/session.ts';
 import { printOut } from '../common/terminal.ts';
@@ -16,8 +16,6 @@ interface RecoverFlags {
   readonly resetClock?: boolean;
   readonly json?: boolean;
 }
-
-type Outcome = Recovered & { readonly isClockReset?: boolean };
 
 export function addRecoverCommand(cluster: Command): void {
   cluster
@@ -44,12 +42,14 @@ async function recover({ dataDir, json = false, resetClock = false }: RecoverFla
   if (dataDir === undefined)
     throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
   if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
-  if (resetClock && needsFrozenServer(dataDir))
-    throw new CodedError('invalid', '--reset-clock requires data format 2: first finish the upgrade to this version');
+  if (isFormat1Directory(dataDir)) throw format1Error(dataDir);
   const heldLevel = await heldLevelOfEnvironment();
-  const recovered = needsFrozenServer(dataDir) ? await recoverFormat1(dataDir, version) : null;
-  const { identity, jobs, loggedMs, woundText, isClockReset }: Outcome =
-    recovered ?? (await recoverFormat2(dataDir, version, heldLevel, resetClock));
+  const { identity, jobs, loggedMs, woundText, isClockReset } = await recoverDirectory(
+    dataDir,
+    version,
+    heldLevel,
+    resetClock,
+  );
   const { clusterName, nodeName } = identity;
   if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
   const lost = woundText === null ? '' : `its log was already missing entries: ${woundText}\n`;
@@ -77,21 +77,12 @@ async function heldLevelOfEnvironment(): Promise<number | undefined> {
   return level ?? undefined;
 }
 
-/** Returns null if the log contains the switch entry. The directory is then converted, and not yet recovered. */
-async function recoverFormat1(directory: string, version: string): Promise<Recovered | null> {
-  const { DirectoryConverter } = await import('../../../format-1/system-converter.ts');
-  const converter = IS_FORMAT_2_ENABLED ? new DirectoryConverter(directory) : null;
-  const recovered = await withFrozenServer((server) => server.recover({ directory, version, converter }));
-  if (recovered === null) await converter?.commit();
-  return recovered;
-}
-
-async function recoverFormat2(
+async function recoverDirectory(
   directory: string,
   version: string,
   heldLevel: number | undefined,
   resetsClock: boolean,
-): Promise<Outcome> {
+): Promise<Recovered> {
   const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { openZones }] = await Promise.all([
     import('../../../node/recover-server.ts'),
     import('../../../store/system-disk.ts'),
