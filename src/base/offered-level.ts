@@ -11,3 +11,11 @@ export interface SupportedLevels {
 export function offeredLevel({ knownLevel, heldLevel = knownLevel }: SupportedLevels, currentLevel = 1): number {
   return Math.min(knownLevel, Math.max(heldLevel, currentLevel));
 }
+
+/** What to do about a cluster below the oldest level that this build supports. */
+export function oldClusterRemedy(oldestLevel: number): string {
+  return (
+    `run version 0.${oldestLevel} on every server, without hold-feature-level, until carillon cluster status shows level ` +
+    `${oldestLevel}; or stop all servers and run carillon migrate`
+  );
+}

@@ -19,7 +19,7 @@ export interface Identity {
   readonly promise: GenesisPromise | null;
   /** True once this server has a Raft log. From then on, a missing log means that votes and entries were lost. */
   readonly hasLog: boolean;
-  /** Servers only: whether the cluster has had jobs (`had-jobs.ts`). Absent if unknown; older builds drop it. */
+  /** Servers only: whether the cluster has had jobs (`had-jobs.ts`). Absent if unknown. */
   readonly hadJobs?: boolean;
   readonly clusterName: string;
   readonly nodeName: string;

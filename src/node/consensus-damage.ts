@@ -5,12 +5,10 @@ import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import type { LogStore } from '../raft/log/log-store.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import type { CheckedStorage } from '../scheduler/storage/checked-storage.ts';
 import type { DamageOptions } from '../scheduler/storage/damage-actor.ts';
 import type { OpenedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
-import { markSuspect, recordCleanStop } from '../scheduler/storage/verify.ts';
 import { type DamageRecord, readDamage, writeDamage } from '../store/damage-records.ts';
 import type { DamageUpdate } from '../store/damage-status.ts';
 import type { Disk } from '../store/disk.ts';
@@ -43,11 +41,6 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
     await writeDamage(disk, record, system.log);
     if (record.part === 'state' && record.isHealed && opened.kept !== null) await disk.removeStorage(opened.kept);
   };
-  const allowRollback = async (): Promise<void> => {
-    await parts.storage().freeze();
-    await markSuspect(disk, parts.storageName());
-    await recordCleanStop(disk, parts.storageName(), parts.storage());
-  };
   let isCaughtUp = false;
   return {
     node: self.node,
@@ -61,7 +54,6 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
         storage: parts.storageName(),
         isCaughtUp,
         needsSnapshot: state.meta.appliedIndex < logStore.base.index,
-        hasRowChecksums: hasFeature(state, 'row-checksums'),
         isLogWounded: logStore.isWounded,
         isLogComplete: logStore.base.index === 0 && !logStore.isWounded,
         otherVoters: [...new Set([...voters, ...outgoing])].filter((voter) => voter !== self.node),
@@ -69,7 +61,6 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
     },
     // If the old files cannot be removed now, a later start removes them.
     save: (record, done) => void save(record).then(done, done),
-    allowRollback: (done) => void allowRollback().then(done, done),
     toServer: (server, frame) => transport?.send(server, 'forward', encodeFrame(frame)),
   };
 }

@@ -48,7 +48,6 @@ import {
   type Progress,
   type StateMessage,
 } from '../scheduler/storage/state-actor.ts';
-import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import { RESTORE_REMEDY } from '../store/damage.ts';
 import type { DamageUpdate } from '../store/damage-status.ts';
@@ -207,7 +206,6 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
         time.follow(update.configuration.voters);
       },
       atTurnEnd: (run) => system.atTurnEnd(run),
-      revertToFormat1: (done) => void revertToFormat1(disk).catch(done),
       onNoted: (note) => comparison.send({ type: 'noted', note, storage: storageName }),
       onApplied(entry, events) {
         outcomes.countEntry(events, clock.now() - state.meta.loggedMs);

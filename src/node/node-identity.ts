@@ -5,7 +5,7 @@ import { type Identity, joinCluster, markHasLog, openIdentity } from '../cluster
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
 import { bootstrapLog } from '../raft/log/log-open.ts';
-import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, OLDEST_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../scheduler/state/model/settings.ts';
 import type { Disk } from '../store/disk.ts';
 import { recordHeldLevel } from './level-hold-file.ts';
@@ -27,7 +27,7 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
   if (config.isServer) await recordHeldLevel(disk, heldLevel);
   const isLevelKnown = formation === null || formation.isLevelKnown === true;
   return {
-    ...(isLevelKnown ? { firstLevel: { level: offeredLevel({ knownLevel, heldLevel }), version } } : {}),
+    firstLevel: { level: isLevelKnown ? offeredLevel({ knownLevel, heldLevel }) : OLDEST_LEVEL, version },
     ...machine,
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     node: identity.nodeId,
@@ -42,7 +42,7 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
   };
 }
 
-/** Records the machine's boot id and reports whether it has rebooted. Older builds did not write this file. */
+/** Records the machine's boot id and reports whether it has rebooted. */
 async function recordMachineBoot(disk: Disk, ownBoot: number, boot: string): Promise<MachineStart> {
   const stored = await disk.readFile(MACHINE_FILE);
   const before = stored && new TextDecoder().decode(stored);

@@ -22,7 +22,7 @@ import {
   type NotifierMessage,
   type NotifierRef,
 } from '../messages/notifier-actor.ts';
-import { FORMAT_2_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import { OLDEST_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { DamageReport } from '../store/damage.ts';
 import { DamageStatus } from '../store/damage-status.ts';
@@ -107,10 +107,10 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     isTraced: config.isTraced === true,
     isExposed: config.isExposed === true,
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
-    offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL),
+    offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? OLDEST_LEVEL),
     isJobGone: (uid) => server?.isJobGone(uid) === true,
     rowOf: (node) => server?.rowOf(node),
-    featureLevel: () => server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL,
+    featureLevel: () => server?.backend?.cluster.facts().level ?? OLDEST_LEVEL,
     isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
     assignees: async () => (await server?.assignees()) ?? new Set(),

@@ -12,8 +12,8 @@ export interface Self extends SupportedLevels {
   /** Ids of the voters known when the node started. */
   readonly voters: readonly string[];
   readonly settings: ClusterSettings;
-  /** The level that a new cluster starts at, and this build's version. Omitted if a server may not support it. */
-  readonly firstLevel?: { readonly level: number; readonly version: string };
+  /** The level that a new cluster starts at, and this build's version. */
+  readonly firstLevel: { readonly level: number; readonly version: string };
   /** Whether the machine has rebooted since the node last ran. Omitted if unknown. */
   readonly machine?: MachineStart;
   /** How long the node's shell jobs can outlive it. Omitted if they die with it. */

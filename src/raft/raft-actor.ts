@@ -83,6 +83,9 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
         return this.#handleFrame(message.from, message.channel, message.body);
       case 'applied':
         return this.#applied(message.index);
+      case 'needs-state':
+        if (this.raft.state.isAlone) throw new CodedError('directory-unusable', NO_SNAPSHOT);
+        return this.raft.awaitSnapshot(message.index);
       case 'stored':
         return this.#compaction.consider(message.index);
       case 'status':
@@ -298,6 +301,8 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
 const ROLLBACK_REMEDY =
   'This server does not vote or count towards a quorum until a leader has sent the missing entries. If there is no leader, start the ' +
   'servers that are down, or start this one with its newest data directory. If only old copies remain, see carillon cluster recover';
+const NO_SNAPSHOT =
+  'the log begins at an older feature level, and no other server can supply the state: run carillon migrate on this directory';
 /** The unit of all timeouts, and the heartbeat interval. */
 const TICK_MS = 100;
 /**

@@ -25,6 +25,7 @@ import type { Schedules } from '../../src/scheduler/leader/planning/schedules.ts
 import { createSchedulerActor } from '../../src/scheduler/leader/scheduler-actor.ts';
 import { type Command, decodeCommand, encodeCommand } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { CompleteAnswer, Intent, Submission, WriteCall } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
@@ -165,7 +166,6 @@ export class Server {
         backend: () => backend,
         calls: () => this.calls,
         onConfiguration: () => {},
-        revertToFormat1: (done) => done(new Error('format 1')),
         onNoted: () => {},
         onApplied: (_, events) => {
           machine.checkFailures(events);
@@ -204,7 +204,7 @@ export class Server {
         genesis: {
           cluster: 'test',
           settings: { ...DEFAULT_CLUSTER_SETTINGS, ...options.settings },
-          ...(options.firstLevel === undefined ? {} : { firstLevel: { level: options.firstLevel, version: '0.2.0' } }),
+          firstLevel: { level: options.firstLevel ?? OLDEST_LEVEL, version: '0.2.0' },
         },
         dispatcher: (leader, dependencies) =>
           new Dispatcher({

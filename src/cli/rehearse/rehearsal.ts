@@ -129,7 +129,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
         time: new ClusterTime({ ...surroundings, node: '', voters: [] }),
         messenger: { address: 'nobody', send() {}, ask() {} },
         downMs: DOWN_MS,
-        genesis: { cluster: 'rehearsal', settings: scenario.settings },
+        genesis: { cluster: 'rehearsal', settings: scenario.settings, firstLevel: { level: KNOWN_LEVEL, version: '' } },
         pace: PACE,
         dispatcher: (leader) => {
           const { tookMs } = scenario;
@@ -207,8 +207,8 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
 
   #setUp(): void {
     const { fromMs: nowMs, settings, nodes, limits, calendars, jobs } = this.#scenario;
-    this.#apply({ type: 'genesis', nowMs, cluster: 'rehearsal', settings });
     this.#apply({ type: 'raise-level', nowMs, level: KNOWN_LEVEL, version: '' });
+    this.#apply({ type: 'genesis', nowMs, cluster: 'rehearsal', settings });
     for (const { node, name, isServer, tags, slots, version, executors, isDrained } of nodes) {
       const self = { node, name, isServer, tags, slots, version, ...(executors === undefined ? {} : { executors }) };
       this.#apply({ type: 'open-session', nowMs, boot: 1, address: '', knownLevel: KNOWN_LEVEL, ...self });

@@ -51,6 +51,6 @@ export interface AgentRegistry {
   renew(node: string, keys: readonly string[]): Promise<void>;
   /** Call about once a second. On the leader, removes the ephemeral identities that have been offline for too long. */
   expireOffline(): Promise<void>;
-  /** On the leader, records this CA pin for join tokens that an older version created. */
+  /** On the leader, records this CA pin for stored join tokens that have none. */
   pinTokens(pin: string): Promise<void>;
 }

@@ -14,7 +14,7 @@ export interface JoinMessage {
   readonly proof?: string;
 }
 
-/** Has no `secret` at the top, so that older servers ignore it: they forget revocations, and would readmit the agent. */
+/** Sent by an agent that had an identity, and asks for it back. */
 export interface RejoinMessage {
   readonly type: 'rejoin';
   readonly join: JoinMessage;

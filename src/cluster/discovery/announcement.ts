@@ -36,21 +36,21 @@ export interface Announcement {
   /** The number of founding servers that the sender expects; null if it does not bootstrap. */
   readonly expect: number | null;
   readonly promise: GenesisPromise | null;
-  /** Whether its cluster has ever had jobs. Absent if the sender does not know yet or is an older build. */
+  /** Whether its cluster has ever had jobs. Absent if the sender does not know yet. */
   readonly hadJobs?: boolean;
   /** Replies to the nodes that have asked since the previous announcement. */
   readonly answers: readonly Answer[];
   /** `host:port` of the sender's embedded `nats-server`. */
   readonly natsPeer?: string;
-  /** The `encryption` setting of a server with an embedded `nats-server`. Older builds omit it. */
+  /** The `encryption` setting of a server with an embedded `nats-server`. */
   readonly encryption?: string;
-  /** The sender has no `job-user`, and its jobs can read the cluster key or the admin token. Older builds omit it. */
+  /** The sender has no `job-user`, and its jobs can read the cluster key or the admin token. */
   readonly isExposed?: true;
-  /** The state of the sender's links. Absent with an external NATS, and in older builds. */
+  /** The state of the sender's links. Absent with an external NATS. */
   readonly links?: LinkReport;
   /** `host:port` of the sender's API, if it has changed since the sender started. */
   readonly newAddress?: string;
-  /** The sender's wall clock. Older builds omit it. */
+  /** The sender's wall clock. Absent for an agent that has an identity. */
   readonly wallMs?: number;
 }
 
@@ -75,9 +75,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const fields = value as Record<string, unknown>;
   const { type, life, name, isServer, stage, asks, clusterUuid, voters, voterNames, expect, promise, answers } = fields;
-  const { hadJobs } = fields;
-  // Older builds omit these fields.
-  const { learners = [], membershipIndex = 0, knownLevel = 1 } = fields;
+  const { hadJobs, learners, membershipIndex, knownLevel } = fields;
   const isValid =
     type === 'here' &&
     isIdText(life) &&
@@ -103,7 +101,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
     (fields['newAddress'] === undefined || isPeerAddress(fields['newAddress']));
   if (!isValid) return undefined;
   const links = fields['links'] === undefined ? {} : { links: readLinkReport(fields['links']) };
-  return { ...fields, learners, membershipIndex, knownLevel, ...links } as unknown as Announcement;
+  return { ...fields, ...links } as unknown as Announcement;
 }
 
 /**

@@ -4,6 +4,7 @@
  * A starting incarnation yields (exits) to an established one. A running one yields only to a newer running one.
  */
 import type { ErrorCode } from '../../base/errors.ts';
+import { offeredLevel, oldClusterRemedy } from '../../base/offered-level.ts';
 import type { Identity } from '../identity.ts';
 import { isSuccessor, type Stage } from './announcement.ts';
 import type { Peer } from './peers.ts';
@@ -56,6 +57,30 @@ export function checkStart(self: LocalIncarnation, incarnations: readonly Peer[]
     };
   }
   return undefined;
+}
+
+/**
+ * Rejects a start among servers that keep the cluster below the previous release's level. A server with a log goes by its
+ * own state instead.
+ */
+export function checkLevels(
+  { hasLog }: Pick<Identity, 'hasLog'>,
+  knownLevel: number,
+  incarnations: readonly Peer[],
+): StartRejection | undefined {
+  const servers = incarnations.filter(({ isProven, here }) => isProven && here.isServer);
+  const members = servers.filter(({ here }) => here.clusterUuid !== null);
+  // A member of this release has passed the same check, so a stray old server must not keep other nodes out.
+  if (hasLog || members.some(({ here }) => here.stage === 'running' && here.knownLevel >= knownLevel)) return undefined;
+  const oldestLevel = knownLevel - 1;
+  const old = (members.length > 0 ? members : servers).find(({ here }) => offeredLevel(here) < oldestLevel);
+  if (old === undefined) return undefined;
+  return {
+    code: 'foreign-directory',
+    message:
+      `server ${describeNode(old.here.name, old.nodeId)} keeps the cluster at feature level ${offeredLevel(old.here)} or lower, ` +
+      `and this build needs level ${oldestLevel} or higher: ${oldClusterRemedy(oldestLevel)}`,
+  };
 }
 
 export type Collision =

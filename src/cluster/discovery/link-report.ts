@@ -1,6 +1,6 @@
 /**
  * What a node announces about its links to the built-in NATS servers, and the cluster-wide summary that each server
- * derives from those announcements. A node of an older build announces nothing, and is listed as unknown.
+ * derives from those announcements. A node that announces none is listed as unknown.
  */
 
 export const LINK_CAUSES = ['port', 'dns', 'certificate', 'route', 'empty-server', 'one-server'] as const;

@@ -14,7 +14,7 @@ import { offeredLevel, type SupportedLevels } from '../../base/offered-level.ts'
 import type { Log } from '../../base/telemetry.ts';
 import { isSuccessor } from '../discovery/announcement.ts';
 import { openBootHistory } from '../discovery/boot-history.ts';
-import { checkStart } from '../discovery/conflict-rules.ts';
+import { checkLevels, checkStart } from '../discovery/conflict-rules.ts';
 import type { Discovery } from '../discovery/discovery.ts';
 import { Presence } from '../discovery/presence.ts';
 import { FORMER_MAX, type Identity, type IdentityFiles, joinCluster, saveIdentity, savePromise } from '../identity.ts';
@@ -140,7 +140,7 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
   for (;;) {
     const nowMs = clock.monotonic();
     const isSettled = await followSuccessor(options, presence, nowMs, nowMs - (openSinceMs ?? nowMs));
-    if (isSettled) rejectOnConflict(presence, nowMs);
+    if (isSettled) rejectOnConflict(options, presence, nowMs);
     if (!discovery.isOpen) openSinceMs = undefined;
     else if (openSinceMs === undefined) {
       openSinceMs = nowMs;
@@ -195,7 +195,7 @@ async function form(options: FormationOptions, presence: Presence): Promise<Form
   presence.update({ stage: 'forming' });
   for (;;) {
     const nowMs = clock.monotonic();
-    rejectOnConflict(presence, nowMs);
+    rejectOnConflict(options, presence, nowMs);
     const decision: Decision = discovery.isOpen
       ? decide(options, presence, { settling, sinceMs, nowMs })
       : { type: 'wait', message: describeNatsOutage(options), needsHelp: true };
@@ -212,8 +212,9 @@ async function form(options: FormationOptions, presence: Presence): Promise<Form
   }
 }
 
-function rejectOnConflict(presence: Presence, nowMs: number): void {
-  const refusal = checkStart(presence.standing, presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs));
+function rejectOnConflict({ knownLevel }: FormationOptions, presence: Presence, nowMs: number): void {
+  const heard = presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs);
+  const refusal = checkStart(presence.standing, heard) ?? checkLevels(presence.identity, knownLevel, heard);
   if (refusal !== undefined) throw new CodedError(refusal.code, refusal.message);
 }
 

@@ -15,7 +15,7 @@ export interface LinkPeer {
   readonly name: string;
   /** `host:port` of its route port; undefined if it has never been announced to this server. */
   readonly address: string | undefined;
-  /** It is running, but sends no beacons: an older build, or one that uses an external NATS. */
+  /** It is running, but sends no beacons, because it uses an external NATS. */
   readonly isExempt: boolean;
   /** A server with the same name and an empty data directory is waiting to replace it. */
   readonly hasReplacement?: boolean;

@@ -1,6 +1,6 @@
 /**
  * A survey asks all nodes for a report, on demand, so it costs nothing while no operator is asking. Questions and
- * replies are signed like discovery messages. Older builds do not subscribe to these subjects, and never reply.
+ * replies are signed like discovery messages.
  *
  *     server ── alive.survey ──► every node ── alive.survey.reply.<server> ──► server
  */

@@ -1,6 +1,6 @@
 /**
  * Cuts a frame body that exceeds the NATS payload limit into fragments, and joins them again. A body of which one
- * fragment is lost is lost. Builds below feature level 10 drop fragments.
+ * fragment is lost is lost.
  *
  *     marker u8 · SHA-256 of the body, first 16 bytes · index u16 · count u16 · bytes
  */

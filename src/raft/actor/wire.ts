@@ -67,7 +67,6 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
       return start(TYPE.voteAnswer, term).u8(flags).end();
     }
     case 'heartbeat': {
-      // Until the first read, use the original format, which is the only one that older builds know.
       const { commit, position } = message;
       if (position === 0) return start(TYPE.heartbeat, term).u48(commit).end();
       return start(TYPE.roundHeartbeat, term).u48(commit).u48(position).end();
@@ -90,7 +89,7 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
     case 'timeout-now':
       return start(TYPE.timeoutNow, term).end();
     case 'probe': {
-      // Encoded as an append response for term 0, which older builds ignore.
+      // Encoded as an append response for term 0, which no real response has.
       const { held, heard, isIdle } = message;
       return start(TYPE.appendAnswer, NO_TERM)
         .u8(isIdle ? IDLE : 0)
@@ -254,7 +253,7 @@ const CHUNK_BYTES = 43;
 const NOTHING = new Uint8Array(0);
 /** No leader ever has term 0. */
 const NO_TERM = 0;
-/** A probe flag; older builds ignore the flags of probes. */
+/** A probe flag. */
 const IDLE = 1;
 const REJECTED = 1;
 const RECOVERING = 2;

@@ -144,6 +144,15 @@ export class Raft {
     this.state.log.appliedTo(index);
   }
 
+  /** Takes back the entries delivered after `index`, which the state machine cannot apply, and delivers no more. */
+  awaitSnapshot(index: number): void {
+    const { state } = this;
+    // A snapshot has been installed meanwhile.
+    if (index < state.log.applied) return;
+    state.needsState = true;
+    state.log.delivered = index;
+  }
+
   /** Completes a `ReadWork`. `entries` is empty if they were compacted meanwhile. */
   entriesRead(work: ReadWork, entries: readonly LogEntry[]): void {
     const { state } = this;

@@ -161,9 +161,9 @@ export class RaftState {
   /** A snapshot is being installed, so no entries are delivered. */
   isInstalling = false;
   /**
-   * The state machine lacks entries that are already compacted, so none are delivered until a snapshot arrives. The log
-   * is intact, so this server still votes and acknowledges. If it wins an election, it hands leadership to another
-   * server.
+   * The state machine lacks entries that are already compacted or that it cannot apply, so none are delivered until a
+   * snapshot arrives. The log is intact, so this server still votes and acknowledges. If it wins an election, it hands
+   * leadership to another server.
    */
   needsState: boolean;
 

@@ -63,6 +63,8 @@ export type RaftRequest =
   /** The state is durable up to `index`, so the log may be compacted that far. */
   | { readonly type: 'stored'; readonly index: number }
   | { readonly type: 'applied'; readonly index: number }
+  /** The state machine cannot apply the entry after `index`, and waits for a snapshot. */
+  | { readonly type: 'needs-state'; readonly index: number }
   | { readonly type: 'status' }
   /** Reads some of the applied entries after an index, for continuous backup. */
   | { readonly type: 'export'; readonly after: number }

@@ -9,14 +9,15 @@ import { isAppended } from './proposals.ts';
 export interface Genesis {
   readonly cluster: string;
   readonly settings: ClusterSettings;
-  /** Absent if a founding server may not support this level. The leader then raises the level later. */
-  readonly firstLevel?: { readonly level: number; readonly version: string };
+  /** A level that every founding server supports, and this build's version. */
+  readonly firstLevel: { readonly level: number; readonly version: string };
 }
 
 /** The level precedes `genesis` in the log, as an entry of its own, at which a build that is too old stops. */
 export function proposeGenesis(
   leader: Pick<Leader, 'propose' | 'nowMs'>,
   { cluster, settings, firstLevel }: Genesis,
+  currentLevel: number,
   onRejected: () => void,
 ): void {
   const ifAppended = (next: () => void) => (outcome: AskOutcome<RaftAnswer>) =>
@@ -26,6 +27,6 @@ export function proposeGenesis(
       { type: 'genesis', nowMs: leader.nowMs, cluster, settings },
       ifAppended(() => {}),
     );
-  if (firstLevel === undefined) return create();
+  if (currentLevel >= firstLevel.level) return create();
   leader.propose({ type: 'raise-level', nowMs: leader.nowMs, ...firstLevel }, ifAppended(create));
 }

@@ -245,10 +245,10 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
 
   #proposeGenesis(): void {
     const { reservations } = this.cache;
-    if (this.#options.state.meta.cluster !== '' || reservations.has('genesis')) return;
-    if (!this.#options.time.isKnown) return;
+    const { state, time, genesis } = this.#options;
+    if (state.meta.cluster !== '' || reservations.has('genesis') || !time.isKnown) return;
     reservations.hold('genesis', [], this.#context.clock.monotonic());
-    proposeGenesis(this, this.#options.genesis, () => reservations.release('genesis'));
+    proposeGenesis(this, genesis, state.meta.featureLevel, () => reservations.release('genesis'));
   }
 
   #onEvents(events: readonly StateEvent[]): void {

@@ -44,7 +44,7 @@ import { setPayloadShortage, setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
-import { checkLevel, hasFeature, isAtLevel, migrationAt } from './model/feature-level.ts';
+import { canApply, checkLevel, hasFeature, isAtLevel, migrationAt, oldLevelError } from './model/feature-level.ts';
 import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
@@ -85,6 +85,7 @@ export function apply(
   if (entry.index !== state.meta.appliedIndex + 1) {
     throw new Error(`entry ${entry.index} after ${state.meta.appliedIndex}: the log has a hole`);
   }
+  if (command !== null && !canApply(state.meta, command)) throw oldLevelError(`log entry ${entry.index}`, state.meta);
   const { index: appliedIndex, term: appliedTerm } = entry;
   const loggedMs = Math.max(state.meta.loggedMs, command?.nowMs ?? 0);
   const led = command === null ? {} : newLeaderMeta(state.meta, { term: appliedTerm, loggedMs });

@@ -7,7 +7,7 @@ import type { Disk } from '../../store/disk.ts';
 import { DamageError, isCorruptionError } from '../../store/open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from '../../store/storage.ts';
 import { HASH_KEY } from '../state/core/overlay.ts';
-import { hasFeature } from '../state/model/feature-level.ts';
+import { OLDEST_LEVEL } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
@@ -31,7 +31,6 @@ export class CheckedStorage implements Storage {
   /** The batches that `get` may not see yet. */
   readonly #writing = new Set<readonly Write[]>();
   #writesChecksums = false;
-  #isFrozen = false;
   #lastMeta: { readonly stored: Uint8Array; readonly row: Uint8Array | null } | null = null;
   #damage: DamageError | null = null;
 
@@ -39,7 +38,7 @@ export class CheckedStorage implements Storage {
     this.#storage = storage;
   }
 
-  /** True once this handle has written a meta row whose feature level rules out a rollback. */
+  /** True once this handle has written the meta row of a cluster that has its level. */
   get writesChecksums(): boolean {
     return this.#writesChecksums;
   }
@@ -78,7 +77,6 @@ export class CheckedStorage implements Storage {
   }
 
   write(batch: readonly Write[], done: (error: Error | null) => void): void {
-    if (this.#isFrozen) return;
     this.#writesChecksums ||= batch.some(enablesChecksums);
     this.#writing.add(batch);
     this.#storage.write(
@@ -89,14 +87,6 @@ export class CheckedStorage implements Storage {
         this.#writing.delete(batch);
         done(error);
       },
-    );
-  }
-
-  /** For a process that is about to end: waits for the writes in flight. Later ones never complete, as after a crash. */
-  freeze(): Promise<void> {
-    this.#isFrozen = true;
-    return new Promise((resolve, reject) =>
-      this.#storage.write([], (error) => (error === null ? resolve() : reject(error))),
     );
   }
 
@@ -173,5 +163,5 @@ export class CheckedStorage implements Storage {
 
 function enablesChecksums(write: Write): boolean {
   if (write.type !== 'put' || write.key !== keys.meta) return false;
-  return hasFeature({ meta: decodeRow<MetaRow>(write.value) }, 'row-checksums');
+  return decodeRow<MetaRow>(write.value).featureLevel >= OLDEST_LEVEL;
 }

@@ -35,7 +35,6 @@ export interface LocalCondition {
   readonly isCaughtUp: boolean;
   /** The state ends before the log begins. */
   readonly needsSnapshot: boolean;
-  readonly hasRowChecksums: boolean;
   readonly isLogWounded: boolean;
   /** The log starts at entry 1, so that it can rebuild the state. */
   readonly isLogComplete: boolean;
@@ -49,8 +48,6 @@ export interface DamageOptions {
   readonly condition: () => LocalCondition;
   /** Reports and stores a record. For a healed state, it also removes the old files. */
   readonly save: (record: DamageRecord, done: () => void) => void;
-  /** Stops writing the state, and leaves it so that a released build starts with it but this one does not. */
-  readonly allowRollback: (done: () => void) => void;
   readonly raft: () => ActorRef<RaftRequest, RaftAnswer>;
   /** Best-effort delivery. */
   readonly toServer: (server: string, frame: RebuildFrame) => void;
@@ -156,16 +153,13 @@ class DamageActor implements Actor<DamageMessage> {
 
   #requestTurn(record: DamageRecord): void {
     if (this.#isStopping) return;
-    const { otherVoters, hasRowChecksums } = this.#options.condition();
+    const { otherVoters } = this.#options.condition();
     const obstacle = this.#round && this.#obstacle(this.#round.answers);
     if (obstacle !== null) this.#waitingLog.warn(`${damageText(record)}, and ${obstacle}`);
-    // Released builds do not answer, and can elect this server again.
-    if (otherVoters.length > 0 && this.#round?.answers.size === 0) this.#options.raft().send({ type: 'transfer' });
     const round = { id: this.#context.clock.now(), answers: new Map<string, TurnAnswer>() };
     this.#round = round;
     for (const voter of otherVoters) this.#options.toServer(voter, { type: 'rebuild-request', round: round.id });
-    // A single server cannot give up leadership, so it continues only if every read is verified.
-    if (otherVoters.length === 0 && (!hasRowChecksums || this.#obstacle(round.answers) === null)) this.#stop(record);
+    if (otherVoters.length === 0 && this.#obstacle(round.answers) === null) this.#stop(record);
   }
 
   #answerTo(server: string): TurnAnswer {
@@ -203,16 +197,13 @@ class DamageActor implements Actor<DamageMessage> {
     const rebuilding: readonly TurnAnswer[] = hasIntact ? ['busy', 'empty'] : ['busy'];
     const awaited = otherVoters.filter((voter) => rebuilding.includes(answers.get(voter) ?? 'busy'));
     if (awaited.length > 0)
-      return `its rebuild waits for ${awaited.map(this.#options.nameOf).join(' and ')} to be reachable, upgraded and intact`;
+      return `its rebuild waits for ${awaited.map(this.#options.nameOf).join(' and ')} to be reachable and intact`;
     if (!isLogComplete && !hasIntact) return `no server has an intact copy: ${RESTORE_REMEDY}`;
     return this.#isPaused ? 'its rebuild waits until an hour after the previous one' : null;
   }
 
   #stop(record: DamageRecord): void {
     this.#isStopping = true;
-    const { otherVoters, isLogComplete } = this.#options.condition();
-    if (otherVoters.length === 0 && !isLogComplete)
-      return this.#options.allowRollback(() => this.#context.self.send({ type: 'stop', record }));
     this.#context.ask(this.#options.raft(), { type: 'transfer' }, TRANSFER_MS, () => ({ type: 'stop', record }));
   }
 }

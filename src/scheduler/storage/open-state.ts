@@ -15,14 +15,13 @@ import { type DamageRecord, readDamage, writeDamage } from '../../store/damage-r
 import type { Disk } from '../../store/disk.ts';
 import { isCorruptionError } from '../../store/open-error.ts';
 import type { CheckedStorage } from './checked-storage.ts';
-import { holdsFormat1, stateMeta } from './snapshot.ts';
+import { stateMeta } from './snapshot.ts';
 import {
   type OpenedStorage,
   openStateStorage,
   pointToState,
   readStateNames,
   replaceWithEmptyState,
-  revertToFormat1,
 } from './state-names.ts';
 import { clearMarkers, findCorruption, noteBadBlocks } from './verify.ts';
 
@@ -94,7 +93,6 @@ async function openAndVerify(disk: Disk, name: string): Promise<Verified> {
   try {
     const isSuspect = await noteBadBlocks(disk, name);
     const { storage } = await openStateStorage(disk);
-    if (holdsFormat1(storage)) await revertToFormat1(disk);
     return { storage, fault: await findCorruption(disk, name, storage, isSuspect) };
   } catch (error) {
     if (!isCorruptionError(error)) throw error;

@@ -1,18 +1,15 @@
 /**
  * The checksum that a server stores with each row. It is local: the row hash, snapshots and backups never see it.
  *
- *   row    0x01, CRC-32 of key and row, row      from the feature level of `row-checksums`; older rows are plain JSON
- *   meta   [3,{…},CRC-32]                        at every level, since released builds ignore the third element
+ *   row    0x01, CRC-32 of key and row, row      rows stored before level 14 or by a snapshot are plain JSON until a scrub
+ *   meta   [3,{…},CRC-32]
  */
 import { crc32Of } from '../../base/hash.ts';
 
 const MARKER = 0x01;
 const HEADER_BYTES = 5;
 const [OPEN_ARRAY, CLOSE_ARRAY, CLOSE_OBJECT, COMMA] = [0x5b, 0x5d, 0x7d, 0x2c];
-/**
- * The digit of the meta row's version: 3, or 5 in a store with checksums. Released builds stop at 5. They would otherwise
- * take the checksums for damage, and discard the state.
- */
+/** The digit of the meta row's version: 3, or 5 in a store with checksums. */
 const [PLAIN_VERSION, CHECKED_VERSION] = [0x33, 0x35];
 
 export function withChecksum(key: string, row: Uint8Array): Uint8Array {
@@ -54,7 +51,7 @@ export function verifiedMeta(stored: Uint8Array): Uint8Array | null {
   return Buffer.concat([head, Buffer.from(']')]);
 }
 
-/** Copies `[3,{…}`. A snapshot from a server that was rolled back may still have a checksum after it. */
+/** Copies `[3,{…}`, without a checksum that may follow it. */
 function headOfMeta(meta: Uint8Array): Buffer {
   return Buffer.from(meta.subarray(0, meta.lastIndexOf(CLOSE_OBJECT) + 1));
 }

@@ -1,6 +1,6 @@
 /**
  * Reads the whole state in the background, to find damage in rows that nothing else reads (decision 0061). A scrub runs after
- * each start, snapshot install and upgrade to row checksums, and then daily.
+ * each start and snapshot install, once the storage writes checksums, and then daily.
  *
  *   verify a snapshot ─┬─ matches the row hash ──► add checksums to the rows without one
  *                      └─ differs ──► confirm on a new snapshot ──► report the damage

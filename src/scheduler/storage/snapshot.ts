@@ -6,7 +6,6 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../raft/model/raft-protocol.ts';
 import type { Disk } from '../../store/disk.ts';
-import { isCorruptionError } from '../../store/open-error.ts';
 import {
   isStorageKey,
   type PutWrite,
@@ -16,19 +15,16 @@ import {
   type StorageSnapshot,
 } from '../../store/storage.ts';
 import { readMeta, type State } from '../state/core/state.ts';
-import { checkLevel, isOfFormat1 } from '../state/model/feature-level.ts';
+import { checkLevel, OLDEST_LEVEL, oldLevelError } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
 import { type CheckedStorage, openChecked } from './checked-storage.ts';
 import { RowSum } from './row-sum.ts';
-import { FIRST_NAME, type OpenedStorage, pointToState, revertToFormat1 } from './state-names.ts';
+import { FIRST_NAME, type OpenedStorage, pointToState } from './state-names.ts';
 
 const CHUNK_BYTES = 200 * 1024;
-/**
- * A larger row continues in the next chunk. Older servers cannot join the parts, so only rows that would not fit the
- * default `max_payload` of NATS are split.
- */
+/** A row that would not fit the default `max_payload` of NATS continues in the next chunk. */
 const CHUNK_BYTES_MAX = 1023 * 1024;
 /** Far larger than any row, so that a damaged length cannot make the receiver buffer the whole snapshot. */
 const PARTIAL_BYTES_MAX = 64 * 1024 * 1024;
@@ -37,22 +33,14 @@ const ROWS_PER_PAGE = 500;
 /** A page is verified in one turn. */
 const PAGE_BYTES = 512 * 1024;
 const LEFT_MS = 60_000;
+/** A leader's stored state lags behind its log, so it may be too old for a moment after the level has risen. */
+const TOO_OLD_MS = 30_000;
 const ALL_ROWS = { from: '', to: '\x7f' };
 
 /** Returns the index and term of the last entry applied to the stored state. */
 export function stateMeta(storage: Storage): SnapshotMeta {
   const { appliedIndex, appliedTerm } = readMeta(storage);
   return { index: appliedIndex, term: appliedTerm };
-}
-
-export function holdsFormat1(storage: Storage): boolean {
-  try {
-    return isOfFormat1(storage.get(keys.meta) ?? NO_BYTES) && readMeta(storage).type === 'meta';
-  } catch (error) {
-    // The row is torn or holds another row's content, which verification reports as corruption.
-    if (isCorruptionError(error) || error instanceof SyntaxError || error instanceof TypeError) return false;
-    throw error;
-  }
 }
 
 export function createSnapshotPort(options: {
@@ -68,6 +56,13 @@ export function createSnapshotPort(options: {
   let { name: present, kept, storage: current } = options.names;
   let attempts = 0;
   let removal: Timer | undefined;
+  let tooOldSinceMs: number | undefined;
+  const refuseOld = (meta: MetaRow): Error => {
+    const error = oldLevelError('the cluster', meta);
+    tooOldSinceMs ??= clock.monotonic();
+    if (clock.monotonic() - tooOldSinceMs >= TOO_OLD_MS) throw error;
+    return error;
+  };
   const onInstalled = (name: string, storage: CheckedStorage, closing: Promise<void>): void => {
     // Readers with their own handle switch over long before the old storage is removed.
     leftovers.add(present, closing);
@@ -104,7 +99,7 @@ export function createSnapshotPort(options: {
       const name = `${FIRST_NAME}-${meta.index}-${meta.term}-${attempts}`;
       leftovers.remove();
       openChecked(disk, name).then(
-        (storage) => done(null, new RowWriter({ disk, state, name, storage, meta, leftovers, onInstalled })),
+        (storage) => done(null, new RowWriter({ disk, state, name, storage, meta, leftovers, onInstalled, refuseOld })),
         (error: Error) => done(error, null),
       );
     },
@@ -180,6 +175,8 @@ interface Receiving {
   readonly state: State;
   /** `closing` resolves when the previous storage is closed. */
   readonly onInstalled: (name: string, storage: CheckedStorage, closing: Promise<void>) => void;
+  /** Returns the error for a state below `OLDEST_LEVEL`, or throws it to stop the server. */
+  readonly refuseOld: (meta: MetaRow) => Error;
   readonly name: string;
   readonly storage: CheckedStorage;
   readonly meta: SnapshotMeta;
@@ -234,11 +231,12 @@ class RowWriter implements SnapshotWriter {
   }
 
   finish(done: (error: Error | null) => void): void {
-    const { disk, state, storage, meta, name, onInstalled } = this.#receiving;
+    const { disk, state, storage, meta, name, onInstalled, refuseOld } = this.#receiving;
     // Throw instead of reporting an error: this build must stop, not request another snapshot. A later level may hash
     // its rows differently, so this check comes first.
-    checkLevel(readMeta(storage), state.knownLevel);
-    if (holdsFormat1(storage)) return void revertToFormat1(disk).catch(done);
+    const received = readMeta(storage);
+    checkLevel(received, state.knownLevel);
+    if (received.cluster !== '' && received.featureLevel < OLDEST_LEVEL) return done(refuseOld(received));
     const found = stateMeta(storage);
     if (this.#partial.length > 0 || found.index !== meta.index || this.#sum.damage(meta.index) !== null) {
       return done(this.#damaged());

@@ -16,8 +16,8 @@ import { formedCluster } from '../state/model/settings.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
 import { isHashPoint, type StateHash } from './comparison.ts';
 import { DeferredStarts } from './deferred-starts.ts';
-import { commandOf } from './entry-command.ts';
 import { Flusher, type StoredAnswer } from './flusher.ts';
+import { liveCommandOf } from './live-command.ts';
 
 export type StateMessage =
   | RaftEvent
@@ -35,7 +35,6 @@ export type StateMessage =
   | { readonly type: 'resume' }
   /** Whether clients wait for a write or a run on this server. */
   | { readonly type: 'attended'; readonly isAttended: boolean }
-  | { readonly type: 'failed'; readonly error: Error }
   | { readonly type: 'flush' }
   | { readonly type: 'encode' }
   | {
@@ -95,8 +94,6 @@ export interface StateOptions {
   /** The actor that responds to this server's clients. It receives all events and progress. */
   readonly calls: () => ActorRef<EventsMessage | Progress, unknown>;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
-  /** Called if the log starts in data format 1. `done` receives the error that stops the process. */
-  readonly revertToFormat1: (done: (error: Error) => void) => void;
   /** Receives the row hash after certain entries, which are the same on all servers. */
   readonly onNoted: (note: StateHash) => void;
   /** Calls `run` once the other actors have handled their messages. Default: at once. */
@@ -133,7 +130,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   /** A pending role change. A server acts as leader only after applying everything committed earlier. */
   #nextRole: Extract<RaftEvent, { type: 'role' }> | null = null;
   #isContinuing = false;
-  #isStopping = false;
+  /** The next entry was written under older rules. Nothing is applied, and no role is taken, until a snapshot arrives. */
+  #awaitsSnapshot = false;
   #commitIndex: number;
   readonly #storing: Flusher;
   readonly #deferred = new DeferredStarts((delayMs) => this.#context.after(delayMs, { type: 'resume' }));
@@ -190,8 +188,6 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       case 'continue':
         this.#isContinuing = false;
         return this.#work();
-      case 'failed':
-        throw message.error;
       case 'role':
         this.#nextRole = message;
         return this.#work();
@@ -224,11 +220,11 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
 
   #work(): void {
     this.#deferred.end();
-    if (this.#isContinuing || this.#isStopping) return;
+    if (this.#isContinuing || this.#awaitsSnapshot) return;
     const { state } = this.#options;
     const { records, agents, subjectsIndex } = state.meta;
     const events = this.#applySlice();
-    if (this.#isStopping) return;
+    if (this.#awaitsSnapshot) return;
     this.#readBehind();
     // Flush immediately, or a revoked token or agent would keep working until the next flush.
     if (state.meta.records !== records || state.meta.agents !== agents) this.#storing.hurry();
@@ -261,10 +257,9 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       const entry = this.#queue[this.#next] as Entry;
       this.#next += 1;
       if (entry.index <= state.meta.appliedIndex) continue;
-      const command = commandOf(state, entry);
-      if (command === 'format-1') {
-        this.#isStopping = true;
-        this.#options.revertToFormat1((error) => this.#context.self.send({ type: 'failed', error }));
+      const command = liveCommandOf(state.meta, entry);
+      if (command === 'too-old') {
+        this.#awaitSnapshot(entry.index);
         break;
       }
       const { loggedMs } = state.meta;
@@ -284,6 +279,14 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     }
     if (this.#next > first) this.#options.raft().send({ type: 'applied', index: state.meta.appliedIndex });
     return all;
+  }
+
+  #awaitSnapshot(index: number): void {
+    this.#awaitsSnapshot = true;
+    this.#context.log.info('the log begins at an older feature level: requesting a snapshot from the leader', {
+      index,
+    });
+    this.#options.raft().send({ type: 'needs-state', index: index - 1 });
   }
 
   #reportFailure({ index, command, job, stack }: Extract<StateEvent, { type: 'apply-failed' }>): void {
@@ -381,6 +384,9 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#storing.installed(index);
     this.#readBehind();
     this.#publishProgress(ALL_CHANGED);
+    if (!this.#awaitsSnapshot) return;
+    this.#awaitsSnapshot = false;
+    this.#work();
   }
 
   #publishProgress(changes?: Changes): void {

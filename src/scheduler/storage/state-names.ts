@@ -1,6 +1,6 @@
 /**
  * A pointer file holds the name of the state's storage, so that the state can be replaced atomically. It also
- * marks the directory's data format. Servers of format 1 ignore that line, and drop it when they write the file.
+ * marks the directory's data format.
  */
 import { CodedError } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -94,18 +94,6 @@ export async function markFormat(disk: Disk, format: 1 | 2): Promise<void> {
   const { name, kept } = await readStateNames(disk);
   if (format === 2) await pointToState(disk, name, kept);
   else await disk.replaceFile(POINTER_FILE, Buffer.from(kept === null ? name : `${name}\n${kept}`));
-}
-
-/**
- * Call when a server without a state finds that its cluster is in format 1, which it could not tell when it joined. Rejects
- * with the error that stops the process.
- */
-export async function revertToFormat1(disk: Disk): Promise<never> {
-  await markFormat(disk, 1);
-  throw new CodedError(
-    'storage-failed',
-    'the cluster has data in format 1: restart this server, which will then read it',
-  );
 }
 
 /** Makes this storage the state, in format 2. Any other one except `kept` is removed at the next start. */

@@ -12,7 +12,7 @@ import { RowSum } from './row-sum.ts';
 
 /** Records the state's name, index and hash at a clean shutdown. Emptied at each successful start. */
 const CLEAN_STOP_FILE = 'clean-stop';
-/** If not empty, the state is verified even after a clean shutdown. Released builds ignore it, so a rollback still starts. */
+/** If not empty, the state is verified even after a clean shutdown. */
 const SUSPECT_FILE = 'suspect-state';
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const PAGE = { to: '\x7f', limit: 2_000, enoughBytes: 2 ** 20 } as const;
@@ -43,15 +43,11 @@ export async function findCorruption(
   }
 }
 
-export function markSuspect(disk: Disk, name: string): Promise<void> {
-  return disk.replaceFile(SUSPECT_FILE, Buffer.from(name));
-}
-
 /** Returns whether the state is suspect. Call it before opening, which may compact bad blocks into ones with valid checksums. */
 export async function noteBadBlocks(disk: Disk, name: string): Promise<boolean> {
   if ((await disk.readFile(SUSPECT_FILE))?.length) return true;
   if (!(await disk.hasBadBlocks?.(name))) return false;
-  await markSuspect(disk, name);
+  await disk.replaceFile(SUSPECT_FILE, Buffer.from(name));
   return true;
 }
 

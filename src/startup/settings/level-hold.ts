@@ -1,12 +1,11 @@
 /** The setting that postpones the irreversible step of an upgrade. A mistake in it must stop the server before that step. */
 import type { ValidationError } from '../../base/errors.ts';
+import { oldClusterRemedy } from '../../base/offered-level.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
-import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import { forServers, type SettingDefinition } from './definition.ts';
 import { integer } from './parsers.ts';
 
-/** The frozen server always rises to its own level. */
-const HELD_LEVEL_MIN = FORMAT_2_LEVEL - 1;
 const PREFIX = 'CARILLON_';
 const NAME = 'HOLD_FEATURE_LEVEL';
 const MISTAKEN_NAMES = ['HOLD_LEVEL', 'FEATURE_LEVEL', 'FEATURE_LEVEL_HOLD'];
@@ -17,11 +16,15 @@ export const LEVEL_HOLD = {
   key: 'heldLevel',
   placeholder: 'LEVEL',
   standards: forServers(''),
-  allowed: `${HELD_LEVEL_MIN} to ${KNOWN_LEVEL}`,
+  allowed: `${OLDEST_LEVEL} or ${KNOWN_LEVEL}`,
   help: 'keep the cluster from rising above this feature level, so that an upgrade can be rolled back',
   meaning:
     'keep the cluster from rising above this feature level, so that an upgrade can be [rolled back](../production.md#roll-back). Use the environment variable',
-  read: (text: string) => (text === '' ? null : integer(HELD_LEVEL_MIN, KNOWN_LEVEL)(text)),
+  read: (text: string) => (text === '' ? null : integer(OLDEST_LEVEL, KNOWN_LEVEL)(text)),
+  why: (text: string) =>
+    integer(1, OLDEST_LEVEL - 1)(text) === undefined
+      ? undefined
+      : `is below the oldest level that this version supports. If the cluster is still at level ${text.trim()}, ${oldClusterRemedy(OLDEST_LEVEL)}`,
   none: null,
 } as const satisfies SettingDefinition;
 

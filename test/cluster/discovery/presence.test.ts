@@ -301,9 +301,8 @@ test('an announcement with any invalid field is rejected', () => {
       const body = encodeFrame({ type: 'here', ...valid, [field]: value });
       assert.equal(decodeAnnouncement(body), undefined, `${field}: ${JSON.stringify(value)}`);
     }
-    // Older builds omit learners and levels, and a node on an external NATS has no `natsPeer`.
-    if (/^(learners|membershipIndex|knownLevel|heldLevel|natsPeer|encryption|newAddress|hadJobs|wallMs)$/.test(field))
-      continue;
+    // These fields are optional.
+    if (/^(heldLevel|natsPeer|encryption|newAddress|hadJobs|wallMs)$/.test(field)) continue;
     const { [field as keyof Announcement]: _, ...rest } = valid;
     assert.equal(decodeAnnouncement(encodeFrame({ type: 'here', ...rest })), undefined, `no ${field}`);
   }

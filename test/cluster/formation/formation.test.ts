@@ -452,3 +452,35 @@ test('a hold on one founding server keeps the others from starting the cluster a
     [true, false, false],
   );
 });
+
+for (const [title, levels] of [
+  ['runs an older release', { knownLevel: 16 }],
+  ['holds an older level', { knownLevel: 17, heldLevel: 16 }],
+] as const)
+  test(`a new server or agent does not join a cluster whose server ${title}, and names the remedy`, async () => {
+    const world = setup();
+    const old = new TestNode(world, { name: 's1', isServer: true, expect: 1, ...levels });
+    old.start();
+    await world.until(() => old.formed !== undefined);
+
+    for (const isServer of [true, false]) {
+      const node = new TestNode(world, { name: 'new', isServer, knownLevel: 18 });
+      node.start();
+      await world.until(() => !node.isUp);
+
+      assert.match(node.refusal, /server s1 .* at feature level 16 or lower.*run version 0\.17 on every server/);
+    }
+  });
+
+test('a stray old server does not keep a node out of a cluster of the previous release', async () => {
+  const world = setup();
+  const member = new TestNode(world, { name: 's1', isServer: true, expect: 1, knownLevel: 17 });
+  member.start();
+  await world.until(() => member.formed !== undefined);
+  new TestNode(world, { name: 'old', isServer: true, knownLevel: 16 }).start();
+  const agent = new TestNode(world, { name: 'a1', isServer: false, knownLevel: 18 });
+
+  agent.start();
+
+  await world.until(() => agent.formed !== undefined);
+});

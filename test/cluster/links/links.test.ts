@@ -120,7 +120,7 @@ test('the advice for an empty server mentions the missing quorum while another v
   assert.match(await advice(0), /cluster replace s2$/);
 });
 
-test('a peer on an older version is not expected to send beacon messages, and gets a grace period after its upgrade', async () => {
+test('a peer on an external NATS is not expected to send beacon messages, and gets a grace period after it moves', async () => {
   const { check } = serverLinks();
   await check({ ...S2, isExempt: true }, 0);
 

@@ -1,12 +1,13 @@
-import { levelOf } from '../../../src/base/features.ts';
 import { State } from '../../../src/scheduler/state/core/state.ts';
+import { OLDEST_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { CheckedStorage } from '../../../src/scheduler/storage/checked-storage.ts';
 import type { StateDamage } from '../../../src/store/damage.ts';
 import type { Storage } from '../../../src/store/storage.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { MemoryDatabase } from '../../store/memory-storage.ts';
 
-export const CHECKED_LEVEL = levelOf('row-checksums');
+/** A state below this level is written without row checksums. */
+export const CHECKED_LEVEL: number = OLDEST_LEVEL;
 
 /** A flushed state with the rows `finished/N`. `raw` bypasses the checksums. */
 export class CheckedState {

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isFatal } from '../../../src/scheduler/state/core/quarantine.ts';
-import { readMeta, State } from '../../../src/scheduler/state/core/state.ts';
-import { encodeRow } from '../../../src/scheduler/state/model/row-bytes.ts';
+import { State } from '../../../src/scheduler/state/core/state.ts';
 import { CHECKED_LEVEL, CheckedState } from './checked-state.ts';
 
-const HELD = { featureLevel: CHECKED_LEVEL - 1 };
+const PLAIN = { featureLevel: CHECKED_LEVEL - 1 };
 
 for (const [key, featureLevel] of [
   ['finished/1', CHECKED_LEVEL],
   ['meta', CHECKED_LEVEL],
-  ['meta', HELD.featureLevel],
+  ['meta', PLAIN.featureLevel],
 ] as const)
   test(`a flipped bit in any byte of the row ${key} fails the read at level ${featureLevel}, and is reported once`, () => {
     const server = new CheckedState({ featureLevel });
@@ -46,33 +45,8 @@ test('changing a damaged row stops the server instead of quarantining a job or s
   assert.equal(state.unflushed, 0);
 });
 
-test('a build without checksums can use a held state, and the next upgrade reads its changes', () => {
-  const server = new CheckedState(HELD);
-  const old = new State(server.raw);
-  assert.deepEqual([old.meta, old.get('finished/1')], [server.state.meta, server.state.get('finished/1')]);
-
-  old.put('finished/1', { type: 'finished', run: 'second' });
-  old.flush(() => {});
-  server.clock.advance(0);
-
-  assert.deepEqual(new State(server.storage).get('finished/1'), { type: 'finished', run: 'second' });
-});
-
-test('a build without checksums stops at the meta row of a state that has them', () => {
-  assert.throws(() => readMeta(new CheckedState().raw), { code: 'newer-directory' });
-});
-
-test('a meta row that a rolled-back server sends with its checksum is stored with only one', () => {
-  const { raw, storage, state, clock } = new CheckedState(HELD);
-
-  storage.write([{ type: 'put', key: 'meta', value: raw.get('meta') as Uint8Array }], () => {});
-  clock.advance(0);
-
-  assert.deepEqual(storage.get('meta'), encodeRow(state.meta));
-});
-
 test('adding checksums does not undo a write that is in progress', () => {
-  const server = new CheckedState(HELD);
+  const server = new CheckedState(PLAIN);
   server.flush(CHECKED_LEVEL);
   server.put(0, 'second');
   server.state.delete('finished/1');

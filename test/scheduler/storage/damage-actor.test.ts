@@ -15,7 +15,6 @@ const INTACT = {
   storage: 'state',
   isCaughtUp: true,
   needsSnapshot: false,
-  hasRowChecksums: true,
   isLogWounded: false,
   isLogComplete: false,
 };
@@ -51,7 +50,6 @@ function setupServers(names: readonly string[], initial: Partial<LocalCondition>
         saved.push(record);
         done();
       },
-      allowRollback: (done) => done(),
       raft: () => raft,
       toServer: (to, frame) => inFlight.push(() => send(to, { ...frame, from: node })),
       nameOf: (name) => name,
@@ -118,14 +116,14 @@ test('while another server is down, a damaged one keeps its vote and gives up on
   assert.match(log.lines.at(-1)?.message ?? '', /waits for b to be reachable/);
 });
 
-test('a single server stops if its log can rebuild the state, or if its reads are not verified', () => {
-  const stops = [{}, { isLogComplete: true }, { hasRowChecksums: false }].map((condition) => {
+test('a single server stops only if its log can rebuild the state', () => {
+  const stops = [{}, { isLogComplete: true }].map((condition) => {
     const { damage, run } = setupServers(['a'], condition);
     damage('a');
     return run().length;
   });
 
-  assert.deepEqual(stops, [0, 1, 1]);
+  assert.deepEqual(stops, [0, 1]);
 });
 
 test('a server whose new state is damaged too waits an hour before it rebuilds again', () => {
@@ -136,16 +134,6 @@ test('a server whose new state is damaged too waits an hour before it rebuilds a
   damage('a');
 
   assert.deepEqual([run(3_590), run(20)], [[], ['a']]);
-});
-
-test('a damaged server keeps giving up leadership to servers that are too old to answer', () => {
-  const { damage, run, servers, transfers } = setupServers(['a', 'b', 'c']);
-  for (const name of ['b', 'c']) servers.delete(name);
-  damage('a');
-  run();
-  transfers.length = 0;
-
-  assert.deepEqual([run(1), transfers], [[], [{ type: 'transfer' }]]);
 });
 
 test('a damaged server waits for one that needs a snapshot only if a third can supply it', () => {

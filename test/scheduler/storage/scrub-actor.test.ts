@@ -90,7 +90,7 @@ test('a difference that a second pass does not confirm is not reported', () => {
   assert.deepEqual([count('intact'), server.reports], [1, []]);
 });
 
-test('older rows get checksums once the level is raised', () => {
+test('plain rows get checksums once the storage writes them', () => {
   const { server, scrub } = setupScrub(CHECKED_LEVEL - 1);
   scrub();
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SnapshotReader, SnapshotWriter } from '../../../src/raft/model/raft-protocol.ts';
-import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { CheckedStorage } from '../../../src/scheduler/storage/checked-storage.ts';
 import { stateMeta } from '../../../src/scheduler/storage/snapshot.ts';
 import { replaceWithEmptyState } from '../../../src/scheduler/storage/state-names.ts';
@@ -238,6 +238,26 @@ test('a snapshot with an unsupported feature level is rejected as `newer-directo
 
   assert.equal(receiver.state.meta.appliedIndex, 20);
   assert.deepEqual(target.replaced, []);
+});
+
+test('a snapshot below the oldest level is not installed, and stops the server if the leader has no other for 30 s', async () => {
+  const [source, target] = [new SnapshotServer(), new SnapshotServer()];
+  const sender = await source.filled(10, 70);
+  sender.state.meta = { ...sender.state.meta, cluster: 'shop', featureLevel: OLDEST_LEVEL - 1 };
+  await source.call<void>((done) => sender.state.flush(done));
+  const receiver = await target.start();
+  const { meta, chunks } = await source.chunks(sender.port);
+  const finish = async (): Promise<string> => {
+    const writer = await target.call<SnapshotWriter | null>((done) => receiver.port.receive(meta, done));
+    for (const chunk of chunks) await target.call<void>((done) => writer?.write(chunk, done));
+    return new Promise((resolve) => writer?.finish((error) => resolve(String(error))));
+  };
+
+  assert.match(await finish(), /without hold-feature-level/);
+  target.clock.advance(30_000);
+  await assert.rejects(finish(), { code: 'directory-unusable', message: /without hold-feature-level/ });
+
+  assert.deepEqual([receiver.state.meta.appliedIndex, target.replaced], [0, []]);
 });
 
 test('a server that finds its state damaged while sending it reports that, and opens no further snapshot', async () => {

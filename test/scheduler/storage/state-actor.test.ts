@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Entry } from '../../../src/raft/model/raft-protocol.ts';
+import { EMPTY_META } from '../../../src/scheduler/state/core/state.ts';
 import { encodeCommand } from '../../../src/scheduler/state/model/command.ts';
 import { ALL_CHANGED, CHANGED_JOBS_MAX, type Changes, joinChanges } from '../../../src/scheduler/storage/changes.ts';
 import type { StoredAnswer } from '../../../src/scheduler/storage/flusher.ts';
@@ -61,6 +62,29 @@ test('a new leader proposes nothing until Raft has delivered all entries of earl
 
   assert.deepEqual([early, server.proposed[0]?.type], [0, 'genesis']);
 });
+
+for (const [title, [entry]] of [
+  ['an older level', entries(1)],
+  ['data format 1', [{ index: 1, term: 1, kind: 'command', data: Buffer.from('[2,{"type":"genesis"}]') } as const]],
+] as const)
+  test(`a server neither applies an entry of ${title} nor leads, until a snapshot has replaced its state`, () => {
+    const server = new Server();
+    const { state } = server.machine;
+    const snapshot = { ...state.meta, appliedIndex: 5 };
+    state.meta = EMPTY_META;
+
+    server.state.send({ type: 'committed', entries: [entry as Entry, ...entries(2, 2)], commitIndex: 3 });
+    server.lead();
+    server.advance(SECOND_MS);
+    assert.deepEqual([state.meta, server.proposed], [EMPTY_META, []]);
+    server.role({ leader: 's2' });
+    state.meta = snapshot;
+    server.state.send({ type: 'installed', index: 5, term: 1 });
+    server.state.send({ type: 'committed', entries: entries(2, 6), commitIndex: 7 });
+    server.advance(SECOND_MS);
+
+    assert.deepEqual([state.meta.appliedIndex, server.progress.at(-1)?.leader], [7, 's2']);
+  });
 
 test('entries that were already applied are skipped', () => {
   const server = new Server();

@@ -3,20 +3,22 @@
  * builds apply the same entries and must produce the same rows. New behaviour therefore stays off until every server
  * supports it; the leader then raises the level permanently with a `raise-level` entry.
  *
- * To change what `apply` does, or the format of a command or row:
- *   1. Raise `KNOWN_LEVEL` by one, at most once per release.
- *   2. Name the change in `base/features.ts`.
- *   3. Guard it with `hasFeature`, both in `apply` and where commands are built, and keep the old behaviour otherwise. An
- *      entry built below a level may be applied at that level.
+ * A release works with the previous one and no other, so a gate lives for one release. To change what `apply` does, or
+ * the format of a command or row:
+ *   1. Name the change in `base/features.ts`.
+ *   2. Guard it with `hasFeature`, both in `apply` and where commands are built, and keep the previous release's behaviour
+ *      otherwise. An entry built below a level may be applied at that level.
+ *   3. After the release, raise `KNOWN_LEVEL` by one, and delete every gate with its old branch.
  */
 import { CodedError } from '../../../base/errors.ts';
 import { type Feature, levelOf } from '../../../base/features.ts';
+import { oldClusterRemedy } from '../../../base/offered-level.ts';
 
 /** The highest feature level that this build supports. */
 export const KNOWN_LEVEL = 18;
 /** The level of the previous release. Older data must be migrated, and older nodes are refused. */
 export const OLDEST_LEVEL = KNOWN_LEVEL - 1;
-/** The first level of data format 2. The frozen server runs the clusters below it. */
+/** The first level of data format 2. An empty state has it until its first command sets the level. */
 export const FORMAT_2_LEVEL = 11;
 
 export interface ClusterLevel {
@@ -32,6 +34,26 @@ export function hasFeature(state: { readonly meta: ClusterLevel }, feature: Feat
 
 export function isAtLevel({ meta }: { readonly meta: ClusterLevel }, level: number): boolean {
   return meta.featureLevel >= level;
+}
+
+/**
+ * Whether this build has the rules that the command was written for. Below `OLDEST_LEVEL`, that is only the command that
+ * sets the level of a new cluster.
+ */
+export function canApply(
+  { featureLevel, cluster }: ClusterLevel & { readonly cluster: string },
+  command: { readonly type: string; readonly level?: unknown },
+): boolean {
+  if (featureLevel >= OLDEST_LEVEL) return true;
+  return cluster === '' && command.type === 'raise-level' && Number(command.level) >= OLDEST_LEVEL;
+}
+
+/** `what` is the entry or state that was written at this level. */
+export function oldLevelError(what: string, { featureLevel }: ClusterLevel): CodedError {
+  return new CodedError(
+    'directory-unusable',
+    `${what} is at feature level ${featureLevel}, and this build needs level ${OLDEST_LEVEL} or higher: ${oldClusterRemedy(OLDEST_LEVEL)}`,
+  );
 }
 
 /** Starts the migration if the jobs of `before` are now at a level with the corrected defaults. */

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { State } from '../../../../src/scheduler/state/core/state.ts';
-import { isAtLevel, KNOWN_LEVEL, neededBuild } from '../../../../src/scheduler/state/model/feature-level.ts';
-import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
-import { Machine, NEXT_LEVEL } from '../../machine.ts';
+import { EMPTY_META, State } from '../../../../src/scheduler/state/core/state.ts';
+import {
+  isAtLevel,
+  KNOWN_LEVEL,
+  neededBuild,
+  OLDEST_LEVEL,
+} from '../../../../src/scheduler/state/model/feature-level.ts';
+import { Machine, NEXT_LEVEL, NOON_MS } from '../../machine.ts';
 
 function machineAtLevel(level = NEXT_LEVEL): Machine {
   const machine = new Machine();
@@ -53,10 +57,35 @@ test("if the required version is the same or unknown, the feature level error ad
   }
 });
 
-test('a node that reports no feature level is assumed to support level 1', () => {
+function emptyMachine(): Machine {
   const machine = new Machine();
+  machine.state.meta = EMPTY_META;
+  return machine;
+}
 
-  const { node } = machine.node('s1');
+test("the first command of a cluster sets its level to the previous release's or a higher one", () => {
+  for (const level of [OLDEST_LEVEL, KNOWN_LEVEL]) {
+    const machine = emptyMachine();
 
-  assert.equal(machine.state.get(keys.node(node))?.knownLevel, 1);
+    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '0.2.0' });
+
+    assert.deepEqual([machine.state.meta.featureLevel, machine.state.meta.featureVersion], [level, '0.2.0']);
+  }
+});
+
+test('any other command below the oldest level stops the server with the remedy, and changes nothing', () => {
+  const raise = { type: 'raise-level', nowMs: NOON_MS, version: '0.2.0' } as const;
+  const formed = { ...EMPTY_META, cluster: 'shop', featureLevel: OLDEST_LEVEL - 1 };
+  for (const [meta, command] of [
+    [EMPTY_META, { type: 'genesis', nowMs: NOON_MS, cluster: 'shop', settings: EMPTY_META.settings }],
+    [EMPTY_META, { ...raise, level: OLDEST_LEVEL - 1 }],
+    [formed, { ...raise, level: OLDEST_LEVEL }],
+  ] as const) {
+    const machine = new Machine();
+    machine.state.meta = meta;
+
+    assert.throws(() => machine.apply(command), { code: 'directory-unusable', message: /entry 1 .*carillon migrate/ });
+
+    assert.equal(machine.state.meta, meta);
+  }
 });
