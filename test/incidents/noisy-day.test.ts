@@ -56,7 +56,6 @@ function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf)
             ended: ended + 1,
             inRow,
             isSilenced: false,
-            hasTallies: true,
           })
         : streak && streakAfterSuccess(streak);
     }

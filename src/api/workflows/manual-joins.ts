@@ -5,7 +5,6 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { Cycle } from '../../scheduler/state/model/status-row.ts';
-import { hasJoinCycles } from '../../scheduler/state/model/unit-index.ts';
 import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, viaOf } from '../../scheduler/state/model/workflow-views.ts';
 import { isUndone } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
@@ -51,7 +50,6 @@ function describeJoin(
   const remedy = retryAdvice(reader, workflow, blocked);
   if (outlook === 'started') return `this run has completed the join ${name}, with ${results}`;
   if (outlook === 'ended') return `this run does not start the join ${name}${remedy}`;
-  if (!hasJoinCycles(reader)) return `this run may feed the join ${name}, now or in a later workflow run${remedy}`;
   const pairing =
     'it can be paired with a manual run of another parent, even one that repairs a different workflow run';
   const caution = remedy && ' (cancel this run first, or the join can run twice)';

@@ -22,7 +22,7 @@ const [PINNED, PINNED_BYTES] = ['pinned payloads', 'bytes of pinned payloads'];
 
 export function checkPayloadsOfRun(inspection: Inspection, run: RunRow, uid: string): void {
   const [, key] = partsOfRun(run.id);
-  // The payload of an ended run may have been evicted, and below feature level 17 even that of a kept failure.
+  // The payload of an ended run may have been evicted, even that of a kept failure if it was stored before level 17.
   if (!hasEnded(run)) expectPayload(inspection, uid, key, run.change);
   for (let index = 0; index < (run.attempt?.resultParts ?? 0); index += 1)
     if (inspection.need(keys.payload(uid, key, index)) === undefined) return;

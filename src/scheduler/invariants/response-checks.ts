@@ -12,7 +12,7 @@ export function countInResponse(inspection: Inspection, scope: string | undefine
   if (scope !== undefined) inspection.count(keys.request(scope), AWAITED);
 }
 
-/** Takes a run that has not ended. Not every response counts its runs, and a restore below level 13 omitted them. */
+/** Takes a run that has not ended. Not every response counts its runs, and runs restored before level 13 have none. */
 export function countRunInResponse(inspection: Inspection, { request }: RunRow): void {
   if (request !== undefined && inspection.get(keys.request(request))?.open !== undefined)
     countInResponse(inspection, request);

@@ -7,7 +7,6 @@ import { hasMachineStarted } from '../../jobs/machine-boot.ts';
 import { type Applied, type ApplyContext, refused } from './core/apply-context.ts';
 import { startBootJobs } from './jobs/boot-jobs.ts';
 import type { Command } from './model/command.ts';
-import { hasFeature } from './model/feature-level.ts';
 import { keys } from './model/row-keys.ts';
 import type { NodeRow } from './model/rows.ts';
 
@@ -46,8 +45,8 @@ export function openSession(applying: ApplyContext, command: Extract<Command, { 
     ...(machine === undefined ? {} : { machine }),
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     ...(via === undefined ? {} : { via }),
-    ...(sharing !== undefined && hasFeature(state, 'slot-sharing') && { sharing }),
-    ...(types !== undefined && hasFeature(state, 'run-types') && { types }),
+    ...(sharing !== undefined && { sharing }),
+    ...(types !== undefined && { types }),
     ...(revokedMs === undefined || loggedMs - revokedMs > REVOCATION_MS ? {} : { revokedMs }),
   };
   state.put(keys.node(node), row);
@@ -65,7 +64,6 @@ export function closeSession(applying: ApplyContext, command: Extract<Command, {
   const { node, session } = command;
   const known = state.get(keys.node(node));
   if (known === undefined || known.session !== session || !known.isOpen) return;
-  // Entries from older builds lack the field; their nodes could not leave gracefully.
   const hasLeft = command.hasLeft === true;
   state.put(keys.node(node), { ...known, isOpen: false, closedMs: loggedMs, hasLeft });
   events.push({ type: 'session-closed', node, session, hasLeft });
@@ -77,8 +75,7 @@ export function updateExecutors(applying: ApplyContext, command: Extract<Command
   const { node, session, executors } = command;
   const known = state.get(keys.node(node));
   if (known === undefined || known.session !== session || !known.isOpen) return;
-  const slots = hasFeature(state, 'run-types') ? (command.slots ?? known.slots) : known.slots;
-  state.put(keys.node(node), { ...known, executors, slots });
+  state.put(keys.node(node), { ...known, executors, slots: command.slots ?? known.slots });
   events.push({ type: 'node-changed', node });
 }
 

@@ -11,7 +11,6 @@ import { jobNamed, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange, Result } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -41,7 +40,7 @@ export function changesOf(
 ): readonly AuditRecord[] {
   if (command.type === 'delete-job' && result.type === 'job') {
     const { cancelledRuns, deletedFailures: failed = 0, contents } = result.job;
-    const active = hasFeature(state, 'discard-notices') ? (contents?.activeRuns ?? 0) : 0;
+    const active = contents?.activeRuns ?? 0;
     const running = active - (cancelledRuns === undefined ? 0 : sizeOfBacklog(cancelledRuns));
     const lost = Object.entries({ ...cancelledRuns, running, failed }).filter(([, runs]) => runs > 0);
     if (lost.length > 0) return [{ operation: 'delete', about: command.name, before: Object.fromEntries(lost) }];
@@ -90,8 +89,7 @@ export function changesOf(
   }
   if (command.type === 'run-jobs') {
     const [only] = result.type === 'runs' && command.events?.length === 1 ? result.runs : [];
-    if (only?.type === 'run' && hasFeature(state, 'forwarded-event-keys'))
-      return only.isRepeated ? [] : [{ operation, about: command.name, run: only.run.id }];
+    if (only?.type === 'run') return only.isRepeated ? [] : [{ operation, about: command.name, run: only.run.id }];
     // Like a single event that is refused, a batch of refused events leaves no row.
     const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
     return command.events !== undefined && isRefused ? [] : [{ operation, about: command.name }];

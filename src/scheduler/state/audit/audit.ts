@@ -24,7 +24,6 @@ import {
   type DeletionStamp,
 } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../model/settings.ts';
@@ -150,15 +149,18 @@ export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext,
   const status = statusRow(state, before.uid);
   const { nextMs, paused, streamCursor: cursor, streamLedger: ledger } = status;
   const owedRuns = status.openRuns + status.delayedRuns + status.failedRuns;
-  const isDue = nextMs !== null && nextMs <= loggedMs && hasFeature(state, 'deletion-gaps');
+  const isDue = nextMs !== null && nextMs <= loggedMs;
   const statistics = keptStatisticsOf(state, before);
-  const remains = hasFeature(state, 'faithful-restores') && {
+  addVersion(state, before, {
+    index,
+    atMs: loggedMs,
+    ...signature,
+    ...(isDue && { dueMs: nextMs }),
     ...(statistics && { statistics }),
     ...(paused !== null && !hasPauseEnded(paused, loggedMs) && { pause: paused }),
     ...(cursor !== null && { stream: { cursor, ledger }, owedRuns }),
-    ...(cursor === null && before.job.natsStream !== '' && { isStreamUnread: true as const }),
-  };
-  addVersion(state, before, { index, atMs: loggedMs, ...signature, ...(isDue && { dueMs: nextMs }), ...remains });
+    ...(cursor === null && before.job.natsStream !== '' && { isStreamUnread: true }),
+  });
 }
 
 function addVersion(state: State, before: JobRow, deleted?: DeletionStamp): void {

@@ -21,7 +21,6 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import { backfillsOf, findBackfill, keyOfPart, timesLeft } from '../model/backfill-lookup.ts';
 import { type BackfillRow, hasTimesLeft, mayStartNext, TIMES_PER_PART } from '../model/backfill-rows.ts';
 import type { BackfillStep, Command } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { workOfTime } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -32,8 +31,7 @@ import { dropBackfill, storeBackfill, withWorkflowResult } from '../stores/backf
 
 export function startBackfill(applying: ApplyContext, command: Extract<Command, { type: 'start-backfill' }>): Applied {
   const { state, loggedMs, signature } = applying;
-  const { name, uid, times, parallel, waitsForWorkflows } = command;
-  const change = hasFeature(state, 'backfill-repairs') ? command.change : undefined;
+  const { name, uid, times, parallel, waitsForWorkflows, change } = command;
   const refusal = admitBackfill(applying, { name, uid }, Math.min(parallel, times.length), change);
   if (refusal !== undefined) return refusal;
 
@@ -41,7 +39,7 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
   if (active.length + ended.length >= KEPT_BACKFILLS_MAX) dropBackfill(applying, uid);
   const id = backfillIdOf(uid, nextRunOrder(applying, uid));
   state.put(keys.backfills(uid), { ...backfillsOf(state, uid), active: [...active, id] });
-  const done = new Set(hasFeature(state, 'owed-work') ? command.doneTimes : []);
+  const done = new Set(command.doneTimes);
   for (let at = 0; at < times.length; at += TIMES_PER_PART) {
     const part = { type: 'backfill-part', times: times.slice(at, at + TIMES_PER_PART), results: [] } as const;
     const doneTimes = part.times.filter((atMs) => done.has(atMs));
@@ -65,7 +63,7 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
     timerMs: null,
     ...signature,
     ...definedFields({ change }),
-    ...(command.isMissingOnly && hasFeature(state, 'owed-work') && { isMissingOnly: true }),
+    ...(command.isMissingOnly && { isMissingOnly: true }),
   };
   storeBackfill(applying, row);
   return backfillChanged(row, row.total);
@@ -94,7 +92,6 @@ function admitBackfill(
 /** Continues a cancelled backfill with the times that it has not started. */
 export function resumeBackfill(applying: ApplyContext, id: string): Applied {
   const { state, loggedMs } = applying;
-  if (!hasFeature(state, 'backfill-repairs')) return refused('conflict', 'the cluster cannot resume backfills yet');
   const [stored, [uid]] = [findBackfill(state, id), partsOfRun(id)];
   if (stored === undefined || jobRow(state, uid) === undefined) return refused('not-found', noSuch('backfill', id));
   const { cancelled, request, hasRerun: _earlier, ...row } = stored;
@@ -151,15 +148,14 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   if (activePauses(state, job.uid, loggedMs).some(({ sinceMs }) => sinceMs > acceptedMs))
     return { ...row, blocker: 'paused' };
   // The job may have been edited since the backfill was accepted.
-  const blocker = hasFeature(state, 'backfill-repairs') ? backfillRefusal(job.job, change) : undefined;
+  const blocker = backfillRefusal(job.job, change);
   if (blocker !== undefined) return { ...row, blocker };
   const [atMs] = timesLeft(state, row);
   if (step === undefined || step.scheduledAtMs !== atMs) return row;
   if (step.place !== undefined && !isRangeUnchanged(state, job.uid, step.place)) return row;
   const fire = step.place && state.get(keys.fire(job.uid, step.place.firstMs));
-  const work =
-    hasFeature(state, 'owed-work') && workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire);
-  const isTaken = work && isClaimed(work) && work.backfill !== row.id;
+  const work = workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire);
+  const isTaken = isClaimed(work) && work.backfill !== row.id;
   if (row.isMissingOnly && (isTaken || state.get(keyOfPart(row.id, row.started))?.doneTimes?.includes(atMs)))
     return { ...row, started: row.started + 1, skipped: (row.skipped ?? 0) + 1 };
   const outcome = submitRun({ ...applying, signature: definedFields({ by: row.by }) }, job, {

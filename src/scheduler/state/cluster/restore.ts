@@ -18,7 +18,7 @@ import { convertMeta } from '../format-1/convert-rows.ts';
 import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../format-1/old-rows.ts';
 import { restoreOldRow } from '../format-1/restore-rows.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
-import { FORMAT_2_LEVEL, hasFeature, migrationAt, type WrittenRow } from '../model/feature-level.ts';
+import { FORMAT_2_LEVEL, migrationAt, type WrittenRow } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
@@ -136,7 +136,7 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
       const isNew = restoring?.backup !== backup;
       const refusal = isNew ? refusalOf(state, command) : undefined;
       if (refusal !== undefined) return refused('conflict', refusal);
-      const keepsWaiting = command.keepsWaiting === true && hasFeature(state, 'kept-backlog');
+      const keepsWaiting = command.keepsWaiting === true;
       if (!isNew && keepsWaiting !== (restoring.keepsWaiting === true))
         return refused(
           'conflict',
@@ -274,7 +274,7 @@ export function endRestore({ state, index, loggedMs, events }: ApplyContext): vo
   if (restoring?.isComplete !== true) return;
   // A calendar of this cluster may have replaced one that a job was planned with.
   // The backup may also have caught schedules before they followed an edit of their queue.
-  const mayInherit = (meta.scheduledQueues ?? 0) > 0 && hasFeature(state, 'schedule-inheritance');
+  const mayInherit = (meta.scheduledQueues ?? 0) > 0;
   const calendars =
     meta.records?.calendar === undefined && !mayInherit
       ? {}

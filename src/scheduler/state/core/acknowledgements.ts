@@ -12,7 +12,6 @@
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { AttentionKind } from '../../../jobs/attention.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
 import { newestMiss } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -45,10 +44,7 @@ export function acknowledgeJob(
   { state, loggedMs, signature }: ApplyContext,
   command: Extract<Intent, { readonly type: 'take-job' }>,
 ): Applied {
-  const { name, untilMs } = command;
-  const { kind, problems: seen }: Partial<typeof command> = hasFeature(state, 'problem-acknowledgements')
-    ? command
-    : {};
+  const { name, untilMs, kind, problems: seen } = command;
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const status = statusRow(state, row.uid);
@@ -56,7 +52,7 @@ export function acknowledgeJob(
     patchStatus(state, row.uid, { ...released(status, kind), ...(kind === undefined && coverStrays(status, 0)) });
     return appliedToJob(state, row);
   }
-  const isMaintenance = command.isMaintenance === true && hasFeature(state, 'maintenance-periods');
+  const isMaintenance = command.isMaintenance === true;
   // It would replace the period, and end the silence early.
   if (kind === undefined && !isMaintenance && isInMaintenance(status, loggedMs))
     return refused('conflict', `job '${name}' is in a maintenance period, which already covers every problem`);
@@ -83,7 +79,6 @@ export function acknowledgeJob(
   return appliedToJob(state, row);
 }
 
-/** Streaks exist from feature level 16. */
 function coverStrays({ told }: StatusRow, acknowledgedUntilMs: number): Partial<StatusRow> {
   if (told?.streak === undefined) return {};
   const tallies = told.streak.tallies?.map((tally) => ({ ...tally, isAcknowledged: true as const }));

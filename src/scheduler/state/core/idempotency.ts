@@ -11,7 +11,6 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
 import { deletedRunMessage, removedRunMessage } from '../../../jobs/runs/removed-run.ts';
 import { readSequencedKey } from '../../../jobs/runs/sequenced-key.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type {
   DesiredJob,
   Intent,
@@ -23,8 +22,8 @@ import type {
   Submission,
   WriteCall,
 } from '../model/intent.ts';
-import type { RequestRow, StoredJob } from '../model/request-row.ts';
 import { jobView, runView } from '../model/reader.ts';
+import type { RequestRow, StoredJob } from '../model/request-row.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { hasEnded } from '../model/run-row.ts';
@@ -80,7 +79,7 @@ export function limitToFeatureLevel(state: State, submission: Submission): Submi
   return submission;
 }
 
-/** The empty string is part of the hash in released builds, whose stored responses must stay valid after an upgrade. */
+/** Stored responses are keyed by this hash, so the empty string must stay part of it. */
 export function scopeOf({ intent, requestId }: Pick<Submission, 'intent' | 'requestId'>): string {
   return sha256Hex(JSON.stringify(['', operationOf(intent), nameOf(intent), requestId])).slice(0, 40);
 }
@@ -93,28 +92,20 @@ function operationOf(intent: Intent): string {
   return intent.disabled ? 'disable-job' : 'enable-job';
 }
 
-/**
- * Returns the stored response to this request, or a refusal if the id was used with another body. `describeDeleted` words
- * the refusal of a single run whose job has been deleted.
- */
-export function storedResponse(
-  state: State,
-  request: RequestKey,
-  nowMs = state.meta.loggedMs,
-  describeDeleted = deletedRunMessage,
-): Result | undefined {
+/** Returns the stored response to this request, or a refusal if the id was used with another body. */
+export function storedResponse(state: State, request: RequestKey, nowMs = state.meta.loggedMs): Result | undefined {
   const { scope, callId, producer, sequence = 0 } = request;
   // Refusals are rare, and checking their count first saves a disk read for each new request.
   const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, nowMs));
   const newest = producer === undefined ? undefined : unexpiredRow(state, producer, nowMs);
   if ((newest?.sequence ?? 0) > sequence) return SUPERSEDED;
-  // A producer without a row may be repeating a request that was stored under its scope, below level 12.
+  // A producer without a row may be repeating a request whose response was stored under its scope, before level 12.
   const own =
     newest === undefined ? unexpiredRow(state, scope, nowMs) : newest.sequence === sequence ? newest : undefined;
   const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
   const row = isAnother ? refusal() : (own ?? refusal());
   if (row === undefined) return undefined;
-  return row.bodyHash === request.bodyHash ? rebuild(state, row, request, describeDeleted) : REUSED_ID;
+  return row.bodyHash === request.bodyHash ? rebuild(state, row, request) : REUSED_ID;
 }
 
 /** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
@@ -128,22 +119,16 @@ export function storeResponse(applying: ApplyContext, request: RequestKey, given
   const { state, loggedMs } = applying;
   const { bodyHash, callId, holder, producer, sequence = 0 } = request;
   const answer = given.type === 'run' ? { callId, ...given } : given;
-  const isSequenced = producer !== undefined && answer.type !== 'refused' && hasFeature(state, 'sequenced-requests');
+  const isSequenced = producer !== undefined && answer.type !== 'refused';
   const scope = isSequenced ? producer : answer.type === 'refused' ? callId : request.scope;
   const row = { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer } as const;
   if (isSequenced) putResponse(state, scope, Object.assign(row, { sequence }));
-  else if (holder !== undefined && answer.type !== 'refused' && hasFeature(state, 'held-responses'))
-    putHeldResponse(applying, scope, holder || scope, row);
+  else if (holder !== undefined && answer.type !== 'refused') putHeldResponse(applying, scope, holder || scope, row);
   else putResponse(state, scope, row);
 }
 
 /** Rebuilds a response from the ids stored in the row and the current state. */
-function rebuild(
-  state: State,
-  row: RequestRow,
-  { callId }: RequestKey,
-  describeDeleted: typeof deletedRunMessage,
-): Result {
+function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result {
   const { answer } = row;
   if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
     return answer;
@@ -164,7 +149,7 @@ function rebuild(
   const [uid, key] = partsOfRun(answer.run);
   const run = state.get(keys.run(uid, key));
   const job = jobRow(state, uid) as JobRow | undefined;
-  if (job === undefined && !hasDeletedItself(state, uid)) return notFound(describeDeleted(answer.run));
+  if (job === undefined && !hasDeletedItself(state, uid)) return notFound(deletedRunMessage(answer.run));
   if (job === undefined || run === undefined) return notFound(removedRunMessage(answer.run));
   const isCopy = answer.callId === callId;
   return { type: 'run', job: jobView(state, job), run: runView(run), ...(isCopy ? {} : { isRepeated: true }) };

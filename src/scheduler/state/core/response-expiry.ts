@@ -8,10 +8,9 @@
  * their retention. Other rows cost their runs nothing: that of a single run looks it up, and that of a list expires.
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { hasFeature } from '../model/feature-level.ts';
-import type { RequestRow } from '../model/request-row.ts';
 import { type ClockJump, isPartial, JUMPS_MAX } from '../model/meta-fields.ts';
 import { MEMBER_PREFIX } from '../model/queue-rows.ts';
+import type { RequestRow } from '../model/request-row.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
@@ -37,8 +36,7 @@ export function recordJumps(state: State, jumps: readonly ClockJump[]): void {
   const added = jumps.flatMap(([fromMs, toMs]): ClockJump[] =>
     toMs > loggedMs ? [[Math.max(fromMs, loggedMs), toMs]] : [],
   );
-  if (added.length > 0 && hasFeature(state, 'clock-jumps'))
-    state.meta = { ...state.meta, jumps: [...known, ...added].slice(-JUMPS_MAX) };
+  if (added.length > 0) state.meta = { ...state.meta, jumps: [...known, ...added].slice(-JUMPS_MAX) };
 }
 
 export function unexpiredRow(state: State, scope: string, nowMs: number): RequestRow | undefined {
@@ -107,7 +105,7 @@ export function releaseResponse({ state, loggedMs }: ApplyContext, scope: string
   const { isAside, ...listed } = row;
   if (isOpen(row)) listed.open = 0;
   // Runs that are deleted with their job must not block the key for a new job of that name.
-  if (hasFeature(state, 'held-responses') && !isOfDeletedJob(state, row)) listed.calledMs = loggedMs;
+  if (!isOfDeletedJob(state, row)) listed.calledMs = loggedMs;
   if (isAside === true) append(state, scope, { ...listed, atMs: loggedMs });
   else state.put(keys.request(scope), listed);
 }
@@ -124,7 +122,6 @@ export function abandonResponse(applying: ApplyContext, scope: string): void {
  * and so no earlier than the responses of those runs.
  */
 export function recordSelfDeletion({ state, loggedMs }: ApplyContext, uid: string): void {
-  if (!hasFeature(state, 'faithful-restores')) return;
   const row = { type: 'request', bodyHash: '', atMs: loggedMs, newer: null, answer: { type: 'noted' } } as const;
   putResponse(state, selfDeletionScope(uid), row);
 }
@@ -139,7 +136,7 @@ function selfDeletionScope(uid: string): string {
 
 /** Takes over a backup's response if it refers to runs or a backfill, since those are restored too. */
 export function restoreResponse({ state, loggedMs }: ApplyContext, key: string, row: RequestRow): void {
-  if (!isRestorable(state, row) || state.has(key)) return;
+  if (!isRestorable(row) || state.has(key)) return;
   if (row.isAside === true) return state.put(key, row);
   const calledMs = row.calledMs ?? row.atMs;
   append(state, key.slice(keys.request('').length), { ...row, atMs: loggedMs, calledMs, newer: null });
@@ -164,7 +161,7 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
     };
     const delayed = waitingRun(state, row, requestOldest);
     // A restore may not have reached the row's runs and parts yet.
-    const isKept = calledMs > oldMs || (isPartial(state.meta) && isRestorable(state, row));
+    const isKept = calledMs > oldMs || (isPartial(state.meta) && isRestorable(row));
     if (isOpen(row) || delayed?.request === requestOldest)
       state.put(keys.request(requestOldest), { ...row, calledMs, newer: null, isAside: true });
     // A row that points to another request's delayed run may go: the run's key finds it.
@@ -215,8 +212,8 @@ function isOpen({ open = 0 }: RequestRow): boolean {
   return open > 0;
 }
 
-function isRestorable(state: State, { answer }: RequestRow): boolean {
-  return ['run', 'runs', 'backfill'].includes(answer.type) && hasFeature(state, 'held-responses');
+function isRestorable({ answer }: RequestRow): boolean {
+  return ['run', 'runs', 'backfill'].includes(answer.type);
 }
 
 function isOfDeletedJob(state: State, { answer }: RequestRow): boolean {

@@ -4,7 +4,6 @@
  * If the clock is corrected meanwhile, cluster time stands still, and so does that hour. Limits by count always apply.
  */
 import { LARGE_JUMP_MS } from '../../../base/jump-guard.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { TimeGap } from '../model/meta-fields.ts';
 import type { ApplyContext } from './apply-context.ts';
 import type { State } from './state.ts';
@@ -36,7 +35,7 @@ export function retentionTimerMs(moment: Moment, dueMs: number): number {
 export function recordGap(state: State, nowMs: number, gapMs: number): void {
   const { loggedMs, gaps = [] } = state.meta;
   const fromMs = Math.max(loggedMs, nowMs - gapMs);
-  if (nowMs - fromMs <= LARGE_JUMP_MS || !hasFeature(state, 'retention-gaps')) return;
+  if (nowMs - fromMs <= LARGE_JUMP_MS) return;
   // Each earlier gap keeps the rest of its own hour.
   const earlier = gaps.flatMap(([atMs, untilMs]): TimeGap[] =>
     untilMs > fromMs ? [[atMs, nowMs + untilMs - fromMs]] : [],

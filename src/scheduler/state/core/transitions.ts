@@ -5,7 +5,6 @@
  * Each function stores `run` in its new phase, together with any other fields that the caller has changed.
  */
 import { RUN_PHASES, type RunEnd, type RunPhase } from '../../../jobs/run.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import {
   type EndedRun,
   type Ending,
@@ -73,8 +72,7 @@ export function markEnded(
 ): EndedRun {
   const ended = waitsOn(run, 'key') && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
   const next: Mutable<Extract<Phase, Ending>> = { phase, finishedMs: applying.loggedMs, reason, number };
-  if (phase === 'succeeded' && run.targets * run.attempts === 1 && hasFeature(applying.state, 'packed-runs'))
-    next.isPacked = true;
+  if (phase === 'succeeded' && run.targets * run.attempts === 1) next.isPacked = true;
   return move(applying, ended, next) as EndedRun;
 }
 

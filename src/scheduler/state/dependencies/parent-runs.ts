@@ -1,6 +1,6 @@
 /**
  * The parent runs in a job's status row. Each scheduled time of a job with `after` needs parent runs from the same day.
- * For a job without a schedule, `workflows/` collects the parent runs, except those from below feature level 10.
+ * For a job without a schedule, `workflows/` collects the parent runs, except those stored before level 10.
  */
 import type { Job } from '../../../jobs/job.ts';
 import { satisfiesOutcome, triggersOf } from '../../../jobs/triggers.ts';

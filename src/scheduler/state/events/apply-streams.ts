@@ -14,7 +14,6 @@ import {
   refused,
   statusRow,
 } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { NoteStream, SettleRanges } from '../model/stream-intents.ts';
 import { noteLoss } from '../notifications/subscribers.ts';
@@ -28,7 +27,6 @@ export function isNextInStream(status: StatusRow, cursor: StreamCursor | null, r
 export function noteStream(applying: ApplyContext, command: NoteStream): Applied {
   const { state } = applying;
   const { name, checkedIndex, afterCursor, cursor, ledger } = command;
-  if (!hasFeature(state, 'stream-ranges')) return refused('conflict', 'the cluster does not record stream ranges yet');
   const row = jobNamed(state, name);
   if (
     row?.modifiedIndex !== checkedIndex ||

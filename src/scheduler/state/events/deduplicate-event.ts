@@ -7,10 +7,8 @@
  * the key's row, and each later one a row for its body and a row for its subject.
  */
 import { definedFields } from '../../../base/defined-fields.ts';
-import { deletedRunMessage, removedRunMessage } from '../../../jobs/runs/removed-run.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { callOf, REUSED_ID, storedResponse, storeResponse } from '../core/idempotency.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RequestKey, RunOutcome } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 
@@ -22,7 +20,7 @@ export function deduplicateEvent(
   start: (scope: string) => RunOutcome,
 ): RunOutcome {
   const { state } = applying;
-  const subjectHash = hasFeature(state, 'forwarded-event-keys') ? event.subjectHash : undefined;
+  const { subjectHash } = event;
   const requestOf = (suffix: string): RequestKey => {
     const requestId = event.requestId + suffix;
     const held = event.isCallerKey === true && { callerKey: requestId };
@@ -31,12 +29,8 @@ export function deduplicateEvent(
   const first = requestOf('');
   const later = subjectHash === undefined ? [] : [` body ${event.bodyHash}`, ` subject ${subjectHash}`].map(requestOf);
 
-  // The response to the whole batch stores each refusal.
-  const describeDeleted = hasFeature(state, 'faithful-restores') ? deletedRunMessage : removedRunMessage;
   // The later rows may outlive the first.
-  const [ofFirst, ...ofLater] = [first, ...later].map((request) =>
-    storedResponse(state, request, state.meta.loggedMs, describeDeleted),
-  );
+  const [ofFirst, ...ofLater] = [first, ...later].map((request) => storedResponse(state, request));
   for (const stored of [ofFirst, ...ofLater]) {
     if (stored?.type === 'run') return { type: 'run', run: stored.run, isRepeated: true };
     if (stored?.type === 'refused' && stored !== REUSED_ID) return stored;

@@ -3,7 +3,7 @@
  * they are never evicted, and only disk space bounds them. The quota applies to the other finished runs, whose oldest
  * payloads are evicted, failures last, and separately to uploads in progress.
  *
- * An entry from below feature level 17 stays in the list until its run ends, or until eviction reaches and pins it.
+ * An entry stored before level 17 stays in the list until its run ends, or until eviction reaches and pins it.
  */
 
 import { partsOfRun } from '../../../jobs/ids.ts';
@@ -11,7 +11,6 @@ import { isProblem } from '../../../jobs/run.ts';
 import { type ApplyContext, findStatus, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { FOLLOW_UP, PAYLOAD_QUOTA, type PayloadEntry } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
@@ -21,7 +20,7 @@ import { deletePayload, entryOf, isPinned, listedEntries, putEntry } from './pay
 const ABANDONED_MS = 300_000;
 
 /** How far a job is above its quota. */
-export interface Excess {
+interface Excess {
   bytes: number;
   count: number;
 }
@@ -35,7 +34,7 @@ export function reviewPayloadOf(applying: ApplyContext, run: RunRow | undefined)
 /** Pins the payload if it is needed, and otherwise makes it subject to the quota. */
 export function reviewPayload(applying: ApplyContext, uid: string, id: string): void {
   const { state } = applying;
-  const entry = hasFeature(state, 'payload-backlogs') ? entryOf(state, uid, id) : undefined;
+  const entry = entryOf(state, uid, id);
   // The purge of a deleted job removes its payloads.
   if (entry === undefined || findStatus(state, uid) === undefined) return;
   const shouldPin = isNeeded(state, uid, entry);
@@ -82,8 +81,7 @@ function evictExcess(applying: ApplyContext, uid: string): void {
     for (const entry of finished()) {
       if (!isOver(excess)) return;
       if ((sparesFailures && entry.isOfFailure) || entry.id === work.admittedPayload) continue;
-      const last = lastRunOf(state, uid, entry);
-      const failed = last?.isDiscarded === true ? undefined : ifFailed(last);
+      const failed = failedRunOf(state, uid, entry);
       if (isNeeded(state, uid, entry)) putEntry(state, uid, entry, true);
       else if (!sparesFailures || failed === undefined) evict(applying, uid, entry, failed);
       else {
@@ -94,16 +92,14 @@ function evictExcess(applying: ApplyContext, uid: string): void {
     }
 }
 
-export function lastRunOf(state: State, uid: string, { runs }: PayloadEntry): RunRow | undefined {
-  return state.get(keys.run(uid, runs.at(-1) as string));
-}
-
-export function ifFailed(run: RunRow | undefined): RunRow | undefined {
-  return run !== undefined && hasEnded(run) && isProblem(run.phase) ? run : undefined;
+/** Returns the payload's last run if it has failed and has not been discarded. */
+function failedRunOf(state: State, uid: string, { runs }: PayloadEntry): RunRow | undefined {
+  const run = state.get(keys.run(uid, runs.at(-1) as string));
+  return run !== undefined && hasEnded(run) && isProblem(run.phase) && run.isDiscarded !== true ? run : undefined;
 }
 
 /** Deletes a payload that its runs still refer to, and counts that. */
-export function evict(applying: ApplyContext, uid: string, { id }: PayloadEntry, failed: RunRow | undefined): void {
+function evict(applying: ApplyContext, uid: string, { id }: PayloadEntry, failed: RunRow | undefined): void {
   const { state, events } = applying;
   const counter = failed === undefined ? 'evictedOtherPayloads' : 'evictedFailedPayloads';
   deletePayload(applying, uid, id);
@@ -111,16 +107,16 @@ export function evict(applying: ApplyContext, uid: string, { id }: PayloadEntry,
   if (failed !== undefined) events.push({ type: 'payload-evicted', job: failed.job, run: failed.id });
 }
 
-export function excessOf(entries: readonly PayloadEntry[], addedBytes = 0, addedCount = 0): Excess {
+function excessOf(entries: readonly PayloadEntry[], addedBytes = 0, addedCount = 0): Excess {
   const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, addedBytes);
   return { bytes: bytes - PAYLOAD_QUOTA.bytes, count: entries.length + addedCount - PAYLOAD_QUOTA.count };
 }
 
-export function isOver({ bytes, count }: Excess): boolean {
+function isOver({ bytes, count }: Excess): boolean {
   return bytes > 0 || count > 0;
 }
 
-export function subtract(excess: Excess, { storedBytes }: PayloadEntry): void {
+function subtract(excess: Excess, { storedBytes }: PayloadEntry): void {
   excess.bytes -= storedBytes;
   excess.count -= 1;
 }

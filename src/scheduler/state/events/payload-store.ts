@@ -1,14 +1,13 @@
 /**
  * Writes the rows of stored payloads. A payload's entry is in one of two places:
  *
- *   payloads/<uid>             one bounded list: uploads, finished runs, and every payload below feature level 17
+ *   payloads/<uid>             one bounded list: uploads, finished runs, and payloads stored before level 17
  *   pinned-payload/<uid>/<id>  a row of its own, while unfinished work needs the payload
  */
 
 import { joinParts } from '../../../jobs/runs/stored-payload.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
@@ -40,8 +39,7 @@ export function addPart({ state, loggedMs }: ApplyContext, uid: string, id: stri
   const { parts, storedBytes, hashes = [] } = entry;
   const key = keys.payload(uid, id, parts);
   state.put(key, { type: 'payload', data });
-  const isSealed = hashes.length === parts && hasFeature(state, 'payload-backlogs');
-  const seal = isSealed && { hashes: [...hashes, state.seal(key)] };
+  const seal = hashes.length === parts && { hashes: [...hashes, state.seal(key)] };
   putEntry(state, uid, { ...entry, parts: parts + 1, storedBytes: storedBytes + data.length, ...seal });
 }
 

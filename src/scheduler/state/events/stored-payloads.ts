@@ -10,16 +10,14 @@ import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides, StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX } from '../../../jobs/runs/stored-payload.ts';
-import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { noteRefusal } from '../limits/backlog-caps.ts';
 import { lacksPayloadSpace } from '../limits/backpressure.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
 import { FOLLOW_UP, PAYLOAD_QUOTA } from '../model/payload-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
-import { evictForLegacyQuota, makeRoomInLegacyQuota } from './legacy-payload-quota.ts';
 import { isAbandoned, makeRoomForUpload, reviewPayload } from './payload-quota.ts';
 import { addPart, appendPart, deletePayload, entryOf, listedEntries, payloadParts, putEntry } from './payload-store.ts';
 
@@ -51,7 +49,7 @@ export function discardUpload(applying: ApplyContext, { name, id }: Pick<StagedP
 
 /** Frees a request's upload, unless a run has taken it. */
 export function discardUploadOf(applying: ApplyContext, { job }: JobRow, change?: RunOverrides): void {
-  if (change?.storedPayload?.upload !== undefined && hasFeature(applying.state, 'late-eviction'))
+  if (change?.storedPayload?.upload !== undefined)
     discardUpload(applying, { name: job.name, id: change.storedPayload.id });
 }
 
@@ -83,7 +81,6 @@ export function completePayload(applying: ApplyContext, uid: string, change: Run
   if (change.storedPayload?.upload === undefined) return change;
   const { upload, ...storedPayload } = change.storedPayload;
   addPart(applying, uid, storedPayload.id, upload.last);
-  evictForLegacyQuota(applying, uid, storedPayload.id);
   return { ...change, storedPayload };
 }
 
@@ -104,7 +101,6 @@ export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOve
     const parts = [...payloadParts(state, uid, added.id), added.upload.last];
     deletePayload(applying, uid, added.id);
     for (const part of parts) appendPart(applying, uid, list.id, part);
-    evictForLegacyQuota(applying, uid, list.id);
     return { id: list.id, bytes: list.bytes + added.bytes, count: list.count + 1 };
   }
   if (list?.id !== added?.id) releasePayload(applying, run);
@@ -145,7 +141,7 @@ function hold(state: State, uid: string, key: string, { id }: StoredPayload): vo
   const entry = entryOf(state, uid, id);
   if (entry === undefined || entry.runs.includes(key)) return;
   const { isOfFailure: _outdated, ...others } = entry;
-  putEntry(state, uid, { ...others, runs: [...entry.runs, key] }, hasFeature(state, 'payload-backlogs'));
+  putEntry(state, uid, { ...others, runs: [...entry.runs, key] }, true);
 }
 
 function release(applying: ApplyContext, uid: string, key: string, { id }: StoredPayload): void {
@@ -172,8 +168,7 @@ function admitPart(
     noteRefusal(applying, row);
     return noRoom(state, row);
   }
-  const makeRoom = hasFeature(state, 'payload-backlogs') ? makeRoomForUpload : makeRoomInLegacyQuota;
-  return makeRoom(applying, uid, index, data.length) ? undefined : noRoom(state, row);
+  return makeRoomForUpload(applying, uid, index, data.length) ? undefined : noRoom(state, row);
 }
 
 function noRoom(state: State, row: JobRow): Refusal {
@@ -187,9 +182,5 @@ function noRoomMessage(state: State, { uid, job: { name } }: JobRow): string {
       `${state.meta.payloadShortage?.join(', ')} is reserved for other work. Add disk space or workers, or retry or ` +
       'discard its failed runs; `carillon cluster disk` lists the largest jobs'
     );
-  if (hasFeature(state, 'payload-backlogs'))
-    return `job '${name}' has no room for large payloads: uploads in progress are limited to ${QUOTA_TEXT}. Try again later`;
-  const hasInterrupted = statusRow(state, uid).interruptedRuns > 0;
-  const hint = hasInterrupted ? ', or retry or discard the runs that a restore has interrupted' : '';
-  return `the active runs of job '${name}' use all its room for large payloads (${QUOTA_TEXT}): try again when some have ended${hint}`;
+  return `job '${name}' has no room for large payloads: uploads in progress are limited to ${QUOTA_TEXT}. Try again later`;
 }

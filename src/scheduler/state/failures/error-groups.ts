@@ -1,13 +1,11 @@
 /** Counts a job's kept failures by error and type, so that listing the groups reads one row however many failures there are. */
 
-import type { Feature } from '../../../base/features.ts';
 import { hashKey } from '../../../jobs/ids.ts';
 import { causePattern, errorPattern, type FailureCause, failureCause } from '../../../jobs/runs/failure-cause.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastExecutions } from '../history/large-run.ts';
 import type { ErrorGroup } from '../model/failure-rows.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { executionView, type RowSource, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow } from '../model/rows.ts';
@@ -22,10 +20,8 @@ const ID_LENGTH = 8;
 
 type Source = Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>;
 
-export function causeOfFailure(source: Source, run: RunRow, readsTraces = true): FailureCause {
-  const isEnabled = featuresOf(source);
-  const [readsLogs, skipsSummaries] = [isEnabled('structured-errors'), isEnabled('error-lines')];
-  return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs, skipsSummaries });
+export function causeOfFailure(source: Source, run: RunRow): FailureCause {
+  return failureCause(runView(run), lastExecutions(source, run, 1)[0]);
 }
 
 export interface GroupedError {
@@ -40,7 +36,7 @@ export interface GroupedError {
 /** The error of a run's last attempt, and the group to which that error belongs. */
 export function errorGroupOf(source: Source, run: RunRow): GroupedError {
   const cause = causeOfFailure(source, run);
-  const pattern = causePattern(cause, featuresOf(source)('new-errors'));
+  const pattern = causePattern(cause, true);
   const [errorId, type] = [groupIdOf(pattern), run.options?.type];
   return { group: type === undefined ? errorId : groupIdOf(pattern, type), errorId, pattern, error: cause.error };
 }
@@ -50,32 +46,22 @@ export function groupIdOf(pattern: string, type?: string): string {
 }
 
 /** Ignores the run's type, like `errorId`. */
-export function groupOfAttempt(state: State, run: RunRow, attempt: ExecutionRow): string {
-  const readers = {
-    readsLogs: hasFeature(state, 'structured-errors'),
-    skipsSummaries: hasFeature(state, 'error-lines'),
-  };
-  const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt), readers);
+export function groupOfAttempt(run: RunRow, attempt: ExecutionRow): string {
+  const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt));
   return groupIdOf(causePattern(cause, true));
-}
-
-function featuresOf(source: Source): (feature: Feature) => boolean {
-  const meta = source.meta ?? source.get(keys.meta);
-  return (feature) => meta !== undefined && hasFeature({ meta }, feature);
 }
 
 /** Counts a failed run in its group, and returns the group's id. */
 export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: RunRow): string {
   const groups = groupsOf(state, uid);
-  const cause = causeOfFailure(state, run, hasFeature(state, 'exception-groups'));
-  const isRefined = hasFeature(state, 'new-errors');
+  const cause = causeOfFailure(state, run);
   const ifAllowed = (error: string, max: number): Pick<ErrorGroup, 'error' | 'type'> | undefined => {
     const type = run.options?.type;
     const isAllowed = groups.length < max || groups.some((group) => group.error === error && group.type === type);
     return isAllowed ? { error, ...(type !== undefined && { type }) } : undefined;
   };
-  const own = ifAllowed(causePattern(cause, isRefined), DETAILED_GROUPS_MAX) ??
-    ifAllowed(errorPattern(cause.ending, isRefined), GROUPS_MAX) ?? { error: OTHER_ERRORS };
+  const own = ifAllowed(causePattern(cause, true), DETAILED_GROUPS_MAX) ??
+    ifAllowed(errorPattern(cause.ending, true), GROUPS_MAX) ?? { error: OTHER_ERRORS };
   const known = groups.find(({ error, type }) => error === own.error && type === own.type);
   const { id = groupIdOf(own.error, own.type), count = 0, firstMs = loggedMs } = known ?? {};
   const others = groups.filter((group) => group !== known);
@@ -92,7 +78,7 @@ export function leaveGroup(state: State, uid: string, id: string): void {
   );
 }
 
-export function groupsOf(source: Pick<RowSource, 'get'>, uid: string): readonly ErrorGroup[] {
+export function groupsOf(source: Source, uid: string): readonly ErrorGroup[] {
   return source.get(keys.errors(uid))?.groups ?? [];
 }
 

@@ -17,7 +17,6 @@ import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
@@ -52,7 +51,7 @@ export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
 
 /** Delayed runs that fell due since the backup end only after the restore. */
 function isEndedByRestore(state: State, { reason }: EndedRun): boolean {
-  return hasFeature(state, 'interrupted-runs') && (state.meta.restoring !== undefined || reason === RESTORED);
+  return state.meta.restoring !== undefined || reason === RESTORED;
 }
 
 /** The keys that the run was enqueued with, without those that Carillon sets itself. */

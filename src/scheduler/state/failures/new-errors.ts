@@ -9,7 +9,6 @@ import { acknowledgedKinds, coverSplitGroup, endAcknowledgement, uncoverGroup } 
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow } from '../model/rows.ts';
 import { idsIn, SECTION } from '../model/run-index.ts';
@@ -34,16 +33,16 @@ const SAMPLED_FAILURES = 50;
 
 /** Call once a kept failure has joined its group. */
 export function noteKeptError(state: State, uid: string, group: string): void {
-  if (!isAcknowledged(state, statusRow(state, uid), 'unretried-failures')) return;
+  if (!isAcknowledged(statusRow(state, uid), 'unretried-failures')) return;
   const groups = groupsOf(state, uid);
   if (groups.find(({ id }) => id === group)?.count !== 1) return;
   const others = groups.flatMap(({ id }) => (id === group ? [] : id));
-  const former = hasFeature(state, 'structured-errors') ? formerGroup(state, uid, group) : undefined;
+  const former = formerGroup(state, uid, group);
   if (former !== undefined) coverSplitGroup(state, uid, { former, group, others });
   else if (uncoverGroup(state, uid, group, others)) notifyAgain(state, uid, 'unretried-failures');
 }
 
-/** The group in which one of the newest kept failures has the same error, because an earlier level grouped it differently. */
+/** The group in which one of the newest kept failures has the same error: those stored before level 17 may be grouped differently. */
 function formerGroup(state: State, uid: string, group: string): string | undefined {
   let number = statusRow(state, uid).newestFailure;
   for (let count = 0; number !== null && count < SAMPLED_FAILURES; count += 1) {
@@ -57,7 +56,7 @@ function formerGroup(state: State, uid: string, group: string): string | undefin
 
 /** The error ID of the job's last failed run, if that problem is acknowledged. */
 export function acknowledgedRunError(state: State, status: StatusRow): string | undefined {
-  if (status.lastFailure === null || !isAcknowledged(state, status, 'failed-run')) return undefined;
+  if (status.lastFailure === null || !isAcknowledged(status, 'failed-run')) return undefined;
   const run = findRun(state, status.lastFailure.run);
   return run && errorGroupOf(state, run).errorId;
 }
@@ -76,15 +75,14 @@ export function noteAttemptError(
 ): void {
   const status = statusRow(state, uid);
   const { trend } = status;
-  if (trend === null || !isAcknowledged(state, status, 'failing-attempts')) return;
-  const group = groupOfAttempt(state, run, failed.row);
+  if (trend === null || !isAcknowledged(status, 'failing-attempts')) return;
+  const group = groupOfAttempt(run, failed.row);
   const recent = (trend.groups ?? []).filter(({ lastMs }) => loggedMs - lastMs < RECENT_MS);
   const seen = new Set([group]);
   if (!recent.some(({ id }) => id === group)) {
     if (recent.length >= RECENT_GROUPS_MAX) return;
     const previous = attemptOf(state, run, failed.ordinal, failed.attempt - 1);
-    const present =
-      previous && groupOfAttempt(state, run, previous) === group ? [group] : retryingGroups(state, uid, run.id);
+    const present = previous && groupOfAttempt(run, previous) === group ? [group] : retryingGroups(state, uid, run.id);
     for (const id of present) seen.add(id);
     if (!present.includes(group) && seen.size <= RECENT_GROUPS_MAX) reopen(state, uid, 'failing-attempts');
   }
@@ -106,12 +104,12 @@ function retryingGroups(state: State, uid: string, except: string): readonly str
     const run = findRun(state, id);
     if (run === undefined) return [];
     const last = attemptOf(state, run, 0, attemptsOfTarget(state, run, 0) - Number(run.attempt?.state === 'assigned'));
-    return last === undefined ? [] : groupOfAttempt(state, run, last);
+    return last === undefined ? [] : groupOfAttempt(run, last);
   });
 }
 
-function isAcknowledged(state: State, status: StatusRow, kind: AttentionKind): boolean {
-  return acknowledgedKinds(status).includes(kind) && hasFeature(state, 'new-errors');
+function isAcknowledged(status: StatusRow, kind: AttentionKind): boolean {
+  return acknowledgedKinds(status).includes(kind);
 }
 
 function reopen(state: State, uid: string, kind: AttentionKind): void {

@@ -6,7 +6,6 @@ import type { FireOutcome } from '../../../jobs/fire.ts';
 import { dayOf } from '../../../jobs/statistics.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { EndedRun } from '../model/run-row.ts';
 import { dayFromStored, pageOf, type StoredDay } from '../model/statistics-rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
@@ -17,14 +16,12 @@ import { closeDays } from './statistics-pages.ts';
 const COUNT = { succeeded: 1, failed: 5, skipped: 6, missed: 7, cancelled: 8, 'partially-failed': 9 } as const;
 const [DURATIONS, DURATION_SUM, DURATION_MAX] = [2, 3, 4] as const;
 
-/** Call at the end of each entry. A recovery can raise the feature level without an entry. */
+/** Records when the cluster began to count. Call at the end of each entry. */
 export function beginStatistics(state: State): void {
-  if (state.meta.statistics === undefined && hasFeature(state, 'job-statistics'))
-    state.setMeta('statistics', { sinceMs: state.meta.loggedMs });
+  if (state.meta.statistics === undefined) state.setMeta('statistics', { sinceMs: state.meta.loggedMs });
 }
 
 export function countRunEnd(applying: ApplyContext, uid: string, status: StatusRow, run: EndedRun): void {
-  if (!hasFeature(applying.state, 'job-statistics')) return;
   const today = editToday(applying, uid, status);
   today[COUNT[run.phase]] += 1;
   const durationMs = run.phase === 'succeeded' ? durationOf(applying.state, run) : undefined;
@@ -40,7 +37,7 @@ export function countTimes(
   uid: string,
   { outcome, count }: { readonly outcome: FireOutcome; readonly count: number },
 ): void {
-  if ((outcome === 'skipped' || outcome === 'missed') && hasFeature(applying.state, 'job-statistics'))
+  if (outcome === 'skipped' || outcome === 'missed')
     editToday(applying, uid, statusRow(applying.state, uid))[COUNT[outcome]] += count;
 }
 

@@ -127,7 +127,7 @@ function dropExpired(applying: ApplyContext, uid: string): void {
   }
 }
 
-/** Rows written below feature level 8 have no number, and are the oldest. */
+/** Rows stored before level 8 have no number, and are the oldest. */
 function numberOf(row: FireRow | undefined): number {
   return row?.number ?? 0;
 }

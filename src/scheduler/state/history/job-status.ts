@@ -6,7 +6,6 @@ import { CAUSE, hasFailed, type RunEnd, type RunOverrides, type RunState } from 
 import { isInMaintenance } from '../core/acknowledgements.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { newestMiss } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -38,12 +37,7 @@ export function statusAfterRun(
   const next = JOB_STATUS[run.phase];
   if (next === null || !affectsStatus(run)) return {};
   const counted = job.pauseAfter === null ? {} : countFailures(job.pauseAfter, status, run.phase, loggedMs);
-  if (next !== 'success')
-    return {
-      status: next,
-      ...counted,
-      ...(hasFeature(state, 'failure-trends') && { lastFailure: failureAfter(state, status, run) }),
-    };
+  if (next !== 'success') return { status: next, ...counted, lastFailure: failureAfter(state, status, run) };
   if (isBefore(state, run, status.lastFailure?.logicalMs)) return { status: next, ...counted };
   const taken =
     status.taken !== null && (isInMaintenance(status, loggedMs) || isOutdated(state, uid, status, run))
@@ -55,7 +49,7 @@ export function statusAfterRun(
 
 /** Whether the run is for an earlier time than the job's latest missed time or workflow run. */
 function isOutdated(state: State, uid: string, { fireHead }: StatusRow, run: RunRow): boolean {
-  if (logicalTimeOf(run) === null || !hasFeature(state, 'logical-recovery')) return false;
+  if (logicalTimeOf(run) === null) return false;
   const workflowMs = state.get(keys.workflows(uid))?.latest?.logicalMs;
   // The missed times of a dependent job are those of its triggers, not logical times.
   const missedMs = run.cause === CAUSE.backfill ? newestMiss(state, uid, fireHead)?.lastMs : undefined;

@@ -1,7 +1,6 @@
 /** Carries a job's statistics across its deletion: in its last version, or from a backup. */
 import { dayOf } from '../../../jobs/statistics.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -39,7 +38,7 @@ export function addEarlierStatistics(
   untilMs: number,
 ): boolean {
   const ownMs = statusRow(state, uid).restoredStatistics?.atMs ?? createdMs;
-  if (untilMs > ownMs || !hasFeature(state, 'job-statistics')) return false;
+  if (untilMs > ownMs) return false;
   putDays(state, uid, mergeDays([...decodeDays(0, days), ...takeDays(state, uid, 0)], dayOf(loggedMs)));
   patchStatus(state, uid, { restoredStatistics: begin });
   return true;

@@ -26,7 +26,7 @@ export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: Run, ordin
   const first = rowOf(1);
   if (first === undefined) return 0;
   let count = first.attempts ?? 1;
-  // Rows written below feature level 9 have no count.
+  // Rows stored before level 9 have no count.
   while (count < run.attempts && rowOf(count + 1) !== undefined) count += 1;
   return count;
 }

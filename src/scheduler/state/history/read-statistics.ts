@@ -1,7 +1,6 @@
 /** Reads a job's statistics. Works on the in-memory state and, in the API, on rows read from disk. */
 import { DAY_MS } from '../../../base/time-units.ts';
 import { type DayStatistics, dayOf, STATISTICS_DAYS, type StatisticsBegin } from '../../../jobs/statistics.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, MetaRow } from '../model/rows.ts';
 import type { RowLookup } from '../model/state-row.ts';
@@ -33,14 +32,13 @@ export function readStatistics(
   return days;
 }
 
-/** Returns from when the job's statistics are complete. Until the cluster is upgraded, that is `nowMs`. */
+/** Returns from when the job's statistics are complete. */
 export function statisticsBeginMs(
   meta: MetaRow,
   job: Pick<JobRow, 'createdMs'>,
   status: Pick<StatusRow, 'restoredStatistics'>,
   nowMs: number,
 ): StatisticsBegin {
-  if (!hasFeature({ meta }, 'job-statistics')) return { atMs: nowMs, reason: 'upgrade' };
   return later(beginOfCounting(meta, job, status), {
     atMs: (dayOf(nowMs) - STATISTICS_DAYS + 1) * DAY_MS,
     reason: 'age',

@@ -132,7 +132,7 @@ function putOne(
   const job = fullJob(short);
   const known = state.get(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
-  const movesAnchor = closing !== null && opening.anchorMs !== before?.anchorMs && hasFeature(state, 'kept-intervals');
+  const movesAnchor = closing !== null && opening.anchorMs !== before?.anchorMs;
   const isNoOp =
     skipsUnchanged && !movesAnchor && before !== undefined && isUnchanged(before, job, opening, isByOperator);
   if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
@@ -184,16 +184,14 @@ function markAuthor(state: State, uid: string, before: JobRow | undefined, isByO
 
 /** A job that has taken the name since keeps its own pause state, and its position if it has read a stream. */
 function returnRemains(state: State, uid: string, { pause, stream }: JobRemains, isNew: boolean): void {
-  if (!hasFeature(state, 'faithful-restores')) return;
   if (pause !== undefined && isNew) patchStatus(state, uid, { paused: pause });
   if (stream !== undefined && statusRow(state, uid).streamCursor === null)
     patchStatus(state, uid, { streamCursor: stream.cursor, streamLedger: stream.ledger, hasKeptPosition: true });
 }
 
-/** Only a change to an exit code list activates older lists, so that saving the same file again changes no outcome. */
-function savedFlags({ state, loggedMs }: ApplyContext, job: Job, before?: JobRow): LevelFlags {
-  const hasLists = job.executor === 'shell' && exitCodeOptionIn(job.executorConfig) !== undefined;
-  if (!hasLists || !hasFeature(state, 'exit-codes')) return levelFlags(job);
+/** Exit code lists stored before level 15 become active only when one changes, so saving the same file changes no outcome. */
+function savedFlags({ loggedMs }: ApplyContext, job: Job, before?: JobRow): LevelFlags {
+  if (job.executor !== 'shell' || exitCodeOptionIn(job.executorConfig) === undefined) return levelFlags(job);
   const isKept = before?.job.executor === 'shell' && hasSameExitCodes(before.job.executorConfig, job.executorConfig);
   return { ...levelFlags(job), ...(!isKept && { exitCodesSinceMs: before?.exitCodesSinceMs ?? loggedMs }) };
 }
@@ -248,7 +246,6 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
   if (children.length > 0) {
     const child = jobRow(state, children[0] as string);
     const refusal = blockedByChild(command.name, String(child?.job.name));
-    if (!hasFeature(state, 'blocking-children')) return refused(refusal.code, refusal.message);
     return { result: refusal, answer: refusal };
   }
   const status = statusRow(state, name.uid);
@@ -258,7 +255,7 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
     ...deletedView(jobView(state, row)),
     ...(hasBacklog ? { cancelledRuns } : {}),
     ...(status.failedRuns > 0 ? { deletedFailures: status.failedRuns } : {}),
-    ...(hasFeature(state, 'job-contents') && { contents: jobContents(state, row.uid, status) }),
+    contents: jobContents(state, row.uid, status),
   };
   keepDeleted(applying, row);
   removeJob(applying, row);
@@ -268,7 +265,7 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
   };
 }
 
-/** The view is stored for repeated requests, so it omits the fields that the oldest builds do not know. */
+/** The view is stored for repeated requests, so changing its fields takes a new feature level. */
 function deletedView({
   parentStatus: _status,
   anchorMs: _anchor,

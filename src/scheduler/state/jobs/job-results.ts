@@ -14,7 +14,6 @@ import {
 import { setRetentionTimer } from '../core/retention-timer.ts';
 import { detachFailures } from '../failures/kept-failures.ts';
 import { greatest } from '../history/fires.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { ImportedResults, JobResult } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -70,7 +69,7 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
     finishedFirst: finishedNext,
     failedFirst: failedNext,
     failuresSinceMs: loggedMs,
-    ...(hasFeature(state, 'job-statistics') && { lastDroppedMs: loggedMs }),
+    lastDroppedMs: loggedMs,
   });
   setRetentionTimer(applying, row.uid, null);
   purge(applying, row.uid);

@@ -8,7 +8,6 @@ import type { Job } from '../../../jobs/job.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -52,7 +51,7 @@ export function isBacklogFull(source: StateSource, owner: Owner): boolean {
 
 /** Records a refusal for the problem `full-queue`. A stream keeps the messages that its job cannot take yet. */
 export function noteRefusal({ state, loggedMs }: ApplyContext, row: JobRow): void {
-  if (!hasFeature(state, 'stoppage-kinds') || row.job.natsStream !== '') return;
+  if (row.job.natsStream !== '') return;
   const { refusals, groupMs } = statusRow(state, row.uid);
   const { sinceMs = loggedMs, lastMs = 0 } = refusals ?? {};
   const hasAccepted = groupMs > lastMs;

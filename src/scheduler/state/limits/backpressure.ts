@@ -13,7 +13,6 @@
 import { storedResponse } from '../core/idempotency.ts';
 import type { State } from '../core/state.ts';
 import { intentRules } from '../core/writes.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { WriteCall } from '../model/intent.ts';
 import { type ClusterShortage, shortageText } from '../model/meta-fields.ts';
 import { PAYLOAD_QUOTA } from '../model/payload-rows.ts';
@@ -42,7 +41,7 @@ export function isDiskScarce({ meta }: Pick<State, 'meta'>): boolean {
 
 /** Whether retention removes more than usual, because disk space is low. */
 export function isFreeingSpace(state: State): boolean {
-  return state.meta.shortage !== undefined && hasFeature(state, 'freeing-space');
+  return state.meta.shortage !== undefined;
 }
 
 /** Returns why the request is refused, or null if it is accepted. */

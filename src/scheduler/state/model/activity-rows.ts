@@ -7,7 +7,7 @@ import { runCounts } from './run-counts.ts';
 import type { StatusRow } from './status-row.ts';
 
 export type Depth = readonly [waiting: number, delayed: number, retrying: number, running: number];
-/** `expired` is absent if it is 0, as it always is below feature level 17. */
+/** `expired` is absent if it is 0. */
 export type Flow = readonly [enqueued: number, finished: number, failedAttempts: number, expired?: number];
 export type Latency = readonly [count: number, sumMs: number, maxMs: number];
 
@@ -26,7 +26,7 @@ export interface ActivityRow {
   readonly type: 'activity';
   readonly sinceMs: number;
   readonly open: readonly Activity[];
-  /** Runs that have ended, but whose results are not logged yet. From feature level 13. */
+  /** Runs that have ended, but whose results are not logged yet. */
   readonly unlogged?: number;
 }
 

@@ -72,7 +72,7 @@ export interface ChangeStamp extends Attributed {
   readonly atMs: number;
 }
 
-/** What a deleted job gets back with its definition. From feature level 17. */
+/** What a deleted job gets back with its definition. Absent in rows stored before level 17. */
 export interface JobRemains {
   /** Its own pause. A shared one outlasts the deletion. */
   readonly pause?: Pause;
@@ -91,9 +91,9 @@ export interface DeletionStamp extends ChangeStamp, Omit<JobRemains, 'statistics
   readonly dueMs?: number;
   /** With `stream`: the active runs and kept failures. Their messages precede the position, so they are not read again. */
   readonly owedRuns?: number;
-  /** The job had a stream, but no position in it yet. From feature level 17. */
+  /** The job had a stream, but no position in it yet. */
   readonly isStreamUnread?: true;
-  /** Until the deletion is undone. From feature level 17. */
+  /** Until the deletion is undone. */
   readonly statistics?: KeptStatistics;
 }
 

@@ -1,4 +1,4 @@
-/** The rows of backfills, from feature level 12. An ID is `<uid of the job>-f<key>`, and is also that of its timer. */
+/** The rows of backfills. An ID is `<uid of the job>-f<key>`, and is also that of its timer. */
 
 import type { ErrorCode } from '../../../base/errors.ts';
 import { DAY_MS } from '../../../base/time-units.ts';
@@ -30,12 +30,12 @@ export interface BackfillRow extends Attributed {
   /** The scope of the stored response that is kept until the backfill has ended. */
   readonly request?: string;
   readonly timerMs: number | null;
-  /** The inputs of every run. From feature level 13, as are the next fields. */
+  /** The inputs of every run. */
   readonly change?: RunOverrides;
   readonly resumedMs?: number;
   /** How many of its times have `skippedSteps`. */
   readonly incomplete?: number;
-  /** It runs only the times that are still owed. From feature level 14, as is the next field. */
+  /** It runs only the times that are still owed. */
   readonly isMissingOnly?: true;
   /** Since it was started or resumed, it has run a time that was done or in progress. */
   readonly hasRerun?: true;
@@ -69,7 +69,7 @@ export interface BackfillListRow {
   readonly type: 'backfills';
   readonly active: readonly string[];
   readonly ended: readonly string[];
-  /** From feature level 13. Includes the backfills that a client runs, which have no ID. */
+  /** Includes the backfills that a client runs, which have no ID. */
   readonly incomplete?: IncompleteTimes;
 }
 

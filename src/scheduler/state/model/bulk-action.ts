@@ -1,4 +1,4 @@
-/** The request and the result of a bulk action on runs that a server has selected. From feature level 13. */
+/** The request and the result of a bulk action on runs that a server has selected. */
 
 import { isProblem, type RunPhase } from '../../../jobs/run.ts';
 import { hasEnded, type RunRow, stateOf } from './run-row.ts';
@@ -18,9 +18,9 @@ export interface ActOnRuns {
   readonly floorMs?: number;
   /** For the audit log. */
   readonly selector: string;
-  /** A discard also dismisses open failures that are not kept. From feature level 14. */
+  /** A discard also dismisses open failures that are not kept. */
   readonly includesOwed?: true;
-  /** See `retry-timing.ts`. From feature level 14. */
+  /** See `retry-timing.ts`. */
   readonly isAsScheduled?: true;
 }
 

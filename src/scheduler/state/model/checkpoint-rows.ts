@@ -1,4 +1,4 @@
-/** Checkpoints: JSON that a worker's handler saves for the next attempt of its run. From feature level 17. */
+/** Checkpoints: JSON that a worker's handler saves for the next attempt of its run. */
 
 /** `checkpoint/<uid>/<cause><key>/<ordinal>`. Each target of a run on several nodes has its own. */
 export interface CheckpointRow {

@@ -129,7 +129,7 @@ export interface BackfillSteps {
 export interface ScheduleSteps {
   /** By the ID of a queue's timer. */
   readonly schedules?: Readonly<Record<string, readonly KeyedStep[]>>;
-  /** For the runs that the steps enqueue; at most one per queue. From feature level 13. */
+  /** For the runs that the steps enqueue; at most one per queue. */
   readonly offers?: readonly SlotOffer[];
 }
 
@@ -144,18 +144,18 @@ export type Command = ClientCommand | (InternalChange & Stamp);
 
 export interface Stamp {
   readonly nowMs: number;
-  /** The clock jumps up to `nowMs` that the leader has not yet seen applied. From feature level 13. */
+  /** The clock jumps up to `nowMs` that the leader has not yet seen applied. */
   readonly jumps?: readonly ClockJump[];
-  /** The length of a large clock jump that `nowMs` has not followed. From feature level 14. */
+  /** The length of a large clock jump that `nowMs` has not followed. */
   readonly pendingJumpMs?: number;
-  /** The length of a large gap before `nowMs`: downtime, or a clock jump. From feature level 14. */
+  /** The length of a large gap before `nowMs`: downtime, or a clock jump. */
   readonly gapMs?: number;
-  /** By queue uid: the results that have freed their slots, but follow this entry in the log. From feature level 13. */
+  /** By queue uid: the results that have freed their slots, but follow this entry in the log. */
   readonly unlogged?: Readonly<Record<string, number>>;
 }
 
 export interface RetryPlaces {
-  /** For retries: where their scheduled times are in the job's history, by time. From feature level 14. */
+  /** For retries: where their scheduled times are in the job's history, by time. */
   readonly places?: Readonly<Record<number, BackfillPosition>> | undefined;
 }
 
@@ -292,7 +292,7 @@ type InternalChange =
       readonly settled: readonly {
         readonly key: string;
         readonly undelivered: readonly Undelivered[] | null;
-        /** The least delay before the next attempt. From feature level 15. */
+        /** The least delay before the next attempt. */
         readonly retryMs?: number;
       }[];
     }
@@ -351,7 +351,7 @@ export const FINISHES_MAX = 100;
 /** An expiry ends a run and also takes it out of its queue. */
 export const EXPIRIES_MAX = 75;
 
-/** Servers of data format 1 stop at a version above 2. */
+/** Commands of data format 1 have version 2. */
 const COMMAND_VERSION = 3;
 
 /** Saves the leader from parsing the payloads and results that it has just encoded. Each copy is used only once. */
@@ -390,7 +390,7 @@ function isPacked(command: Command): command is Extract<Command, { type: 'finish
   return command.type === 'finish' && command.isPacked === true;
 }
 
-/** Free worker slots, which `apply` fills with a job's first waiting runs. From feature level 12. */
+/** Free worker slots, which `apply` fills with a job's first waiting runs. */
 export interface SlotOffer {
   /** Identifies the leader's reservation of the slots. */
   readonly id: number;

@@ -1,4 +1,4 @@
-/** What the state keeps for the subscribers of `incident`. From feature level 16. */
+/** What the state keeps for the subscribers of `incident`. */
 import type { IncidentReport } from '../../../messages/incidents/report.ts';
 import type { TrackedIncident } from '../../../messages/incidents/track-incident.ts';
 
@@ -61,11 +61,11 @@ export interface FailureStreak {
   readonly gapMs: number | null;
   /** The stray failures before this streak. */
   readonly strays: StrayFailures | null;
-  /** The error with which the previous streak ended. From level 17. */
+  /** The error with which the previous streak ended. */
   readonly earlier?: RunError;
-  /** The latest two failures have the same text. From level 17. */
+  /** The latest two failures have the same text. */
   readonly isVerbatim?: boolean;
-  /** Most recent first. They outlast the streak. From level 17. */
+  /** Most recent first. They outlast the streak. */
   readonly tallies?: readonly ErrorTally[];
 }
 

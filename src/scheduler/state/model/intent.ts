@@ -57,7 +57,7 @@ export interface DesiredJob extends VersionCondition, WithRemains {
   readonly assumesDefaults?: true;
   /** From feature level 18: `keptFieldsOf` the stored job, from such a read. */
   readonly assumesKept?: string;
-  /** Replaces the origin of `@every`. From feature level 14. */
+  /** Replaces the origin of `@every`. */
   readonly anchorMs?: number;
   /** The caller is an operator (`exposure.ts`). Ignored below feature level 18. */
   readonly isByOperator?: true;
@@ -75,7 +75,7 @@ export type Intent =
       readonly name: string;
       readonly change?: RunOverrides;
       readonly scheduledAtMs?: number;
-      /** Run only what is still owed. Ignored below feature level 14. */
+      /** Run only what is still owed. */
       readonly isMissingOnly?: true;
       readonly isEvent?: true;
       /** Enqueue options such as delay, key and priority. */
@@ -84,7 +84,6 @@ export type Intent =
       EventHeaders)
   | ({ readonly type: 'run-jobs' } & ManyRuns)
   | ({ readonly type: 'start-backfill' } & BackfillRequest)
-  /** From feature level 12. */
   | ({
       readonly type: 'put-schedules';
       readonly name: string;
@@ -97,7 +96,6 @@ export type Intent =
 /** Intents that become commands as they are. */
 export type DirectIntent =
   | { readonly type: 'cancel-backfill'; readonly backfill: string }
-  /** From feature level 13. */
   | { readonly type: 'resume-backfill'; readonly backfill: string }
   | { readonly type: 'stop-run'; readonly run: string }
   | ({ readonly type: 'set-pause' } & PauseChange)
@@ -106,10 +104,9 @@ export type DirectIntent =
       readonly type: 'take-job';
       readonly name: string;
       readonly untilMs: number | null;
-      /** From feature level 13: the job's current problems, and the only one that is meant. */
+      /** The job's current problems, and the only one that is meant. */
       readonly problems?: readonly Occurrence[];
       readonly kind?: Occurrence['kind'];
-      /** From feature level 14. */
       readonly isMaintenance?: true;
     }
   | { readonly type: 'unquarantine-job'; readonly name: string }
@@ -121,14 +118,11 @@ export type DirectIntent =
   /** Only adds records to the audit log. */
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
   | ({ readonly type: 'settle-failures' } & SettleFailures)
-  /** From feature level 12. */
   | { readonly type: 'note-attention'; readonly notes: readonly AttentionNote[] }
   | { readonly type: 'note-problem'; readonly note: ProblemNote | null }
   | ReportIncidents
-  /** From feature level 12. */
   | ({ readonly type: 'promote-runs' } & PromoteRuns)
   | ({ readonly type: 'act-on-runs' } & ActOnRuns)
-  /** From feature level 12. */
   | { readonly type: 'remove-schedule'; readonly name: string; readonly key: string }
   /** Records webhook deliveries that started no run. */
   | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
@@ -138,7 +132,7 @@ export type DirectIntent =
   | BackfillSchedules
   | SaveCheckpoint
   | ({ readonly type: 'stage-payload' } & StagedPart)
-  /** Deletes the staged parts of a payload, unless a run uses it. From feature level 13. */
+  /** Deletes the staged parts of a payload, unless a run uses it. */
   | { readonly type: 'discard-upload'; readonly name: string; readonly id: string }
   /** Imports job counters from another scheduler. */
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
@@ -193,11 +187,11 @@ export interface BackfillRequest {
   readonly parallel: number;
   /** A time counts towards `parallel` until its whole workflow run has finished. */
   readonly waitsForWorkflows: boolean;
-  /** Run only what is still owed. Ignored below feature level 14. */
+  /** Run only what is still owed. */
   readonly isMissingOnly?: true;
   /** With `isMissingOnly`: the times that were done at the start. Retention may remove their runs before their turn. */
   readonly doneTimes?: readonly number[];
-  /** The inputs of every run. From feature level 13. */
+  /** The inputs of every run. */
   readonly change?: RunOverrides;
 }
 
@@ -214,7 +208,6 @@ export interface FollowUpRequest {
   readonly change?: RunOverrides;
   /** Runs of the request that failed validation, and are in no part. */
   readonly invalidRuns: number;
-  /** From feature level 17, as is `needsSuccess`. */
   readonly terms?: EnqueueOptions;
   /** It starts only if every run of the request was accepted and has succeeded. */
   readonly needsSuccess?: true;
@@ -224,28 +217,28 @@ export interface FollowUpRequest {
 
 /** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */
 export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'>, EventHeaders {
-  /** Set if other events may share the request ID (`deduplicate-event.ts`). Ignored below feature level 13. */
+  /** Set if other events may share the request ID (`deduplicate-event.ts`). */
   readonly subjectHash?: string;
   /** The sender chose the request ID, so it is held like a `callerKey`. */
   readonly isCallerKey?: boolean;
   readonly change?: RunOverrides;
 }
 
-/** A message of the job's stream, which the job's cursor deduplicates. From feature level 12. */
+/** A message of the job's stream, which the job's cursor deduplicates. */
 export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash' | 'subjectHash' | 'isCallerKey'> &
   StreamPosition & {
-    /** For a message of a running range: the ledger's revision before the entry. From feature level 13. */
+    /** For a message of a running range: the ledger's revision before the entry. */
     readonly revision?: number;
   };
 
 export interface EventHeaders {
-  /** The headers of an event's run. Ignored below feature level 12. */
+  /** The headers of an event's run. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface NotedDeliveries {
   readonly name: string;
-  /** Replaces the field of the job's status. Ignored below feature level 12. */
+  /** Replaces the field of the job's status. */
   readonly natsProblem?: string | null;
   /** Newest first. */
   readonly deliveries: readonly RefusedDelivery[];
@@ -267,13 +260,13 @@ export interface SettleFailures {
   readonly name: string;
   readonly action: FailureAction;
   readonly runs: readonly string[];
-  /** For the retry of a single run: the payload or inputs to replace. From feature level 12. */
+  /** For the retry of a single run: the payload or inputs to replace. */
   readonly edit?: RunOverrides;
-  /** A filter selected the runs, so `replay` skips superseded ones, as `retry` does. Ignored below feature level 14. */
+  /** A filter selected the runs, so `replay` skips superseded ones, as `retry` does. */
   readonly isBulk?: true;
-  /** See `retry-timing.ts`. From feature level 14. */
+  /** See `retry-timing.ts`. */
   readonly isAsScheduled?: true;
-  /** The retry of a single run does not resume from its checkpoint. From feature level 17. */
+  /** The retry of a single run does not resume from its checkpoint. */
   readonly isFromStart?: true;
 }
 
@@ -363,9 +356,9 @@ export interface RequestKey extends Attributed {
   /** See `Submission`, also for the next one. */
   readonly again?: string;
   readonly cap?: WaitingCap;
-  /** For a caller's unsequenced key: the scope of the request's first part, empty in that part. Ignored below level 13. */
+  /** For a caller's unsequenced key: the scope of the request's first part, empty in that part. */
   readonly holder?: string;
-  /** For a sequenced key: a hash of the job and the producer, and the request's number. Ignored below level 12. */
+  /** For a sequenced key: a hash of the job and the producer, and the request's number. */
   readonly producer?: string;
   readonly sequence?: number;
 }

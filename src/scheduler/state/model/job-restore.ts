@@ -1,4 +1,4 @@
-/** The write that returns a deleted job's runs from a backup (`runs/restore-runs.ts`). From feature level 15. */
+/** The write that returns a deleted job's runs from a backup (`runs/restore-runs.ts`). */
 
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
@@ -34,14 +34,14 @@ export interface RestoreRuns {
   /** Counts towards `max_runs`. Like `stream`, it applies only in the first step. */
   readonly startedRuns?: number;
   readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
-  /** Those in the backup, for the first step. The record of the deletion takes precedence. From feature level 17. */
+  /** Those in the backup, for the first step. The record of the deletion takes precedence. */
   readonly statistics?: KeptStatistics;
   /**
    * `QueuePurge.retries` where the sender stopped reading the archive. If the job's differs, a purged run that retention has
-   * dropped may have been retried since. From feature level 16.
+   * dropped may have been retried since.
    */
   readonly knownRetries?: number;
-  /** The runs have all the updates that they got between the backup and the deletion. From feature level 17. */
+  /** The runs have all the updates that they got between the backup and the deletion. */
   readonly hasLatestPayloads?: boolean;
   readonly isLast?: boolean;
 }
@@ -62,7 +62,7 @@ export interface RestoredRun
     | 'afterBatch'
   > {
   readonly phase: 'waiting' | 'delayed' | 'failed' | 'partially-failed' | 'missed';
-  /** The purged or deleted run whose work it takes over. From feature level 16, as is the next field. */
+  /** The purged or deleted run whose work it takes over. */
   readonly original?: string;
   /** Its work has been done since. It only keeps its position, so that an interrupted restore can resume. */
   readonly isSettled?: boolean;
@@ -71,7 +71,7 @@ export interface RestoredRun
   /** The end of its key's reservation. */
   readonly reservedMs?: number;
   readonly reason?: FireReason;
-  /** JSON text. From feature level 17, as is the next field. */
+  /** JSON text. */
   readonly checkpoint?: string;
   readonly checkpointMayHaveSecret?: boolean;
   /** The attempt that has a failure's error. */

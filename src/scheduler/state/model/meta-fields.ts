@@ -13,7 +13,7 @@ export interface Restoring {
   readonly isFormat1?: true;
   /** The row that is arriving in parts, and how many of them are staged. */
   readonly parts?: { readonly key: string; readonly count: number };
-  /** Waiting, retrying and overdue runs are held instead of ended. From feature level 15. */
+  /** Waiting, retrying and overdue runs are held instead of ended. */
   readonly keepsWaiting?: true;
   /** All rows have arrived, and the leader is ending the backup's active runs. */
   readonly isComplete?: true;

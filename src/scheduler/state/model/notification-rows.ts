@@ -92,7 +92,7 @@ export interface CheckRow {
 export interface Check {
   readonly what: 'summary' | 'waiting' | 'not-started' | 'not-succeeded';
   readonly nominalMs: number;
-  /** Runs for an earlier logical time do not meet this deadline. From feature level 12. */
+  /** Runs for an earlier logical time do not meet this deadline. */
   readonly logicalMs?: number;
   /** Cluster time at which the check is due. */
   readonly atMs: number;
@@ -111,19 +111,18 @@ export interface NotificationState {
   readonly untilMs: number;
   /** Counted per event type, so that successes cannot suppress a failure. */
   readonly counts: Readonly<Partial<Record<Happening, number>>>;
-  /** Problem events at their limit, of which the next is still sent, since it follows a recovery. From feature level 16. */
+  /** Problem events at their limit, of which the next is still sent, since it follows a recovery. */
   readonly exempt?: readonly Happening[];
   /** Consecutive failed runs. */
   readonly failures: number;
   /** A problem was reported, so the next success is reported as `recovered`. */
   readonly isTroubled: boolean;
-  /** The problems whose `attention` notification has been sent. From feature level 12. */
+  /** The problems whose `attention` notification has been sent. */
   readonly attention?: readonly AttentionKind[];
-  /** From feature level 15, as is the next field. */
   readonly incidents?: Incidents;
   /** `resolved` has reported the end that the next `recovered` would report. */
   readonly isResolved?: boolean;
-  /** For the subscribers of `incident`, as is the next field. From feature level 16. */
+  /** For the subscribers of `incident`, as is the next field. */
   readonly streak?: FailureStreak;
   readonly misses?: RecentMisses;
 }
@@ -140,11 +139,11 @@ export interface AttentionNote {
   readonly run?: string;
   /** Makes it a note about the problem's incident, and says what becomes of that. Without a text, it then sends nothing. */
   readonly incident?: 'confirmed' | 'open' | 'closed' | 'ended';
-  /** Repeats an open incident for these new receivers, and changes nothing else. From feature level 16. */
+  /** Repeats an open incident for these new receivers, and changes nothing else. */
   readonly onlyTo?: readonly string[];
 }
 
-/** `problems`: the latest episode of each of the cluster's own problems. From feature level 14. */
+/** `problems`: the latest episode of each of the cluster's own problems. */
 export interface ProblemsRow {
   readonly type: 'problems';
   readonly episodes: readonly Episode[];

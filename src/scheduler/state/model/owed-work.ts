@@ -21,7 +21,6 @@ import { type EndedRun, hasEnded, isWithdrawn, type RunRow } from './run-row.ts'
 import type { IndexSource } from './sorted-index.ts';
 import { startingParentsOf, stepsOfUnit, unitsOfStep } from './step-units.ts';
 import {
-  hasJoinCycles,
   isOtherJoin,
   isPlainTime,
   listedUnits,
@@ -69,7 +68,7 @@ export function workOfRun(source: IndexSource, first: RunRow): Work {
 export function isSuperseded(source: IndexSource, run: RunRow, fire?: FireRow): boolean {
   if (!hasEnded(run) || run.phase === 'succeeded' || run.retriedAs !== undefined) return false;
   if ((run.supersededBy ?? otherRepairOf(source, run)) !== undefined) return true;
-  // Below feature level 14, a backfill left only this trace, which does not record its inputs.
+  // A backfill stored before level 14 has only this trace, which does not record its inputs.
   const isBackfilled = run.cause === CAUSE.schedule && (fire?.isMadeUp ?? fire?.fills) !== undefined;
   return isBackfilled && !hasInputs(source, partsOfRun(run.id)[0]);
 }
@@ -104,7 +103,7 @@ export function isRerun(work: TimeWork): boolean {
   return isClaimed(work) || work.isUncertain === true;
 }
 
-/** Whether the work's last run was retried below feature level 14, by a run that is gone. */
+/** Whether the work's last run was retried before level 14, by a run that is gone. */
 export function hasUnknownRetry(source: IndexSource, { run }: Work): boolean {
   return run !== undefined && findRun(source, run)?.retriedAs !== undefined;
 }
@@ -158,7 +157,7 @@ export function workOfStep(source: IndexSource, workflow: WorkflowRow, step: Ste
   );
 }
 
-/** For backfills that the index lacks: those from below feature level 14, and those whose root run is gone. */
+/** For backfills that the index lacks: those stored before level 14, and those whose root run is gone. */
 export function isLaterBackfill(later: WorkflowView, { job, logicalMs, createdMs, inputs }: WorkflowView): boolean {
   const isSameTime = later.isBackfill === true && later.job === job && later.logicalMs === logicalMs;
   return isSameTime && later.createdMs > createdMs && isSameJson(later.inputs, inputs);
@@ -188,7 +187,7 @@ function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
   const [unit] = units;
   if (unit === undefined) return undefined;
   // An earlier success does not count: the rerun was requested in spite of it.
-  // A join that failed below level 15 is listed under only one of its roots.
+  // A failed join stored before level 15 is listed under only one of its roots.
   const [claim] = [...new Set([...units, unitOfJoin(source, run) ?? unit])].flatMap(
     (one) => claimOf(source, uid, one, run.createdMs, unit) ?? [],
   );
@@ -197,7 +196,7 @@ function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
   if (claim !== undefined || (rootUnit === unit && origins.length === 0) || run.workflow === undefined) return claim;
   const later =
     origins.length > 0 ? successorOfJoin(source, origins) : laterWorkflow(source, run.workflow.id, rootUnit);
-  if (later !== undefined && hasJoinCycles(source) && stateOfRepair(source, later) === 'waiting') return undefined;
+  if (later !== undefined && stateOfRepair(source, later) === 'waiting') return undefined;
   if (later === undefined || later.state === 'in-progress') return later;
   // If it has ended without running this step, the step is still owed here.
   const step = later.state === 'owed' ? runOfUnit(source, uid, unit, 'owed', run.id) : undefined;

@@ -29,7 +29,7 @@ export interface PayloadEntry {
   readonly createdMs: number;
   /** The runs that use it, as `<cause><key>`: the first run and its retries. Empty while it is being uploaded. */
   readonly runs: readonly string[];
-  /** The hash of each part's row, so that it can be deleted unread. Absent below feature level 17, and once a part has changed. */
+  /** The hash of each part's row, so that it can be deleted unread. Absent once a part has changed, and in rows stored before level 17. */
   readonly hashes?: readonly number[];
   /** Eviction has found that its last run failed, and need not read that run again. */
   readonly isOfFailure?: true;

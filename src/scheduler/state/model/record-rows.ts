@@ -29,7 +29,7 @@ export interface Records {
   readonly token: {
     /** SHA-256 of the token, hex. */
     readonly hash: string;
-    /** The token's bcrypt hash, with which the built-in NATS checks a login. From level 12. */
+    /** The token's bcrypt hash, with which the built-in NATS checks a login. */
     readonly natsHash?: string;
     readonly role: Role;
     readonly limits?: TokenLimits;
@@ -41,9 +41,9 @@ export interface Records {
     /** Encrypted by `SecretBox`. */
     readonly sealed: string;
   };
-  /** `receiver/<name>`: a notification channel. Its options are encrypted like a secret. From level 14. */
+  /** `receiver/<name>`: a notification channel. Its options are encrypted like a secret. */
   readonly receiver: ReceiverRoute & { readonly sealed: string };
-  /** `dismissal/notifications`: notifications from before the row's last change need no attention. From level 14. */
+  /** `dismissal/notifications`: notifications from before the row's last change need no attention. */
   readonly dismissal: { readonly isDismissed: true };
   /** `calendar/<name>`: times when jobs that use it do not run. */
   readonly calendar: CalendarRecord;

@@ -9,7 +9,7 @@ import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
 /** Version 2 omits job and status fields that have their default values. */
 const ROW_VERSION = 2;
-/** Servers of data format 1 read this row before they verify a directory or a snapshot, and stop at its version. */
+/** Its version tells the data format of a directory or a snapshot. */
 const META_VERSION = 3;
 const PACKED_RUN_VERSION = 4;
 
@@ -19,7 +19,7 @@ export function encodeRow(row: StateRow): Uint8Array {
   return Buffer.from(JSON.stringify([row.type === 'meta' ? META_VERSION : ROW_VERSION, shortRow(row)]), 'utf8');
 }
 
-/** Released command lines read the `meta` row of a backup, and would reject its stored version. */
+/** The backup format gives the `meta` row the same version as other rows. */
 export function metaForBackup(stored: Uint8Array): string {
   return JSON.stringify([ROW_VERSION, decodeRow(stored)]);
 }

@@ -32,9 +32,9 @@ export interface MetaRow extends ClusterLevel {
   readonly appliedTerm: number;
   /** Cluster time: the latest timestamp that a leader has put on an applied command. */
   readonly loggedMs: number;
-  /** The latest forward jumps of cluster time, oldest first. From feature level 13. */
+  /** The latest forward jumps of cluster time, oldest first. */
   readonly jumps?: readonly ClockJump[];
-  /** The latest large gaps in cluster time, oldest first. From feature level 14. */
+  /** The latest large gaps in cluster time, oldest first. */
   readonly gaps?: readonly TimeGap[];
   /** The cluster id; '' until the first command (`genesis`) is applied. */
   readonly cluster: string;
@@ -42,7 +42,7 @@ export interface MetaRow extends ClusterLevel {
   readonly jobs: number;
   /** Index of the last entry that added or removed a job name. Listings cache the name order until it changes. */
   readonly namesIndex: number;
-  /** The oldest backup time from which a job was restored into the running cluster. From feature level 16. */
+  /** The oldest backup time from which a job was restored into the running cluster. */
   readonly mergedBackupMs?: number;
   /** Number of runs and targets waiting for a slot. */
   readonly waits: number;
@@ -99,7 +99,6 @@ export interface MetaRow extends ClusterLevel {
   readonly subjectsIndex?: number;
   /** Absent until first used. */
   readonly audit?: AuditCounts;
-  /** From feature level 17. */
   readonly statistics?: StatisticsMeta;
   /** Added to an entry's index to derive ids (`id-index.ts`). Defaults to 0. */
   readonly indexOffset?: number;
@@ -129,13 +128,13 @@ export interface JobRow extends Attributed, ScheduleSettings {
   readonly modifiedIndex: number;
   /** Cluster time at which the current generation started. */
   readonly openedMs: number;
-  /** The job's processors are active, because it was saved at feature level 7 or later. */
+  /** The job's processors are active, which they are not in rows stored before level 7. */
   readonly isProcessed?: true;
   /** The last put that changed the job, if later puts changed nothing. */
   readonly made?: ChangeStamp;
-  /** Secret references in the job's options are resolved, because it was saved at feature level 8 or later. */
+  /** Secret references in the job's options are resolved, which they are not in rows stored before level 8. */
   readonly readsSecrets?: true;
-  /** When an exit code list was first set or changed at feature level 15 or later. Until then, the lists are ignored. */
+  /** When an exit code list was first set or changed. Absent in rows stored before level 15, whose lists are ignored. */
   readonly exitCodesSinceMs?: number;
   /** An operator has changed the job, and no admin has saved it since (`exposure.ts`). From feature level 18. */
   readonly isByOperator?: true;
@@ -165,7 +164,7 @@ export interface ExecutionRow {
   readonly isTriedAgain?: true;
   /** A worker job's `lease`, fixed at assignment for the same reason. */
   readonly leaseMs?: number;
-  /** On the first attempt of a further target: its attempt count. Absent if 1, or below feature level 9. */
+  /** On the first attempt of a further target: its attempt count. Absent if 1, and in rows stored before level 9. */
   readonly attempts?: number;
   readonly state: ExecutionState;
   readonly reason: string;
@@ -225,12 +224,12 @@ export interface NodeRow {
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
   readonly version: string;
-  /** The highest feature level that its build supports. Defaults to 1. */
+  /** The highest feature level that its build supports. Absent in the oldest stored rows, where it means 1. */
   readonly knownLevel?: number;
   readonly address: string;
   readonly session: number;
   readonly isOpen: boolean;
-  /** Cluster time at which the session was opened; absent in rows from older builds. */
+  /** Cluster time at which the session was opened. Absent in the oldest stored rows. */
   readonly openedMs?: number;
   /** Cluster time at which the session was closed; null while it is open. */
   readonly closedMs: number | null;
@@ -241,7 +240,7 @@ export interface NodeRow {
   readonly drainedBy?: Caller;
   /** Absent if the node has not reported them. */
   readonly executors?: readonly string[];
-  /** Absent if the node's build does not report it. */
+  /** Absent if the node has not reported it. */
   readonly machine?: MachineStart;
   /** How long the node's shell jobs can outlive it. Absent if they die with it. */
   readonly outlivedMs?: number;
@@ -273,7 +272,7 @@ export interface FinishedRow {
   readonly number?: number;
 }
 
-/** Stands for "never": 9999-12-31, a time that every build can read and write. */
+/** Stands for "never": 9999-12-31, the last day with a four-digit year. */
 export const NEVER_MS = 253_402_214_400_000;
 
 /** `purge/<uid>`: the lists of a job that still have rows to remove. */

@@ -23,16 +23,16 @@ export interface RunRequest extends Attributed {
   readonly scheduledAtMs: number | null;
   /** When its delay, or its wait behind a concurrency key, ends or ended. */
   readonly beginsMs?: number;
-  /** While it is delayed by a duration, not until a date: when that duration began. From feature level 13. */
+  /** While it is delayed by a duration, not until a date: when that duration began. */
   readonly delayFromMs?: number;
   /** Only while it is delayed by a duration. */
   readonly pendingJump?: PendingJump;
   /** The payload, and overrides of the job's fields. */
   readonly change?: RunOverrides;
   readonly options?: RunOptions;
-  /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). From feature level 17. */
+  /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). */
   readonly expiryFromMs?: number;
-  /** The jump that was pending when its own `start_within` began, until it is settled. From feature level 17. */
+  /** The jump that was pending when its own `start_within` began, until it is settled. */
   readonly expiryJump?: PendingJump;
   /** Priority among the job's waiting runs. */
   readonly priority?: number;
@@ -59,7 +59,7 @@ export interface RunRequest extends Attributed {
   readonly leftOut?: SkippedNodes;
 }
 
-/** At cluster time `sinceMs`, the clock was ahead by `aheadMs` (`pending-jump.ts`). From feature level 14. */
+/** At cluster time `sinceMs`, the clock was ahead by `aheadMs` (`pending-jump.ts`). */
 export interface PendingJump {
   readonly sinceMs: number;
   readonly aheadMs: number;
@@ -84,11 +84,11 @@ export interface RunNotes {
   readonly lack?: NodeShortage;
   /** How many rows may hold parts of a large result. */
   readonly resultRows?: number;
-  /** How many of its targets have a `checkpoint/` row. From feature level 17. */
+  /** How many of its targets have a `checkpoint/` row. */
   readonly checkpoints?: number;
   /** It retries a kept failure, so its own failure is kept too. */
   readonly retriesFailure?: true;
-  /** It has taken over the work of an unsuccessful run. From feature level 14, as are the next five. */
+  /** It has taken over the work of an unsuccessful run. */
   readonly isRepair?: true;
   /** Lists the run in `units/<uid>`, which `patchRun` keeps up to date. */
   readonly unit?: string;
@@ -99,13 +99,13 @@ export interface RunNotes {
   /** Its scheduled time was already done or in progress when it was requested. */
   readonly isRerun?: true;
   readonly position?: HistoryPosition;
-  /** A retry was due, but missed its start deadline. From feature level 16. */
+  /** A retry was due, but missed its start deadline. */
   readonly hasExpiredRetry?: true;
   /** A `slow` notification has been sent. */
   readonly isSlow?: true;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
   readonly isStopped?: true;
-  /** A purge cancelled it, which may be undone. From feature level 17. */
+  /** A purge cancelled it, which may be undone. */
   readonly wasPurged?: true;
   /** Absent if another run replaced it. */
   readonly stoppedBy?: Caller;
@@ -156,15 +156,15 @@ export type Phase = WithSharedFields<
 export interface Ending {
   readonly reason: FireReason;
   readonly finishedMs: number;
-  /** Its position in the job's history. Absent if it ended in data format 1. */
+  /** Its position in the job's history. Absent in rows converted from data format 1. */
   readonly number?: number;
   /** Its number in `failure/…`, if it is or was a kept failure. */
   readonly failure?: number;
   /** The run that retries it. */
   readonly retriedAs?: string;
-  /** The run that has taken over its work in another way. From feature level 14. */
+  /** The run that has taken over its work in another way. */
   readonly supersededBy?: string;
-  /** Retention removes its retry before it only after a success. From feature level 14. */
+  /** Retention removes its retry before it only after a success. */
   readonly isRetryTracked?: true;
   readonly isDiscarded?: true;
   /** Selects the encoding of `packed-run.ts`. It is part of the row, so that a restored row keeps its hash. */

@@ -22,7 +22,6 @@ export interface BackfillSlice {
   readonly nextMs: number | null;
 }
 
-/** From feature level 13. */
 export interface BackfillSchedules {
   readonly type: 'backfill-schedules';
   readonly name: string;

@@ -43,7 +43,7 @@ export interface Inheriting {
 export interface QueueSchedule {
   readonly key: string;
   readonly timing: Timing;
-  /** In a request, it replaces the origin of `@every`. From feature level 14. */
+  /** In a request, it replaces the origin of `@every`. */
   readonly anchorMs?: number;
   /** Never has a stored payload. */
   readonly change?: RunOverrides;
@@ -80,7 +80,7 @@ export interface ScheduleRow
   readonly droppedUntilMs?: number | undefined;
   /** How many of the removed times were missed and not backfilled. */
   readonly droppedMisses?: number | undefined;
-  /** How many times have left the history since a run first got a `HistoryPosition`. From feature level 14. */
+  /** How many times have left the history since a run first got a `HistoryPosition`. */
   readonly droppedTimes?: number | undefined;
   /** It has misses, and they are in the queue's `missedDays`. */
   readonly isTallied?: true | undefined;
@@ -119,7 +119,7 @@ export interface SchedulesRow extends PlannedWith {
   /** How many schedules use each calendar. */
   readonly calendarUses: Readonly<Record<string, number>>;
   readonly timerMs: number | null;
-  /** The latest misses from below feature level 13, where a later run of any schedule clears them. */
+  /** The latest misses that were stored before level 13, and are not in `missedDays`. */
   readonly missed?: MissView | undefined;
   /** The missed times that have not been backfilled, oldest first. */
   readonly missedDays?: readonly MissedDay[] | undefined;

@@ -44,9 +44,9 @@ export interface StatusRow extends ResultSummary {
   /** Likewise for older failed runs. */
   readonly failedFirst: number;
   readonly failedNext: number;
-  /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
+  /** Failures after this time are retained. 0: all of them; null: no run was dropped, or only before level 7. */
   readonly failuresSinceMs: number | null;
-  /** When the newest dropped run ended that had not failed. Null also if it was dropped below feature level 17. */
+  /** When the newest dropped run ended that had not failed. Null also if it was dropped before level 17. */
   readonly lastDroppedMs: number | null;
   /** Kept failures: their count and the ends of their list. */
   readonly failedRuns: number;
@@ -63,7 +63,7 @@ export interface StatusRow extends ResultSummary {
   readonly expiredFailures: number;
   /** Results that `keep_results` has dropped before their time. */
   readonly droppedResults: number;
-  /** The runs that passed their own `start_within`. From feature level 17. */
+  /** The runs that passed their own `start_within`. */
   readonly expiredRuns: number;
   readonly lastExpiredMs: number | null;
   /** Stored payloads that the quota has evicted, by whether their last run had failed. */
@@ -88,7 +88,7 @@ export interface StatusRow extends ResultSummary {
   readonly taken: Acknowledgement | null;
   /** Parent runs that have not yet triggered a run, at most one per parent. */
   readonly arrived: readonly ParentRunEnd[];
-  /** The cycle that a manual run can complete with `arrived`. From feature level 15. */
+  /** The cycle that a manual run can complete with `arrived`. */
   readonly blockedCycle: Cycle | null;
   /** Number of scheduled runs, counted only for `max_runs`. */
   readonly startedRuns: number;
@@ -100,7 +100,7 @@ export interface StatusRow extends ResultSummary {
   readonly purge: QueuePurge | null;
   /** An ephemeral job has succeeded, and waits for its accepted runs (`ephemeral-jobs.ts`). */
   readonly isSpent: boolean;
-  /** How far the job has consumed its `nats_stream`. From feature level 12, as are the next fields. */
+  /** How far the job has consumed its `nats_stream`. */
   readonly streamCursor: StreamCursor | null;
   /** Why its stream is not being consumed, or which stream overlaps its subjects. */
   readonly natsProblem: string | null;
@@ -110,21 +110,19 @@ export interface StatusRow extends ResultSummary {
   readonly trend: FailureTrend | null;
   /** The unresolved failure. Unlike `status`, it outlasts a successful backfill or retry of an earlier time. */
   readonly lastFailure: LastFailure | null;
-  /** From feature level 13. */
   readonly streamLedger: StreamLedger | null;
   /** Acknowledgements of one problem each, at most one per kind. */
   readonly takenProblems: readonly Acknowledgement[] | null;
-  /** From feature level 15. */
   readonly missedDeadline: MissedDeadline | null;
-  /** The deleted jobs whose runs it has received. From feature level 15. */
+  /** The deleted jobs whose runs it has received. */
   readonly restores: readonly JobRestore[] | null;
-  /** It took over a deleted job's position in the stream, instead of reading it again. From feature level 17. */
+  /** It took over a deleted job's position in the stream, instead of reading it again. */
   readonly hasKeptPosition: boolean;
-  /** The latest period in which its full backlog has refused runs. From feature level 16. */
+  /** The latest period in which its full backlog has refused runs. */
   readonly refusals: { readonly sinceMs: number; readonly lastMs: number } | null;
-  /** The newest joins that its workflow runs owe, oldest first. From feature level 16. */
+  /** The newest joins that its workflow runs owe, oldest first. */
   readonly owedJoins: readonly OwedJoin[] | null;
-  /** The statistics of its latest day with an outcome. From feature level 17, as are the next fields. */
+  /** The statistics of its latest day with an outcome. */
   readonly openDay: StoredDay | null;
   /** The pages with its earlier days, oldest first. The size limit may have dropped some of them. */
   readonly statisticsPages: readonly number[] | null;
@@ -178,13 +176,13 @@ export interface QueuePurge extends Attributed {
   readonly cancelled: number;
   /** The scan position, as `<index> <entry>`; null when the purge is done. */
   readonly cursor: string | null;
-  /** When it was done. From feature level 17. */
+  /** When it was done. */
   readonly endedMs?: number;
   /** A cancellation writes the run's row again, so without this a purge needs space instead of freeing it. */
   readonly evictsPayloads?: true;
   /** Disk space was low when it was requested. */
   readonly wasDiskLow?: true;
-  /** How many cancelled runs have been retried since the job's first purge. From feature level 16. */
+  /** How many cancelled runs have been retried since the job's first purge. */
   readonly retries?: number;
 }
 
@@ -197,12 +195,12 @@ export interface JobRestore {
   readonly runs: number;
   /** Those of `runs` that are `missed: restored`. */
   readonly missed: number;
-  /** Those of `runs` that were not needed any more. From feature level 16. */
+  /** Those of `runs` that were not needed any more. */
   readonly skipped?: number;
   /** As in `RestoreRuns`. */
   readonly hasLatestPayloads?: true;
   readonly isDone: boolean;
-  /** The time of the backup. From feature level 17. */
+  /** The time of the backup. */
   readonly backupMs?: number;
 }
 
@@ -219,9 +217,9 @@ export interface Acknowledgement extends Attributed {
   readonly sinceMs: number;
   /** `NEVER_MS` if only the end of its problem ends it. */
   readonly untilMs: number;
-  /** A maintenance period, which no success ends. From feature level 14. */
+  /** A maintenance period, which no success ends. */
   readonly isMaintenance?: true;
-  /** Absent for a maintenance period, and below feature level 13: it then covers every problem. */
+  /** Absent for a maintenance period, and in rows stored before level 13: it then covers every problem. */
   readonly problems?: readonly Occurrence[];
 }
 
@@ -345,7 +343,7 @@ export interface PendingApprovals {
   readonly workflows: readonly string[];
 }
 
-/** A job that failed below feature level 12 has no `lastFailure`. */
+/** A failed job has no `lastFailure` in rows stored before level 12. */
 export function hasUnresolvedFailure({ status, lastFailure }: StatusRow): boolean {
   return lastFailure !== null || status === 'failed' || status === 'partially_failed';
 }

@@ -1,4 +1,4 @@
-/** The writes to a job's stream ledger. From feature level 13. */
+/** The writes to a job's stream ledger. */
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamProgress } from '../../../jobs/runs/stream-ledger.ts';
 

@@ -11,9 +11,7 @@ import { isOnlyTrace } from '../../../jobs/runs/enqueue-options.ts';
 import type { WorkState } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../../jobs/values/inputs.ts';
-import { hasFeature } from './feature-level.ts';
 import { type KeyOfKind, keys } from './row-keys.ts';
-import type { MetaRow } from './rows.ts';
 import { hasExpired } from './run-expiry.ts';
 import { findRun } from './run-lookup.ts';
 import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
@@ -140,7 +138,7 @@ export function isOtherJoin(unit: string | undefined, other: Run | undefined): b
 /** Returns `id` and the other workflow runs from which these runs descend, or nothing if there are no others. */
 export function originsOf(source: IndexSource, id: string, parents: readonly ParentRunEnd[] = []): readonly Origin[] {
   const { via } = viaOf(id, parents);
-  if (via === undefined || !hasJoinCycles(source)) return [];
+  if (via === undefined) return [];
   const known = [id, ...via].flatMap((one) => source.get(keys.workflow(one))?.joined ?? []);
   return [id, ...via].map(
     (one) =>
@@ -149,12 +147,6 @@ export function originsOf(source: IndexSource, id: string, parents: readonly Par
         ...definedFields({ unit: unitOfWorkflow(source, one) }),
       },
   );
-}
-
-/** The state machine's own meta row is newer than the stored one. */
-export function hasJoinCycles(source: IndexSource & { readonly meta?: MetaRow }): boolean {
-  const meta = source.meta ?? source.get(keys.meta);
-  return meta !== undefined && hasFeature({ meta }, 'join-cycles');
 }
 
 /** The unit of its root, if that is a scheduled time of the job. */

@@ -63,7 +63,7 @@ export interface JobView extends Attributed, ResultSummary {
   readonly cancelledRuns?: Backlog;
   /** For a deleted job: the number of kept failures that were deleted with it, if any. */
   readonly deletedFailures?: number;
-  /** For a deleted job. From feature level 13. */
+  /** For a deleted job. */
   readonly contents?: JobContents;
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;

@@ -33,7 +33,7 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly newestStep: StepLink | null;
   /** The workflow runs in which some of its jobs ran instead. */
   readonly continuedIn?: readonly string[];
-  /** The other workflow runs from which its steps descend, through joins. From feature level 15. */
+  /** The other workflow runs from which its steps descend, through joins. */
   readonly joined?: readonly Origin[];
   /** One of its steps has had `completedIn`. */
   readonly hasCompletions?: true;
@@ -41,11 +41,11 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly retries?: number;
   /** How many of `retries` were marks. */
   readonly marks?: number;
-  /** It was retried together with others, so its runs take turns in jobs that forbid overlaps. From feature level 12. */
+  /** It was retried together with others, so its runs take turns in jobs that forbid overlaps. */
   readonly queuesSteps?: true;
-  /** Its root backfills a time of a queue schedule. Unlike `isBackfill`, this affects only `overlaps`. From feature level 15. */
+  /** Its root backfills a time of a queue schedule. Unlike `isBackfill`, this affects only `overlaps`. */
   readonly isScheduleBackfill?: true;
-  /** In a backfill: how many steps an overlap has skipped, and their first jobs. From feature level 13. */
+  /** In a backfill: how many steps an overlap has skipped, and their first jobs. */
   readonly overlaps?: { readonly count: number; readonly jobs: readonly string[] };
   /** The total time between its ends and the retries that reopened it. */
   readonly idleMs?: number;
@@ -84,7 +84,7 @@ export interface StepRow {
   /** The last runs that retries have replaced, oldest first. */
   readonly earlier?: readonly StepRun[];
   readonly state: StepState;
-  /** Why it was missed or skipped. From feature level 13, also `overlap` if its run was replaced in a backfill. */
+  /** Why it was missed or skipped. Also `overlap` if its run was replaced in a backfill. */
   readonly reason?: string;
   /** When it started waiting, or when its run was created. */
   readonly sinceMs: number;
@@ -93,7 +93,7 @@ export interface StepRow {
   readonly durationMs?: number;
   /** Its newest run. After a retry, this is the earlier run until the next one is created. */
   readonly run?: string;
-  /** The time of its last trigger that started no run, until it has one. From feature level 14. */
+  /** The time of its last trigger that started no run, until it has one. */
   readonly triggeredMs?: number;
   /** The names of the jobs that it depended on when it last changed. */
   readonly after?: readonly string[];
@@ -101,7 +101,6 @@ export interface StepRow {
   readonly parents?: readonly ParentRunEnd[];
   /** Its run's result, if the job has children: the run may leave the history before they start. */
   readonly result?: string;
-  /** From feature level 12. */
   readonly isResultOmitted?: true;
   /** The root's run has a payload or other overrides, so a retry needs that run's row. */
   readonly hasOverrides?: true;
@@ -116,7 +115,7 @@ export interface StepRow {
   readonly awaitsApproval?: true;
   /** Cleared by a retry. If it sets the outcome, `run` is the run that it overrules, and is also in `earlier`. */
   readonly mark?: StepMark;
-  /** The last rejections that retries have cleared from `mark`, oldest first. From feature level 13. */
+  /** The last rejections that retries have cleared from `mark`, oldest first. */
   readonly rejections?: readonly StepMark[];
   /** It is being rerun without its descendants. */
   readonly isAlone?: true;
@@ -124,11 +123,11 @@ export interface StepRow {
   readonly untilMs?: number;
   /** For the state `continued`: the workflow run that took over. */
   readonly continuedIn?: string;
-  /** The slot in which its cycle was recorded as blocked. From feature level 15, as is `completedIn`. */
+  /** The slot in which its cycle was recorded as blocked. */
   readonly blockedIn?: Slot;
   /** It was blocked here, and its cycle's runs have then started the job in this other workflow run. */
   readonly completedIn?: string;
-  /** It is a join that should have run here, but is skipped or cannot get its parents. From feature level 16. */
+  /** It is a join that should have run here, but is skipped or cannot get its parents. */
   readonly isOwed?: true;
   readonly older: StepLink | null;
 }
@@ -139,7 +138,7 @@ export interface WorkflowRetry {
   readonly from?: string;
   readonly isAlone?: true;
   readonly queuesSteps?: true;
-  /** For the root: see `retry-timing.ts`. From feature level 14. */
+  /** For the root: see `retry-timing.ts`. */
   readonly isAsScheduled?: true;
 }
 
@@ -202,7 +201,7 @@ export type WorkflowList = (typeof WORKFLOW_LISTS)[number];
 /** `workflows/<uid>`: the bounds of a root job's lists in `ended-workflow/…`; `next` is exclusive. */
 export interface WorkflowListsRow extends Record<WorkflowList, { readonly first: number; readonly next: number }> {
   readonly type: 'workflows';
-  /** Of those that have succeeded or failed, the latest by logical time. From feature level 12, as is `totals`. */
+  /** Of those that have succeeded or failed, the latest by logical time. */
   readonly latest?: Pick<WorkflowContext, 'id' | 'logicalMs'>;
   /** A retried workflow run counts each time that it ends. */
   readonly totals?: Readonly<Partial<Record<WorkflowState, number>>>;

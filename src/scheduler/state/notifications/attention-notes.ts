@@ -5,7 +5,6 @@ import type { Happening } from '../../../jobs/happening.ts';
 import { endAcknowledgement } from '../core/acknowledgements.ts';
 import { type Applied, type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { AttentionNote, NotifiedEvent } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -14,18 +13,18 @@ import { summarizeRun } from './run-summary.ts';
 import { notificationStateOf, notifySubscribers, patchNotificationState, queueEvent } from './subscribers.ts';
 
 export function noteAttention(applying: ApplyContext, notes: readonly AttentionNote[]): Applied {
-  for (const note of hasFeature(applying.state, 'attention-notifications') ? notes : [])
-    containUnlessSuspended(applying, note.uid, () => applyNote(applying, note));
+  for (const note of notes) containUnlessSuspended(applying, note.uid, () => applyNote(applying, note));
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }
 
-/** Call before the job is deleted, after which the leader no longer watches it. Incidents exist from feature level 15. */
+/** Call before the job is deleted, after which the leader no longer watches it. */
 export function endIncidents(applying: ApplyContext, row: JobRow): void {
   const { uid } = row;
   const { incidents = {}, isResolved } = notificationStateOf(applying.state, uid);
-  const open = ATTENTION_KINDS.filter((kind) => incidents[kind] === 'open');
-  if (hasFeature(applying.state, 'last-word'))
-    open.push(...ATTENTION_KINDS.filter((kind) => incidents[kind] === 'announced' && !(isResolved && isOfRuns(kind))));
+  const open = [
+    ...ATTENTION_KINDS.filter((kind) => incidents[kind] === 'open'),
+    ...ATTENTION_KINDS.filter((kind) => incidents[kind] === 'announced' && !(isResolved && isOfRuns(kind))),
+  ];
   // The problems of the job's runs are one incident.
   for (const kind of open.filter((one) => !isOfRuns(one) || one === open.find(isOfRuns))) {
     const text = `${ATTENTION_TITLES[kind]} (the job is deleted)`;
@@ -37,7 +36,7 @@ function applyNote(applying: ApplyContext, note: AttentionNote): void {
   const row = jobRow(applying.state, note.uid);
   if (row === undefined) return;
   if (note.incident === undefined) applyAttention(applying, row, note);
-  else if (hasFeature(applying.state, 'incidents')) applyIncident(applying, row, note);
+  else applyIncident(applying, row, note);
 }
 
 function applyAttention(applying: ApplyContext, row: JobRow, note: AttentionNote): void {
@@ -57,7 +56,7 @@ function applyIncident(applying: ApplyContext, row: JobRow, note: AttentionNote)
   const { uid, kind, incident } = note;
   const told = notificationStateOf(state, uid);
   const patch = (change: Partial<typeof told>): void => patchNotificationState(state, uid, change);
-  if (note.onlyTo !== undefined && hasFeature(state, 'last-word')) {
+  if (note.onlyTo !== undefined) {
     if (told.incidents?.[kind] === 'open' && note.text !== null)
       queueEvent(applying, row, { happening: 'problem', ...detailsOf(applying, note), onlyTo: note.onlyTo });
   } else if (incident === 'confirmed') {

@@ -3,7 +3,6 @@
 import { HOUR_MS } from '../../../base/time-units.ts';
 import { type ProblemName, REPEAT_MS } from '../../../jobs/problems/cluster-events.ts';
 import type { Applied, ApplyContext } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Episode, ProblemNote } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RowLookup } from '../model/state-row.ts';
@@ -15,12 +14,10 @@ export const EPISODES_MAX = 20;
 /** Null drops the open episodes without a notification: there is no subscriber, so the leader no longer checks them. */
 export function noteProblem(applying: ApplyContext, note: ProblemNote | null): Applied {
   const { state, loggedMs } = applying;
-  if (hasFeature(state, 'cluster-problems')) {
-    const episodes = episodesOf(state);
-    if (note === null)
-      state.put(keys.problems, { type: 'problems', episodes: episodes.filter(({ endedMs }) => endedMs !== null) });
-    else if (isNews(episodes, note, loggedMs)) record(applying, note);
-  }
+  const episodes = episodesOf(state);
+  if (note === null)
+    state.put(keys.problems, { type: 'problems', episodes: episodes.filter(({ endedMs }) => endedMs !== null) });
+  else if (isNews(episodes, note, loggedMs)) record(applying, note);
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }
 

@@ -13,8 +13,6 @@ export interface Failure extends RunError {
   /** Failures since the last success, including this one. */
   readonly inRow: number;
   readonly isSilenced: boolean;
-  /** From level 17. */
-  readonly hasTallies: boolean;
 }
 
 /** "Most runs fail": this many more failures than successes, for this long. */
@@ -30,7 +28,7 @@ const STRAY_ERRORS_MAX = 3;
 const STRAYS_LAST = { gaps: 100, minMs: MINUTE_MS, maxMs: DAY_MS - HOUR_MS };
 
 export function streakAfterFailure(before: FailureStreak | undefined, failure: Failure): FailureStreak {
-  const { atMs, ended, inRow, isSilenced, hasTallies, ...latest } = failure;
+  const { atMs, ended, inRow, isSilenced, ...latest } = failure;
   const isContinued = before !== undefined && before.excess > 0 && (inRow > 1 || atMs - before.lastMs < RECOVERED_MS);
   const streak = isContinued ? before : emptyStreak(before, failure);
   const excess = Math.min(EXCESS_MAX, Math.max(inRow, streak.excess + 1));
@@ -39,9 +37,9 @@ export function streakAfterFailure(before: FailureStreak | undefined, failure: F
     ...causeAfter(streak, latest, atMs),
     ...{ latest, ended, excess, isSilenced, lastMs: atMs },
     count: Math.max(inRow, streak.count + 1),
-    ...(hasTallies && !isContinued && before !== undefined && { earlier: before.latest }),
-    ...(hasTallies && isContinued && { isVerbatim: latest.error === before.latest.error }),
-    ...(hasTallies && { tallies: isSilenced ? [] : talliesAfter(before?.tallies ?? [], latest, atMs, ended) }),
+    ...(!isContinued && before !== undefined && { earlier: before.latest }),
+    ...(isContinued && { isVerbatim: latest.error === before.latest.error }),
+    tallies: isSilenced ? [] : talliesAfter(before?.tallies ?? [], latest, atMs, ended),
   };
   const hasLasted = suggestsOutage(next) && atMs - streak.sinceMs >= PERSISTENT.afterMs;
   return { ...next, isPersistent: streak.isPersistent || hasLasted || excess === EXCESS_MAX };

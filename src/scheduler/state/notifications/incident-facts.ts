@@ -3,7 +3,6 @@
 import { isInMaintenance } from '../core/acknowledgements.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
 import { streakAfterFailure, streakAfterSuccess } from './failure-streak.ts';
@@ -14,7 +13,7 @@ import { hasSubscribers, notificationStateOf, patchNotificationState } from './s
 export type ErrorReader = (state: State, run: RunRow) => Readonly<Record<'errorId' | 'error', string>>;
 
 export function recordFailure({ state, loggedMs }: ApplyContext, row: JobRow, run: RunRow, errorOf: ErrorReader): void {
-  if (!isRecorded(state, row)) return;
+  if (!hasSubscribers(state, row.job, 'incident')) return;
   const status = statusRow(state, row.uid);
   const { errorId: group, error } = errorOf(state, run);
   const streak = streakAfterFailure(status.told?.streak, {
@@ -22,7 +21,6 @@ export function recordFailure({ state, loggedMs }: ApplyContext, row: JobRow, ru
     atMs: loggedMs,
     ended: status.finishedNext,
     isSilenced: isInMaintenance(status, loggedMs),
-    hasTallies: hasFeature(state, 'incident-causes'),
   });
   patchNotificationState(state, row.uid, { streak });
 }
@@ -35,7 +33,7 @@ export function recordSuccess(state: State, uid: string): void {
 
 export function recordMisses({ state, loggedMs }: ApplyContext, row: JobRow, added: number, reason: string): void {
   const status = statusRow(state, row.uid);
-  if (!isRecorded(state, row) || isInMaintenance(status, loggedMs)) return;
+  if (!hasSubscribers(state, row.job, 'incident') || isInMaintenance(status, loggedMs)) return;
   const before = status.told?.misses;
   const { sinceMs = loggedMs, count = 0 } = before !== undefined && loggedMs - before.lastMs < QUIET_MS ? before : {};
   patchNotificationState(state, row.uid, { misses: { sinceMs, lastMs: loggedMs, count: count + added, reason } });
@@ -45,8 +43,4 @@ export function recordMisses({ state, loggedMs }: ApplyContext, row: JobRow, add
 export function forgetCause(state: State, uid: string): void {
   const { streak } = notificationStateOf(state, uid);
   if (streak !== undefined) patchNotificationState(state, uid, { streak: { ...streak, cause: null } });
-}
-
-function isRecorded(state: State, { job }: JobRow): boolean {
-  return hasFeature(state, 'incident-reports') && hasSubscribers(state, job, 'incident');
 }

@@ -1,7 +1,6 @@
 /** Records what a recipient is told in the entry that queues the report, so that a failover neither loses nor repeats it. */
 
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { ReportIncidents } from '../model/incident-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import { DUE_MAX, queueNotification, settleNotifications } from './notification-queue.ts';
@@ -10,7 +9,6 @@ export function reportIncidents(applying: ApplyContext, command: ReportIncidents
   const { state, index } = applying;
   const { recipient, writes, reports, replaces } = command;
   const isCurrent =
-    hasFeature(state, 'incident-reports') &&
     writes.every(({ key, revision }) => (state.get(keys.incident(recipient, key))?.revision ?? 0) === revision) &&
     (replaces === undefined || state.get(replaces)?.type === 'message');
   if (!isCurrent) return refused('conflict', 'the incidents have changed since they were read');

@@ -13,7 +13,6 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
@@ -69,9 +68,8 @@ function settle(applying: ApplyContext, row: MessageRow, result: Settle['settled
   const isTried = undelivered?.every(({ isUntried }) => isUntried) !== true;
   const tries = row.tries + (isTried ? 1 : 0);
   const tried = { ...row, triedMs: loggedMs, tries, undelivered: undelivered ?? markUncertain(row.undelivered) };
-  if (retryMs !== undefined && hasFeature(state, 'ordered-delivery'))
-    return enqueue(state, loggedMs + retryMs, tried, numberOfMessage(key));
-  // Below feature level 15, the state decides on retries, for all receivers together.
+  if (retryMs !== undefined) return enqueue(state, loggedMs + retryMs, tried, numberOfMessage(key));
+  // Without `retryMs`, all receivers share one backoff.
   const backoffMs = isTried ? Math.min(BACKOFF_MS_MAX, MINUTE_MS * 2 ** (tries - 1)) : BUSY_RETRY_MS;
   if (loggedMs - row.sinceMs < RETRY_WINDOW_MS && hasCapacity(state, isTried ? 'retry' : row.about.type))
     return enqueue(state, loggedMs + backoffMs, tried);

@@ -7,7 +7,6 @@ import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { affectsStatus, isBefore } from '../history/job-status.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
 import { executionView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -19,7 +18,6 @@ import { addCheck, takeChecks } from './checks.ts';
 import { type ErrorReader, recordFailure, recordMisses, recordSuccess } from './incident-facts.ts';
 import { queueNotification } from './notification-queue.ts';
 import { endOfRun, summarizeRun } from './run-summary.ts';
-import { isDeadlineWatched } from './sla-deadlines.ts';
 import {
   hasSubscribers,
   mayHaveSubscribers,
@@ -109,8 +107,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun, er
 function restoreStartDeadline(state: State, { uid, job }: JobRow, run: EndedRun): void {
   const nominalMs = missedTimeOf(run);
   if (nominalMs === null || run.attempts === 0 || job.mustStartWithinMs === null) return;
-  if (isDeadlineWatched(state, job, 'not-started'))
-    addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
+  addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
 }
 
 /** Once no late run is left, a missed deadline must not explain the job's next problem. */
@@ -138,7 +135,7 @@ function precedesProblem(state: State, uid: string, run: RunRow): boolean {
   const { lastFailure, told, fireHead } = statusRow(state, uid);
   if (lastFailure !== null) return isBefore(state, run, lastFailure.logicalMs);
   if (run.cause !== CAUSE.backfill || !told?.isTroubled || told.failures > 0 || fireHead === null) return false;
-  return hasFeature(state, 'logical-recovery') && isBefore(state, run, state.get(keys.fire(uid, fireHead))?.lastMs);
+  return isBefore(state, run, state.get(keys.fire(uid, fireHead))?.lastMs);
 }
 
 /** A run meets the unexpired deadlines of all scheduled times up to its creation, and up to its logical time. */

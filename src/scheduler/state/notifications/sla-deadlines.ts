@@ -7,7 +7,6 @@ import type { Job } from '../../../jobs/job.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { NewFire } from '../history/fires.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Check } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import { addCheck } from './checks.ts';
@@ -25,18 +24,12 @@ export function addDeadlines(
   succeedByMs?: number,
 ): void {
   if (outcome === 'skipped' && reason !== 'overlap') return;
-  const addDeadline = (what: Check['what'], atMs: number): void => {
-    const logical = logicalMs !== undefined && hasFeature(state, 'logical-recovery') && { logicalMs };
-    if (isDeadlineWatched(state, job, what)) addCheck(state, uid, { what, nominalMs, atMs, ...logical });
-  };
+  const addDeadline = (what: Check['what'], atMs: number): void =>
+    addCheck(state, uid, { what, nominalMs, atMs, ...(logicalMs !== undefined && { logicalMs }) });
   const { mustStartWithinMs, mustSucceedBy } = job;
   if (mustStartWithinMs !== null) addDeadline('not-started', nominalMs + mustStartWithinMs);
   const byMs = typeof mustSucceedBy === 'number' ? nominalMs + mustSucceedBy : succeedByMs;
   if (mustSucceedBy !== null && byMs !== undefined) addDeadline('not-succeeded', byMs);
-}
-
-export function isDeadlineWatched(state: State, job: Job, what: Check['what']): boolean {
-  return hasFeature(state, 'incidents') || hasSubscribers(state, job, what);
 }
 
 export function hasDeadline({ mustStartWithinMs, mustSucceedBy }: Job, what: Check['what']): boolean {
@@ -46,7 +39,7 @@ export function hasDeadline({ mustStartWithinMs, mustSucceedBy }: Job, what: Che
 export function recordMissedDeadline(state: State, uid: string, { nominalMs, atMs, ...check }: Check): void {
   const { missedDeadline: earlier, lastSuccessMs } = statusRow(state, uid);
   // The late run may have succeeded before the leader reported the deadline.
-  if (!hasFeature(state, 'incidents') || (lastSuccessMs ?? 0) > atMs) return;
+  if ((lastSuccessMs ?? 0) > atMs) return;
   patchStatus(state, uid, {
     missedDeadline: { ...check, limitMs: atMs - nominalMs, sinceMs: earlier?.sinceMs ?? atMs },
   });

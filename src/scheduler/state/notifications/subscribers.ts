@@ -12,7 +12,6 @@ import type { Job } from '../../../jobs/job.ts';
 import { matchingSubscriptions, type NotificationSubscription, type Subject } from '../../../messages/subscriptions.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { NotificationState, NotifiedEvent } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import { runCounts } from '../model/run-counts.ts';
@@ -70,13 +69,11 @@ export function notifySubscribers(applying: ApplyContext, row: JobRow, given: Ne
 
 /** Records what the subscribers of `problem` learn from the event, or marks it as known to them. */
 function trackIncident(state: State, { uid, job }: JobRow, event: NewEvent): NewEvent {
-  if (event.happening === 'succeeded' || !hasFeature(state, 'incidents') || !hasSubscribers(state, job, 'problem'))
-    return event;
+  if (event.happening === 'succeeded' || !hasSubscribers(state, job, 'problem')) return event;
   const [told, runs] = [notificationStateOf(state, uid), runCounts(statusRow(state, uid))];
   const { impliedBy, ...change } = effectOfEvent(told, event, runs);
   if (change.incidents !== undefined) patchNotificationState(state, uid, change);
-  if (event.happening === 'recovered' && hasFeature(state, 'last-word') && outlastsSuccess(told, runs))
-    return { ...event, impliedBy: 'resolved' };
+  if (event.happening === 'recovered' && outlastsSuccess(told, runs)) return { ...event, impliedBy: 'resolved' };
   // A job that sets its own limit asks to hear of each run that exceeds it.
   const isRequested = event.happening === 'slow' && job.notify?.slowerThanMs !== undefined;
   return impliedBy === undefined || isRequested ? event : { ...event, impliedBy };
@@ -140,7 +137,7 @@ function passesThrottle(applying: ApplyContext, row: JobRow, happening: Happenin
   patchNotificationState(state, uid, { untilMs: endMs, counts: { ...counts, [happening]: count } });
   if (count === PER_HOUR_MAX + 1) addCheck(state, uid, { what: 'summary', nominalMs: loggedMs, atMs: endMs });
   if (count > PER_HOUR_MAX) return false;
-  if (RECOVERIES.includes(happening) && hasFeature(state, 'last-word')) {
+  if (RECOVERIES.includes(happening)) {
     const exhausted = typesAbove(counts, PER_HOUR_MAX - 1).filter(isProblem);
     if (exhausted.length > 0) patchNotificationState(state, uid, { exempt: exhausted });
   }
@@ -170,6 +167,6 @@ export function sendSummaries(applying: ApplyContext, row: JobRow): void {
   if (untilMs === 0 || untilMs > loggedMs) return;
   patchNotificationState(state, row.uid, { untilMs: 0, counts: {}, ...(exempt && { exempt: [] }) });
   const types = typesAbove(counts, PER_HOUR_MAX);
-  for (const summed of hasFeature(state, 'last-word') ? inOrderOfState(types, told) : types)
+  for (const summed of inOrderOfState(types, told))
     queueEvent(applying, row, { happening: 'summary', summed, heldBack: (counts[summed] ?? 0) - PER_HOUR_MAX });
 }

@@ -16,7 +16,6 @@ import { executorOfRun, executorTraits } from '../../../jobs/runs/run-executor.t
 import { statusRow } from '../core/apply-context.ts';
 import { purgeTrait } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { firstIn, lanePrefix } from '../model/run-index.ts';
 import type { Run, Wait } from '../model/run-row.ts';
@@ -31,11 +30,11 @@ export const WAITING_TYPES_MAX = 5_000;
 export const TYPE_LANES_MAX = 20_000;
 const MIXED = '-mixed';
 
-/** Old agents cannot receive a stored payload. All workers can, and slot offers need their runs in one lane. */
+/** A stored payload gets a lane of its own, except on workers, whose slot offers need their runs in one lane. */
 export function laneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
   const lane = baseLaneOf(state, row, run, wait);
-  const needsNewAgent = run.change?.storedPayload !== undefined && executorOfRun(row.job, run.change) !== 'worker';
-  const common = needsNewAgent && hasFeature(state, 'payload-lanes') ? `${lane}-stored` : lane;
+  const isStored = run.change?.storedPayload !== undefined && executorOfRun(row.job, run.change) !== 'worker';
+  const common = isStored ? `${lane}-stored` : lane;
   const own = laneOfType(common, run.options?.type);
   return own === common || hasRoomFor(state, row.uid, own) ? own : common + MIXED;
 }

@@ -45,7 +45,7 @@ export function hasBlockingRun(
   return left > 0;
 }
 
-/** Whether the run is a retry in the job's serial queue, as with `as_scheduled`. Never true below feature level 14. */
+/** Whether the run is a retry in the job's serial queue, as with `as_scheduled`. */
 export function isSerialRetry(run: RunRequest & RunNotes): boolean {
   return run.line === '' && run.isRepair === true;
 }

@@ -115,7 +115,7 @@ function updatedPause(applying: ApplyContext, before: Pause | null, command: Pau
   if (wanted === null) return isOn ? { ...before, untilMs: loggedMs } : before;
   // A new end or reason keeps the hold.
   const { isHolding = isOn && before.isHolding, ...terms } = wanted;
-  const hold = isHolding === true && hasFeature(state, 'pause-holds') && { isHolding };
+  const hold = isHolding === true && { isHolding };
   const { longerPause } = outlasting(applying, before, command);
   if (longerPause !== undefined && hasFeature(state, 'corrected-defaults')) {
     const { isHolding: _previous, ...kept } = longerPause;

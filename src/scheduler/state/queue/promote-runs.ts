@@ -11,7 +11,6 @@ import { isPurged } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
 import { markDelayed } from '../core/transitions.ts';
 import { errorGroupOf } from '../failures/error-groups.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { PromoteRuns, PromotionCursor } from '../model/promotion.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -80,41 +79,36 @@ function isSelected(
   return group === undefined || errorGroupOf(state, run).group === group;
 }
 
-/** Promotes runs so that they keep the order of the calls. Below `bulk-actions`, only delayed runs of one key do. */
+/** Promotes runs so that they keep the order of the calls. */
 export class Promoter {
-  readonly #last = new Map<string, { readonly dueMs: number; readonly run: RunRow }>();
   readonly #applying: ApplyContext;
   readonly #row: JobRow;
   readonly #floorMs: number;
-  readonly #ordersAll: boolean;
+  #last: { readonly dueMs: number; readonly run: RunRow } | undefined;
 
   constructor(applying: ApplyContext, row: JobRow, floorMs: number) {
     this.#applying = applying;
     this.#row = row;
     this.#floorMs = floorMs;
-    this.#ordersAll = hasFeature(applying.state, 'bulk-actions');
   }
 
   get nextFloorMs(): number {
-    return Math.max(this.#floorMs, ...[...this.#last.values()].map(({ dueMs }) => dueMs + 1));
+    return this.#last === undefined ? this.#floorMs : this.#last.dueMs + 1;
   }
 
   /** `wait` is undefined for a delayed run. Returns false if there is nothing to change. */
   promote(run: RunRow, wait: Wait | undefined): boolean {
     const applying = this.#applying;
     if (wait === undefined) return shortenDelay(applying, run, this.#dueMs(run));
-    const placed = this.#ordersAll ? { ...wait, position: groupOf(nextRunOrder(applying, this.#row.uid)) } : wait;
-    return endBackoff(applying, this.#row, run, placed);
+    const position = groupOf(nextRunOrder(applying, this.#row.uid));
+    return endBackoff(applying, this.#row, run, { ...wait, position });
   }
 
   /** Runs that fall due together go by age, so an older run that was due later falls due a millisecond later. */
   #dueMs(run: RunRow): number {
-    const nowMs = earliestMs(this.#applying);
-    const sequence = this.#ordersAll ? '' : run.line;
-    if (sequence === undefined) return nowMs;
-    const last = this.#last.get(sequence) ?? { dueMs: Math.max(nowMs, this.#floorMs), run };
+    const last = this.#last ?? { dueMs: Math.max(earliestMs(this.#applying), this.#floorMs), run };
     const dueMs = last.dueMs + (run.id < last.run.id || BigInt(run.group) < BigInt(last.run.group) ? 1 : 0);
-    this.#last.set(sequence, { dueMs, run });
+    this.#last = { dueMs, run };
     return dueMs;
   }
 }

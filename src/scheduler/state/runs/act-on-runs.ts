@@ -8,7 +8,6 @@ import { isPurged } from '../core/purged-runs.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { type ActOnRuns, appliesTo, type BulkAction } from '../model/bulk-action.ts';
 import type { RetryPlaces } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { backoffsOf, findRun } from '../model/run-lookup.ts';
@@ -83,7 +82,7 @@ function actOnRun(
   }
   if (phases?.includes(run.phase) === false) return 'phase-changed';
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
-  if (action === 'discard' && request.includesOwed && !isKept && hasFeature(state, 'owed-work')) {
+  if (action === 'discard' && request.includesOwed && !isKept) {
     if (run.isDiscarded || !isOpenFailure(state, run.id)) return 'already-done';
     markSettled(applying, run.id, { isDiscarded: true });
     return 'changed';

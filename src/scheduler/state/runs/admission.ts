@@ -5,10 +5,10 @@
  *   the job's policy ──► overlap ──► delay, key, `startBlocker` ──► room in the backlog ──► cancel what it replaces
  */
 
-import { takesType } from '../../../jobs/placement/worker-types.ts';
 import type { FireReason, NotRun } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
 import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
+import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
 import { describeReason } from '../../../jobs/runs/describe-outcome.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
@@ -86,7 +86,7 @@ export function admit(applying: ApplyContext, row: JobRow, run: RunRequest, offe
 
   const isExclusive = partial === undefined && !isDeferred(admission) && takesOver(row.job, run, isAccepted);
   if (!isExclusive && replaces === undefined) return admission;
-  if (replaces !== undefined) cancelActiveRun(applying, asReplaced(state, replaces));
+  if (replaces !== undefined) cancelActiveRun(applying, asReplaced(replaces));
   if (isExclusive && makeWay(applying, row)) return { type: 'wait', on: 'overlap' };
   // The cancelled runs may have freed its key, or units of a shared limit.
   return positionFor(applying, row, run, { targets });

@@ -7,7 +7,6 @@ import { containUnlessSuspended } from '../core/quarantine.ts';
 import { patchRun } from '../core/run-store.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import type { Command } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Check } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -69,7 +68,7 @@ function notifyCheck(applying: ApplyContext, row: JobRow, check: Check): void {
   const { state } = applying;
   recordMissedDeadline(state, row.uid, check);
   // Otherwise `recovered` would follow a problem that nobody was notified of.
-  if (hasFeature(state, 'incidents') && !hasSubscribers(state, row.job, what)) return;
+  if (!hasSubscribers(state, row.job, what)) return;
   const run = state.get(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
   const lack = run !== undefined && stateOf(run) === 'pending' ? shortageFields(row, run) : {};
   patchNotificationState(state, row.uid, { isTroubled: true });

@@ -153,7 +153,7 @@ function endEvent(state: State, row: JobRow, status: StatusRow, run: EndedRun): 
   return { type: 'run-ended', run: run.id, job: job.name, state: run.phase, reason: run.reason, finished, rows };
 }
 
-/** A run that was created before an upgrade, or before its job had children, becomes a root when it ends. */
+/** A run that was created before its job had children, or was stored before level 10, becomes a root when it ends. */
 function withWorkflow(applying: ApplyContext, run: RunRow): RunRow {
   const { state } = applying;
   const [uid] = partsOfRun(run.id);

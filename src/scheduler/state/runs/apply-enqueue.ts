@@ -11,7 +11,7 @@ import {
   withEnqueueDefaults,
 } from '../../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
-import { acceptMessage, advanceCursor } from '../../../jobs/runs/stream-cursor.ts';
+import { acceptMessage } from '../../../jobs/runs/stream-cursor.ts';
 import { advanceRanges } from '../../../jobs/runs/stream-ledger.ts';
 import { describeRepair, isClaimed, NOT_MISSING } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
@@ -34,7 +34,6 @@ import { admitPayload, completePayload, discardUploadOf } from '../events/stored
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
 import { PLACEHOLDER_PREFIX } from '../model/job-restore.ts';
 import { hasUnknownRetry, isRerun, workOfRun, workOfTime } from '../model/owed-work.ts';
@@ -94,8 +93,7 @@ interface Enqueued
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
-  const isRepair =
-    (command.request.again ?? command.scheduledAtMs) !== undefined && hasFeature(applying.state, 'owed-work');
+  const isRepair = (command.request.again ?? command.scheduledAtMs) !== undefined;
   const outcome = isRepair
     ? submitRepair(applying, found, command)
     : submitRun(applying, found, { ...command, scope: command.request.scope });
@@ -245,9 +243,8 @@ function runStreamMessage(applying: ApplyContext, row: JobRow, message: StreamRu
   const outcome = submitRun(signed, row, { ...message, targets: [], isEvent: true });
   if (outcome.type === 'refused') return outcome;
   const { streamCursor, streamLedger } = statusRow(state, row.uid);
-  const advance = hasFeature(state, 'stream-identities') ? acceptMessage : advanceCursor;
   if (message.revision === undefined || streamLedger === null)
-    patchStatus(state, row.uid, { streamCursor: advance(streamCursor, row.job.natsStream, message) });
+    patchStatus(state, row.uid, { streamCursor: acceptMessage(streamCursor, row.job.natsStream, message) });
   else patchStatus(state, row.uid, { streamLedger: advanceRanges(streamLedger, message.sequence) });
   return outcome;
 }
@@ -272,7 +269,7 @@ export function jobToRun(
   if (command.checkedIndex !== undefined && command.checkedIndex !== row.modifiedIndex)
     return refused('conflict', `job '${command.name}' has changed since the request was validated`);
   if (!row.job.disabled || !(command.isEvent === true || triggersOf(row.job).isScheduled)) return row;
-  if (row.job.displayName.startsWith(PLACEHOLDER_PREFIX) && hasFeature(state, 'lost-runs'))
+  if (row.job.displayName.startsWith(PLACEHOLDER_PREFIX))
     return refused('overloaded', `job '${command.name}' is being restored: try again when that is done`);
   return refused('not-found', `job '${command.name}' is disabled: enable it first`);
 }
@@ -280,7 +277,7 @@ export function jobToRun(
 export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued): RunOutcome {
   if (row.job.approveWithinMs !== null)
     return approvalRefusal(row, given.lineage?.type === 'step' ? given.lineage.workflow : undefined);
-  const requested = withEventHeaders(applying, row.job, given);
+  const requested = withEventHeaders(row.job, given);
   const { isEvent = false, change, targets, scheduledAtMs } = requested;
   const terms = isEvent
     ? (requested.terms ?? optionsForEvent(row.job, change))
@@ -309,7 +306,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
   const run = requestedRun(applying, row, requested, terms);
   const replaces = terms.onSameKey === 'replace' && known !== undefined && 'type' in known ? known : undefined;
   const reservesKey = terms.keyForMs !== undefined;
-  const isBehindRefusal = requested.isBehindRefusal === true && hasFeature(applying.state, 'list-order');
+  const isBehindRefusal = requested.isBehindRefusal === true;
   const admission = admit(applying, row, run, { targets, replaces, reservesKey, isBehindRefusal });
   if (admission.type === 'reject') return admission.refusal;
   return { type: 'run', run: runView(createRequestedRun(applying, row, requested, terms, run, admission)) };
@@ -321,9 +318,9 @@ function typeRefusal({ name }: Job, type: string): RunOutcome {
   return { type: 'refused', code: 'conflict', message: `${cause}: ${remedy}` };
 }
 
-function withEventHeaders({ state }: ApplyContext, job: Job, requested: Enqueued): Enqueued {
+function withEventHeaders(job: Job, requested: Enqueued): Enqueued {
   const { headers, change } = requested;
-  if (headers === undefined || !hasFeature(state, 'event-headers')) return requested;
+  if (headers === undefined) return requested;
   return { ...requested, terms: { headers, ...(requested.terms ?? optionsForEvent(job, change)) } };
 }
 
@@ -362,10 +359,10 @@ function startTimeOf({ loggedMs }: ApplyContext, { atMs, delayMs = 0 }: EnqueueO
 }
 
 function delayStartOf(
-  { state, loggedMs, pendingJump }: ApplyContext,
+  { loggedMs, pendingJump }: ApplyContext,
   { atMs }: EnqueueOptions,
 ): Pick<RunRequest, 'delayFromMs' | 'pendingJump'> {
-  if (atMs !== undefined || !hasFeature(state, 'clock-jumps')) return {};
+  if (atMs !== undefined) return {};
   return pendingJump === undefined ? { delayFromMs: loggedMs } : { delayFromMs: loggedMs, pendingJump };
 }
 

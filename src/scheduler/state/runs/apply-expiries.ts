@@ -14,7 +14,6 @@ import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { KEPT_PAUSE_PREFIX, RESTORE_PAUSE } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
@@ -53,8 +52,7 @@ export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pic
 function isHeldByJobRestore({ state, loggedMs }: ApplyContext, { row, wait }: FoundWait): boolean {
   const { restores, paused } = statusRow(state, row.uid);
   const { reason = '' } = paused ?? {};
-  const isForced =
-    reason === RESTORE_PAUSE.reason || (reason.startsWith(KEPT_PAUSE_PREFIX) && hasFeature(state, 'faithful-restores'));
+  const isForced = reason === RESTORE_PAUSE.reason || reason.startsWith(KEPT_PAUSE_PREFIX);
   return restores !== null && wait.ordinal === null && isHoldingAt(paused, loggedMs) && isForced;
 }
 
@@ -64,13 +62,13 @@ export function abandonWait(applying: ApplyContext, found: FoundWait, outcome?: 
   if (ordinal === null) return endRun(applying, run, 'missed', missReason(applying, found));
   endTargetWait(applying, run, ordinal);
   const end = outcome ?? (isSkippedTarget(applying, found) ? 'left-out' : 'failed');
-  settleTarget(applying, end === 'failed' ? withExpiredRetry(applying.state, found) : run, end, [ordinal, attempt - 1]);
+  settleTarget(applying, end === 'failed' ? withExpiredRetry(found) : run, end, [ordinal, attempt - 1]);
 }
 
-function withExpiredRetry(state: State, { run, wait }: FoundWait): RunRow {
+function withExpiredRetry({ run, wait }: FoundWait): RunRow {
   // `tries` omits the attempts that used up no retry.
   const isRetry = wait.tries > 0 || (run.targets === 1 && run.hasStarted === true);
-  return isRetry && hasFeature(state, 'expired-retries') ? { ...run, hasExpiredRetry: true } : run;
+  return isRetry ? { ...run, hasExpiredRetry: true } : run;
 }
 
 /** Ends a run or target that was waiting in a backup, for whatever reason: the earlier cluster may have run it. */

@@ -10,7 +10,6 @@ import { tallyAttempt } from '../history/activity.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import type { RunRow, Wait } from '../model/run-row.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
@@ -115,7 +114,7 @@ function countOutcome(applying: ApplyContext, uid: string, { change }: RunRow, f
     status.lastSuccessMs = finish.finishedAtMs;
   } else {
     status.errorCount += 1;
-    if (hasFeature(state, 'failure-trends') && isOwnWork(change)) status.trend = trendAfterFailure(status, loggedMs);
+    if (isOwnWork(change)) status.trend = trendAfterFailure(status, loggedMs);
     status.lastErrorMs = finish.finishedAtMs;
   }
 }

@@ -23,7 +23,6 @@ import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purge
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
 import { evictPayload } from '../events/stored-payloads.ts';
 import { isFreeingSpace } from '../limits/backpressure.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import { runCounts } from '../model/run-counts.ts';
@@ -58,7 +57,7 @@ export function purgeQueue(
     ...{ index, sinceMs: loggedMs, only, runs: sizeOfBacklog(runCounts(status), only), cancelled: 0 },
     lastGroup: groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     cursor: only === 'delayed' ? 'timers ' : 'runs ',
-    ...(evictsPayloads && hasFeature(state, 'freeing-space') && { evictsPayloads }),
+    ...(evictsPayloads && { evictsPayloads }),
     ...(isFreeingSpace(state) && { wasDiskLow: true }),
     ...(status.purge?.retries !== undefined && { retries: status.purge.retries }),
     ...signature,
@@ -92,8 +91,7 @@ export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   const purge = statusRow(state, uid).purge as QueuePurge;
   patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
   const kept = purge.evictsPayloads ? evictPayload(applying, run) : run;
-  const mark = hasFeature(state, 'faithful-restores') && { wasPurged: true as const };
-  cancelActiveRun(applying, { ...kept, ...mark, ...(purge.by !== undefined && { stoppedBy: purge.by }) });
+  cancelActiveRun(applying, { ...kept, wasPurged: true, ...(purge.by !== undefined && { stoppedBy: purge.by }) });
   return true;
 }
 
@@ -111,15 +109,12 @@ function cancelSome(applying: ApplyContext, uid: string): void {
     const entry = state.index(keys[index](uid)).first('', from);
     const following = index === 'runs' && purge.only === null ? 'timers ' : null;
     const cursor = entry === undefined ? following : `${index} ${entry}\0`;
-    const end = cursor === null && hasFeature(state, 'faithful-restores') && { endedMs: applying.loggedMs };
+    const end = cursor === null && { endedMs: applying.loggedMs };
     patchStatus(state, uid, { purge: { ...purge, cursor, ...end } });
     const id = entry && (index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0]);
     const run = id === undefined ? undefined : findRun(state, id);
     if (run === undefined || !cancelIfPurged(applying, run)) continue;
-    if (run.change?.storedPayload !== undefined) {
-      // Below feature level 17, deleting one large payload is enough work for an entry.
-      if (hasFeature(state, 'payload-backlogs') ? !hasDropBudget(applying) : purge.evictsPayloads) return;
-    }
+    if (run.change?.storedPayload !== undefined && !hasDropBudget(applying)) return;
     cancelled += 1;
   }
 }

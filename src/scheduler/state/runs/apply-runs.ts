@@ -1,7 +1,7 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
 
-import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { executionIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
+import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { CAUSE, type Cause, isRequestedCause } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
@@ -15,7 +15,6 @@ import { tallyStart } from '../history/activity.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { expiryOf } from '../model/run-expiry.ts';
 import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
@@ -65,7 +64,7 @@ export function createRun(
   const step = workflow === undefined ? run : { ...run, workflow };
   const isBackfill = cause === CAUSE.backfill || workflow?.isBackfill === true;
   const isListed = isBackfill || (workflow !== undefined && unitOfJoin(applying.state, step) !== undefined);
-  const notes = isListed && hasFeature(applying.state, 'owed-work') ? unitNotes(applying.state, step) : undefined;
+  const notes = isListed ? unitNotes(applying.state, step) : undefined;
   return followAdmission(applying, row, notes === undefined ? step : { ...step, ...notes }, admission);
 }
 

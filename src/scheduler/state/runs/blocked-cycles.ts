@@ -1,8 +1,6 @@
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { Cycle } from '../model/status-row.ts';
 import type { Slot, StepRow } from '../model/workflow-rows.ts';
@@ -56,11 +54,10 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
   // A cycle in which no parent has a result displaces no other.
   const isEmpty = parents.length === 0 && !hasFailure && before?.id !== cycle.id;
   if (isEmpty && (hasRuns || isOtherComplete || isUnneeded)) return;
-  const prefersNewest = hasFeature(state, 'newest-cycles');
-  const isRedundant = prefersNewest && isEmpty && before !== null && covers(before, cycle);
+  const isRedundant = isEmpty && before !== null && covers(before, cycle);
   if (before !== null && (hasRuns || isRedundant) && isNewer(state, before.id, cycle.id)) return;
   // Nor does a failed attempt to complete it. The root's next workflow run does, even if it lacks an added parent.
-  const isNext = prefersNewest && before !== null && hasSameRoot(before, id);
+  const isNext = before !== null && hasSameRoot(before, id);
   if (before === null || !hasRuns || isNext || covers(cycle, before)) {
     closeCycle(applying, child, slot);
     storeSlot(applying, child, slot, runsInSlot(state, uid, slot), cycle);
@@ -89,7 +86,7 @@ function covers({ jobs }: Cycle, other: Cycle): boolean {
 export function cancelStep(applying: ApplyContext, deciding: Deciding): void {
   const { id, child, step } = deciding;
   endWaitingStep(applying, id, step, { state: 'cancelled' });
-  const cycle = hasCycles(applying.state, child.job, step) && !step.awaitsApproval && cycleOf(applying, id, child.job);
+  const cycle = hasCycles(child.job, step) && !step.awaitsApproval && cycleOf(applying, id, child.job);
   if (cycle) recordIfBlocked(applying, deciding, cycle);
 }
 
@@ -97,7 +94,7 @@ export function cancelStep(applying: ApplyContext, deciding: Deciding): void {
 export function overtakeOlderCycle(applying: ApplyContext, id: string, child: JobRow, parent: StepRow): void {
   const { state } = applying;
   const { uid, job } = child;
-  if (!hasCycles(state, job, parent) || !hasEndedHere(parent)) return;
+  if (!hasCycles(job, parent) || !hasEndedHere(parent)) return;
   const slot = slotOf(state, job, workflowRow(state, id));
   adoptSlot(applying, child, slot);
   const blocked = blockedCycleIn(state, uid, slot);
@@ -110,7 +107,7 @@ export function overtakeOlderCycle(applying: ApplyContext, id: string, child: Jo
   if (isOutdated) storeSlot(applying, child, slot, runsInSlot(state, uid, slot), { ...blocked, overtakenBy: cycle.id });
 }
 
-function hasCycles(state: State, job: Job, { branch }: Step): boolean {
+function hasCycles(job: Job, { branch }: Step): boolean {
   const { isOneEnough, isScheduled } = triggersOf(job);
-  return !isOneEnough && !isScheduled && branch === undefined && hasFeature(state, 'join-cycles');
+  return !isOneEnough && !isScheduled && branch === undefined;
 }

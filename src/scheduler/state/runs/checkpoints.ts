@@ -13,7 +13,6 @@ import { type Applied, type ApplyContext, jobRow, levelFlags, refused } from '..
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import type { CheckpointRow, SaveCheckpoint } from '../model/checkpoint-rows.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { checkpointOf, findAttempt, findRun } from '../model/run-lookup.ts';
@@ -25,7 +24,6 @@ const ROWS_PER_CHECKPOINT = 40;
 const SAVED: Applied = { result: { type: 'noted' }, answer: { type: 'noted' } };
 
 export function saveCheckpoint({ state }: ApplyContext, { execution, fence, seq, data }: SaveCheckpoint): Applied {
-  if (!hasFeature(state, 'checkpoints')) return refused('conflict', 'the cluster cannot save checkpoints yet');
   const found = findAttempt(state, execution);
   const isHeld = found?.row.state === 'assigned' && found.row.fence === fence && isOnWorker(state, found.row);
   // A deleted job's runs are removed gradually, so they may outlive it.
@@ -74,7 +72,7 @@ export function inheritCheckpoint({ state, work }: ApplyContext, from: Run, retr
 
 /** For a run from a backup, which the caller must store as it is returned. */
 export function withCheckpoint(state: State, run: Run, data: string | undefined, mayHaveSecret = false): Run {
-  if (data === undefined || !hasFeature(state, 'checkpoints')) return run;
+  if (data === undefined) return run;
   const checkpoint = { data, ...(mayHaveSecret && { mayHaveSecret }) };
   state.put(keys.checkpoint(...partsOfRun(run.id), 0), { type: 'checkpoint', ...checkpoint, attempt: 0, seq: 0 });
   return { ...run, checkpoints: 1 };

@@ -9,7 +9,6 @@ import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS } from '../model/rows.ts';
@@ -69,7 +68,7 @@ export function decideNextStep(applying: ApplyContext, attempt: EndedAttempt, re
   if (run.isStopped === true) return { type: 'settle', outcome: hasStarted ? finish.outcome : 'cancelled' };
   if (finish.reasonCode === RESTORED) return { type: 'settle', outcome: finish.outcome };
   const tries = row.tries + (hasStarted && free === null ? 1 : 0);
-  const retry = free?.retry ?? retryAfter(state, attempt, reported, Math.max(1, tries));
+  const retry = free?.retry ?? retryAfter(attempt, reported, Math.max(1, tries));
   if (retry.type === 'none') return { type: 'settle', outcome: finish.outcome };
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
@@ -105,13 +104,12 @@ function withShutdownOutcome({ isStopped }: RunRow, reported: Finish): Finish {
   return { ...reported, outcome: isStopped === true ? 'cancelled' : 'failed' };
 }
 
-function retryAfter(state: State, { job: row, run, finish }: EndedAttempt, reported: Finish, attempt: number) {
+function retryAfter({ job: row, run, finish }: EndedAttempt, reported: Finish, attempt: number) {
   if (finish.outcome === 'succeeded') return { type: 'none' } as const;
   const job = withRunOptions(row.job, run.options);
   const { onLost, retry } = job;
   const retries = Math.min(job.retries, RETRIES_MADE_MAX);
-  const { execution, retryInMs } = finish;
-  const isExact = hasFeature(state, 'run-policies') ? finish.isExact : undefined;
+  const { execution, retryInMs, isExact } = finish;
   const fields = { execution, attempt, retries, onLost, retry, ...definedFields({ retryInMs, isExact }) };
   const decided = decideRetry({ ...fields, outcome: finish.outcome });
   // A job that retries only lost attempts also retries an attempt that its node killed on shutdown.

@@ -4,7 +4,6 @@
  */
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { Slot } from '../model/workflow-rows.ts';
@@ -97,7 +96,7 @@ function deadlineOf(
   arrived: readonly ParentRunEnd[],
 ): number {
   const ownMs = step.untilMs ?? loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS);
-  if (job.afterTimeoutMs === null || !hasFeature(state, 'owed-joins')) return ownMs;
+  if (job.afterTimeoutMs === null) return ownMs;
   const inherited = runsInSlot(state, uid, slot).flatMap(({ workflow }) => {
     if (workflow === undefined || arrived.some((run) => run.workflow === workflow)) return [];
     const replaced = stepRow(state, workflow, job.name);

@@ -84,7 +84,7 @@ export function makeWay(applying: ApplyContext, { uid, job }: JobRow): boolean {
 
 function replaceRun(applying: ApplyContext, run: RunRow): void {
   noteReplacement(applying.state, run);
-  cancelActiveRun(applying, asReplaced(applying.state, run));
+  cancelActiveRun(applying, asReplaced(run));
 }
 
 /** Normally the leader has just expired these waits, unless it is new or the schedule has changed. */

@@ -3,7 +3,6 @@
 import { CAUSE } from '../../../jobs/run.ts';
 import { isJoin, triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, jobNamed, jobRow } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow } from '../model/workflow-rows.ts';
@@ -26,7 +25,7 @@ export function endWithoutRun(applying: ApplyContext, id: string, child: JobRow,
 /** Call with a step that is skipped, or waits in a slot. */
 export function isJoinOwed(applying: ApplyContext, id: string, child: JobRow, step: Step): boolean {
   const { job } = child;
-  if (!isJoin(job) || isOutdated(step) || !hasFeature(applying.state, 'owed-joins')) return false;
+  if (!isJoin(job) || isOutdated(step)) return false;
   if (policyOf(applying, child, { cause: CAUSE.parent, scheduledAtMs: null })?.outcome === 'skipped') return false;
   const isCycle = (): boolean => cycleOf(applying, id, job) !== undefined;
   const isStranded = (): boolean => step.branch === undefined && isStrandedByEdit(applying, id, job.name);

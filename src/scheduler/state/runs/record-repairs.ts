@@ -9,7 +9,6 @@ import type { State } from '../core/state.ts';
 import { reviewPayloadOf } from '../events/payload-quota.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { activeBackfills, keyOfPart, pendingPosition } from '../model/backfill-lookup.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import { hasExpired } from '../model/run-expiry.ts';
@@ -30,7 +29,7 @@ export function markRetried(
 ): void {
   const { state } = applying;
   const [earlier, created] = [findRun(state, run), findRun(state, repair)];
-  const isTracked = created !== undefined && earlier?.phase !== 'succeeded' && hasFeature(state, 'owed-work');
+  const isTracked = created !== undefined && earlier?.phase !== 'succeeded';
   const other = earlier?.supersededBy === undefined ? undefined : workOfRun(state, earlier);
   const isRedundant = other !== undefined && isClaimed(other) && other.run !== repair;
   if (created !== undefined && (isTracked || earlier?.failure !== undefined))
@@ -46,8 +45,7 @@ export function markRetried(
 /** The count outlives the retried run, so that undoing the purge does not repeat its work. */
 export function countPurgedRetry(state: State, uid: string): void {
   const purge = findStatus(state, uid)?.purge;
-  if (purge && hasFeature(state, 'lost-runs'))
-    patchStatus(state, uid, { purge: { ...purge, retries: (purge.retries ?? 0) + 1 } });
+  if (purge) patchStatus(state, uid, { purge: { ...purge, retries: (purge.retries ?? 0) + 1 } });
 }
 
 /** Lists a step's new run under the time of the step's earlier trigger, which started none. */
@@ -59,8 +57,8 @@ export function claimTrigger(state: State, repair: string, triggeredMs: number):
 }
 
 /** Returns the row with which to cancel a run that a newer one replaces. */
-export function asReplaced(state: State, run: RunRow): RunRow {
-  return (run.isRepair ?? run.retriesFailure) && hasFeature(state, 'owed-work') ? { ...run, isRedundant: true } : run;
+export function asReplaced(run: RunRow): RunRow {
+  return (run.isRepair ?? run.retriesFailure) ? { ...run, isRedundant: true } : run;
 }
 
 export function markSettled(
@@ -83,7 +81,7 @@ export function markSettled(
 export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
   const { state } = applying;
   const { id, phase } = ended;
-  if ((phase === 'succeeded' && ended.unit === undefined) || !hasFeature(state, 'owed-work')) return ended;
+  if (phase === 'succeeded' && ended.unit === undefined) return ended;
   const [uid, key] = partsOfRun(id);
   const notes = unitNotes(state, ended);
   const units = listedUnits(notes);

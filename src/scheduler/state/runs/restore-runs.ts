@@ -52,7 +52,6 @@ const RESTORES_MAX = 10;
 export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied {
   const { state } = applying;
   const { name, source, backupIndex, isMerged, position, runs } = step;
-  if (!hasFeature(state, 'job-restores')) return refused('conflict', 'the cluster cannot restore single jobs yet');
   const row = jobNamed(state, name);
   if (row?.uid !== step.uid) return refused('conflict', `job '${name}' was deleted during its restore`);
   if (restoreSourceOf(row) === source)
@@ -70,8 +69,7 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     );
   if (position > before.runs) return refused('conflict', `job '${name}' lacks earlier runs: repeat the restore`);
   const added = runs.slice(before.runs - position);
-  const knowsLosses = hasFeature(state, 'lost-runs');
-  if (knowsLosses && statusRow(state, row.uid).purge?.cursor && source.startsWith(`${restoreSourceOf(row)}~`))
+  if (statusRow(state, row.uid).purge?.cursor && source.startsWith(`${restoreSourceOf(row)}~`))
     return refused('overloaded', `job '${name}' is still being purged: try again when that is done`);
   const noRoom = added[0]?.change?.storedPayload?.upload && admitPayload(applying, row, added[0].change);
   if (noRoom) return { result: noRoom, answer: noRoom };
@@ -83,12 +81,12 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     if (step.startedRuns) countRun(applying, row, step.startedRuns);
   }
   const retries = statusRow(state, row.uid).purge?.retries ?? 0;
-  const hasUnknownRetries = knowsLosses && (step.knownRetries ?? retries) !== retries;
+  const hasUnknownRetries = (step.knownRetries ?? retries) !== retries;
   let { missed, skipped = 0 } = before;
   for (const { isSettled, ...given } of added) {
     const { original = '' } = given;
-    const purged = knowsLosses && parseRunId(original)?.uid === row.uid ? findRun(state, original) : undefined;
-    if ((knowsLosses && isSettled) || (purged !== undefined && !isLost(purged))) {
+    const purged = parseRunId(original)?.uid === row.uid ? findRun(state, original) : undefined;
+    if (isSettled || (purged !== undefined && !isLost(purged))) {
       skipped += 1;
       continue;
     }
@@ -103,11 +101,11 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     runs: before.runs + added.length,
     missed,
     ...(skipped > 0 && { skipped }),
-    ...(step.hasLatestPayloads && hasFeature(state, 'faithful-restores') && { hasLatestPayloads: true as const }),
+    ...(step.hasLatestPayloads && { hasLatestPayloads: true as const }),
     isDone: step.isLast === true,
-    ...(hasFeature(state, 'faithful-restores') && { backupMs: step.backupMs }),
+    backupMs: step.backupMs,
   };
-  if (knowsLosses && after.isDone && step.backupMs < (state.meta.mergedBackupMs ?? Infinity))
+  if (after.isDone && step.backupMs < (state.meta.mergedBackupMs ?? Infinity))
     state.meta = { ...state.meta, mergedBackupMs: step.backupMs };
   patchStatus(state, row.uid, { restores: [...restores.filter((restore) => restore !== known), after] });
   return appliedToJob(state, row);
@@ -169,7 +167,7 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
   // Several runs of gathered events can have the empty key.
   const holder = key === undefined || key === '' ? undefined : unpurgedRunWithKey(applying, row.uid, key);
   // A reservation by the purged run itself (`key_for`) passes to its copy.
-  const isKeyTaken = holder !== undefined && !(holder.id === original && hasFeature(state, 'faithful-restores'));
+  const isKeyTaken = holder !== undefined && holder.id !== original;
   const lacksPayload = admitPayload(applying, row, run.change) !== undefined;
   if (isKeyTaken || lacksPayload || mayHaveRun(given, reachesDeletion, loggedMs))
     return keepFailure(applying, row, run, 'missed', RESTORED);
@@ -178,7 +176,7 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
     acquireKey(applying, run.id, { key, ...(reservedMs > loggedMs && { keyForMs: reservedMs - loggedMs }) });
   // An earlier time would mark it as a run that a restore of the whole cluster has left behind.
   const dueMs = Math.max(givenMs, (state.meta.restored?.untilMs ?? 0) + 1);
-  const keepsPlace = run.line !== undefined && hasFeature(state, 'faithful-restores');
+  const keepsPlace = run.line !== undefined;
   if (phase === 'delayed' && !(keepsPlace && dueMs <= loggedMs))
     return followAdmission(applying, row, run, { type: 'delay', untilMs: dueMs });
   const due = run.line === undefined ? run : { ...run, linedUpMs: Math.min(dueMs, loggedMs) };

@@ -92,7 +92,7 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   // A cancelled repair must outlive the run that it was to repair, which would otherwise seem done.
   const isUndone = run?.phase === 'cancelled' && run.isRepair === true;
   const hasFailed = run !== undefined && (isProblem(stateOf(run)) || isUndone);
-  // Runs dropped below feature level 7 may have been failures.
+  // Runs dropped before level 7 may have been failures.
   const sinceMs = status.failuresSinceMs ?? (number === 0 ? 0 : (end?.finishedMs ?? loggedMs));
   // An old kept failure moves too, so that kept failures leave the history in order.
   if (hasFailed && (!isOld || keptFailure(state, uid, status, number) !== undefined)) {
@@ -106,8 +106,7 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   const trimmed = state.editStatus(uid, status);
   trimmed.finishedFirst = number + 1;
   if (untilMs > loggedMs) trimmed.droppedResults += 1;
-  if (!hasFailed && hasFeature(state, 'job-statistics'))
-    trimmed.lastDroppedMs = Math.max(trimmed.lastDroppedMs ?? 0, end?.finishedMs ?? 0);
+  if (!hasFailed) trimmed.lastDroppedMs = Math.max(trimmed.lastDroppedMs ?? 0, end?.finishedMs ?? 0);
   trimmed.failuresSinceMs = Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0);
   return trimmed;
 }

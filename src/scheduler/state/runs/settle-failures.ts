@@ -13,7 +13,6 @@ import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
 import { locateTime } from '../history/fires.ts';
 import type { BulkAction } from '../model/bulk-action.ts';
 import { COMMAND_ITEMS_MAX, type RetryPlaces } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
 import { missedUntilMs } from '../model/meta-fields.ts';
 import { failedRepairOf, isSuperseded, workOfRun } from '../model/owed-work.ts';
@@ -95,7 +94,7 @@ export function settle(
 ): SettleOutcome {
   const { action, edit, isBulk } = request;
   const { state } = applying;
-  const isEdit = edit !== undefined || (request.isFromStart && hasFeature(state, 'checkpoints'));
+  const isEdit = edit !== undefined || request.isFromStart;
   if (isEdit && (!hasEnded(run) || run.phase === 'succeeded')) return editRetrying(applying, row, run, request);
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
   if (action === 'replay' ? !hasEnded(run) : !isKept) return GONE;
@@ -103,8 +102,7 @@ export function settle(
     markSettled(applying, run.id, { isDiscarded: true });
     return { type: 'discarded' };
   }
-  const isTaken =
-    hasFeature(state, 'owed-work') && isSuperseded(state, run, located(state, row.uid, run, request)?.fire);
+  const isTaken = isSuperseded(state, run, located(state, row.uid, run, request)?.fire);
   const failedRepair = failedRepairOf(state, run);
   const isOwedOnly = action === 'retry' || isBulk;
   if (isTaken && isOwedOnly && failedRepair === undefined) return skipSuperseded(applying, run, isKept);
@@ -119,7 +117,7 @@ export function settle(
   return work === undefined ? outcome : { ...outcome, repeats: work.run === run.id ? { state: 'done' } : work };
 }
 
-/** A failure from below feature level 14 is not in the index, so its repair could not release it. */
+/** A failure stored before level 14 is not in the index, so its repair cannot release it. */
 function skipSuperseded(applying: ApplyContext, run: RunRow, isKept: boolean): SettleOutcome {
   const work = isKept ? workOfRun(applying.state, run) : undefined;
   if (work?.state === 'done' && work.run !== undefined) markSettled(applying, run.id, { supersededBy: work.run });
@@ -155,7 +153,7 @@ function retryEdited(
 
 function retry(applying: ApplyContext, row: JobRow, run: RunRow, request: RetryRequest): SettleOutcome {
   const { state } = applying;
-  // Below feature level 10, a generated key was the only record of a retry.
+  // A retry stored before level 10 is recorded only by its generated key.
   const earlier = run.retriedAs ?? unpurgedRunWithKey(applying, row.uid, repeatKey(run.id))?.id;
   if (earlier !== undefined) {
     const known = state.get(keys.run(...partsOfRun(earlier)));
@@ -185,8 +183,7 @@ export function submitRetry(
 ): Extract<SettleOutcome, { type: 'retried' | 'refused' }> {
   const { scheduledAtMs, parents } = run;
   const change = run.type === 'run' ? run.change : undefined;
-  const isAsScheduled = request.isAsScheduled && hasFeature(applying.state, 'scheduled-retries');
-  const timing = isAsScheduled
+  const timing = request.isAsScheduled
     ? retryTiming(applying.state, row, run.type === 'run' ? run : undefined, applying.loggedMs)
     : undefined;
   const overlap = timing && overlapRefusal(applying.state, row, timing);

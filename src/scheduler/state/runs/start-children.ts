@@ -11,7 +11,6 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { recordParentEnd } from '../dependencies/parent-runs.ts';
 import { drainTriggers, forChildren } from '../dependencies/trigger-lists.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { branchAfter, branchOf } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
@@ -21,7 +20,6 @@ import { recordForSchedule } from '../workflows/matching.ts';
 import { linkedStep, putStep, type Step, stepRow, waitsOutside, workflowRow } from '../workflows/steps.ts';
 import { cancelStep, overtakeOlderCycle } from './blocked-cycles.ts';
 import { joinParents } from './join-parents.ts';
-import { joinBelowLevel15 } from './legacy-joins.ts';
 import { markReplacedRun } from './start-step.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
 
@@ -103,8 +101,7 @@ export function advanceStep(
     return putStep(applying, id, { ...step, ...deadline });
   }
   if (isCancelled && (join.type === 'blocked' || join.needsOthers)) return cancelStep(applying, deciding);
-  if (hasFeature(applying.state, 'join-cycles')) joinParents(applying, deciding, join);
-  else joinBelowLevel15(applying, deciding, join);
+  joinParents(applying, deciding, join);
 }
 
 function waitingStep({ loggedMs }: ApplyContext, { uid, job }: JobRow, known: Partial<Step>): Step {

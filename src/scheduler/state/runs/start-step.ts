@@ -3,7 +3,6 @@
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { recordTrigger } from '../history/fires.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
@@ -55,7 +54,7 @@ export function startStep(applying: ApplyContext, deciding: Deciding, parents: r
 /** Retention may remove the other workflow runs before this one is retried. */
 function recordOrigins(state: State, id: string, parents: readonly ParentRunEnd[]): void {
   const { via } = viaOf(id, parents);
-  if (via === undefined || !hasFeature(state, 'join-cycles')) return;
+  if (via === undefined) return;
   const row = workflowRow(state, id);
   const { joined = [] } = row;
   const added = via.filter((other) => !joined.some((origin) => origin.id === other));

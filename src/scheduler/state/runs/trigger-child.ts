@@ -4,7 +4,6 @@ import type { NotRun } from '../../../jobs/fire.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { type Decision, lastTriggerMs, OPEN_FIRE, recordTrigger } from '../history/fires.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
@@ -48,7 +47,7 @@ export function rejectTrigger(applying: ApplyContext, child: JobRow, decision: N
   const previousMs = lastTriggerMs(applying.state, child.uid);
   const triggeredMs = recordOutcomeOfTrigger(applying, child, decision, logicalMs);
   // Skipped triggers can share a time, but one step's repair must not count for another.
-  const isOwn = triggeredMs > previousMs && hasFeature(applying.state, 'owed-work');
+  const isOwn = triggeredMs > previousMs;
   return { state: decision.outcome, reason: decision.reason, ...(isOwn && { triggeredMs }) };
 }
 

@@ -7,7 +7,6 @@
 import { noSuch } from '../../../base/errors.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -22,8 +21,6 @@ import { enqueueTime } from './fire-schedules.ts';
 
 /** Stops at the first slice that is stale or does not fit the backlog. The caller plans again from its key. */
 export function backfillSchedules(applying: ApplyContext, { name, slices, next }: BackfillSchedules): Applied {
-  if (!hasFeature(applying.state, 'schedule-backfills'))
-    return refused('conflict', 'queue schedules can be backfilled once all servers are upgraded');
   const queue = jobNamed(applying.state, name);
   if (queue === undefined) return refused('not-found', noSuch('job', name));
   if (slices.length > 0 && queue.job.disabled) return refused('conflict', `job '${name}' is disabled: enable it first`);
@@ -56,7 +53,7 @@ function backfillSlice(
   if (row === undefined || fire?.generation !== range.generation || fire.isMadeUp || fire.outcome === 'ran')
     return { count: 0 };
   const original = fire.run === undefined ? undefined : findRun(state, fire.run);
-  // A retry below feature level 13 has not marked its time.
+  // A retry stored before level 13 has not marked its time.
   if (original?.retriedAs !== undefined) {
     replaceFire(applying, queue.uid, key, split(fire, slice, [original.retriedAs]));
     return { count: 0 };

@@ -14,7 +14,6 @@ import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import { countTimes } from '../history/count-statistics.ts';
 import type { Command, ScheduleSteps, Target } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { isStale } from '../model/run-expiry.ts';
@@ -29,7 +28,6 @@ import type {
   ScheduleStep,
   Timing,
 } from '../model/schedule-rows.ts';
-import type { MissView } from '../model/views.ts';
 import { notifyMiss } from '../notifications/run-notifications.ts';
 import { MISSED_BY_RESTORE, policyOf } from '../runs/admission.ts';
 import { submitRun } from '../runs/apply-enqueue.ts';
@@ -51,7 +49,7 @@ export function onSchedulesTimer(applying: ApplyContext, id: string, { schedules
   if (summary === undefined) return;
   const steps = schedules?.[id];
   if (steps === undefined) return void events.push({ type: 'later', id, atMs: summary.timerMs });
-  const offer = hasFeature(state, 'schedule-bursts') ? offers?.find((one) => one.uid === uid) : undefined;
+  const offer = offers?.find((one) => one.uid === uid);
   const { applied, isFull } = applySteps(applying, uid, steps, offer && fillOffer(applying, offer));
   const doubledMs = Math.min(BACKOFF_MS_MAX, 2 * (summary.backoffMs ?? BACKOFF_MS_MIN));
   armSchedules(applying, uid, {
@@ -219,22 +217,4 @@ export function reportMisses(applying: ApplyContext, queue: JobRow, fires: reado
     const lastMs = Math.max(...missed.map((fire) => fire.lastMs));
     if (count > 0) notifyMiss(applying, queue, { lastMs, count, reason }, applying.state.meta.messages?.next ?? 0);
   }
-  if (hasFeature(applying.state, 'schedule-backfills')) return;
-  const summary = scheduleSummary(applying.state, queue.uid);
-  const missed = fires.reduce(missedAfter, summary?.missed);
-  if (summary !== undefined && missed !== summary.missed)
-    applying.state.put(keys.schedules(queue.uid), { ...summary, missed });
-}
-
-function missedAfter(
-  before: MissView | undefined,
-  { outcome, reason, firstMs, lastMs, count }: ScheduleFire,
-): MissView | undefined {
-  if (outcome !== 'missed') return outcome === 'ran' && lastMs > (before?.lastMs ?? 0) ? undefined : before;
-  return {
-    firstMs: Math.min(firstMs, before?.firstMs ?? firstMs),
-    lastMs: Math.max(lastMs, before?.lastMs ?? lastMs),
-    count: count + (before?.count ?? 0),
-    reason,
-  };
 }

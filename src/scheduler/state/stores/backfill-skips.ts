@@ -18,7 +18,6 @@ import {
   resultCount,
   TIMES_PER_PART,
 } from '../model/backfill-rows.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
 import { countedKindOf } from '../model/workflow-branches.ts';
@@ -38,8 +37,8 @@ export function trackSkip(applying: ApplyContext, row: WorkflowRow, before: Step
   const { overlaps = { count: 0, jobs: [] }, ...rest } = row;
   const isNew = isSkipped(step);
   const count = overlaps.count + (isNew ? 1 : -1);
-  // A step that was skipped below the feature level has not been counted.
-  if (count < 0 || !hasFeature(state, 'backfill-repairs')) return row;
+  // A skipped step stored before level 13 is not in the count.
+  if (count < 0) return row;
   const others = overlaps.jobs.filter((job) => job !== step.job);
   const jobs = isNew ? [...others, step.job].slice(0, SKIPPED_STEPS_MAX) : others;
   const changed: WorkflowRow = count === 0 ? rest : { ...rest, overlaps: { count, jobs } };
@@ -52,7 +51,7 @@ export function trackSkip(applying: ApplyContext, row: WorkflowRow, before: Step
 
 /** Call before `concurrency: replace` cancels a run. Its step keeps the reason when it ends, and is tracked then. */
 export function noteReplacement(state: State, run: RunRow): void {
-  if (run.workflow === undefined || run.isStopped || hasEnded(run) || !hasFeature(state, 'backfill-repairs')) return;
+  if (run.workflow === undefined || run.isStopped || hasEnded(run)) return;
   if (!tracksSkips(state.get(keys.workflow(run.workflow.id)) ?? run.workflow)) return;
   const key = keys.step(run.workflow.id, run.job, run.workflow.branch);
   const step = state.get(key);
@@ -61,7 +60,7 @@ export function noteReplacement(state: State, run: RunRow): void {
 
 /** Call with each run that the backfill of a queue schedule has enqueued. */
 export function noteScheduleBackfill(state: State, { workflow }: Pick<RunRow, 'workflow'>): void {
-  const row = workflow && hasFeature(state, 'incidents') && state.get(keys.workflow(workflow.id));
+  const row = workflow && state.get(keys.workflow(workflow.id));
   if (row) state.put(keys.workflow(row.id), { ...row, isScheduleBackfill: true });
 }
 

@@ -3,7 +3,6 @@
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { DAY_MS } from '../../../base/time-units.ts';
 import type { State } from '../core/state.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { scheduleSummary } from '../model/schedule-lookup.ts';
 import { ATTENTION_DAYS, joinMisses } from '../model/schedule-misses.ts';
@@ -17,7 +16,7 @@ export function tallyMisses(
   fires: readonly ScheduleFire[],
 ): true | undefined {
   const [removed, added] = [before?.fires.filter(isOwed) ?? [], fires.filter(isOwed)];
-  if (removed.length + added.length === 0 || !hasFeature(state, 'schedule-backfills')) return undefined;
+  if (removed.length + added.length === 0) return undefined;
   if (before?.isTallied && isSameJson(removed, added)) return true;
   const summary = scheduleSummary(state, uid);
   if (summary === undefined) return undefined;
@@ -27,7 +26,7 @@ export function tallyMisses(
     const known = before?.isTallied && days.get(Math.floor(lastMs / DAY_MS));
     if (known && known.count > count) days.set(known.day, { ...known, count: known.count - count });
     else if (known) days.delete(known.day);
-    // Misses from below level 13 move into the tally when their schedule is next written.
+    // Misses stored before level 13 move into the tally when their schedule is next written.
     else if (!before?.isTallied && missed !== undefined && lastMs >= missed.firstMs)
       missed = missed.count > count ? { ...missed, count: missed.count - count } : undefined;
   }

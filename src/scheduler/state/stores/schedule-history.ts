@@ -11,7 +11,6 @@ import { retentionTimeMs } from '../core/retention-time.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { canMerge, type Decision } from '../history/fires.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { workOfTime } from '../model/owed-work.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type HistoryPosition, hasEnded, type RunRow } from '../model/run-row.ts';
@@ -45,8 +44,7 @@ export function compactHistory({ state, loggedMs }: ApplyContext, history: Histo
     const dropped = fires.shift() as ScheduleFire;
     droppedUntilMs = dropped.lastMs;
     if (droppedTimes !== undefined) droppedTimes += dropped.count;
-    if (isOwed(dropped) && hasFeature(state, 'schedule-backfills'))
-      droppedMisses = (droppedMisses ?? 0) + dropped.count;
+    if (isOwed(dropped)) droppedMisses = (droppedMisses ?? 0) + dropped.count;
   }
   const earlier = history.earlier?.filter(({ generation }) => fires.some((fire) => fire.generation === generation));
   return {
@@ -64,7 +62,7 @@ function withoutRun({ run: _run, ...bare }: ScheduleFire): ScheduleFire {
 
 /** The link to a kept failure stays, so that a retry and a backfill do not both run the time. */
 function awaitsRetry(state: State, fire: ScheduleFire): boolean {
-  if (fire.run === undefined || !isOwed(fire) || !hasFeature(state, 'schedule-backfills')) return false;
+  if (fire.run === undefined || !isOwed(fire)) return false;
   return findRun(state, fire.run)?.failure !== undefined;
 }
 
@@ -77,7 +75,7 @@ function append(fires: ScheduleFire[], fire: ScheduleFire): void {
 /** Replaces a range with its parts. The history gets extra room, so that a backfill does not push out other misses. */
 export function replaceFire(applying: ApplyContext, uid: string, key: string, parts: readonly ScheduleFire[]): void {
   const stored = findSchedule(applying.state, uid, key) as ScheduleRow;
-  const row = countingDrops(applying.state, stored);
+  const row = countingDrops(stored);
   const fires: ScheduleFire[] = [];
   for (const fire of row.fires.flatMap((one) => (one.lastMs === parts.at(-1)?.lastMs ? parts : one)))
     append(fires, fire);
@@ -86,8 +84,8 @@ export function replaceFire(applying: ApplyContext, uid: string, key: string, pa
 }
 
 /** Positions stay valid only if the history counts the times that it drops. */
-function countingDrops(state: State, row: ScheduleRow): ScheduleRow {
-  return row.droppedTimes === undefined && hasFeature(state, 'owed-work') ? { ...row, droppedTimes: 0 } : row;
+function countingDrops(row: ScheduleRow): ScheduleRow {
+  return row.droppedTimes === undefined ? { ...row, droppedTimes: 0 } : row;
 }
 
 /** Whether the outcome of the run's scheduled time is still `open`. */
@@ -110,14 +108,14 @@ export function correctFire(applying: ApplyContext, uid: string, ended: RunRow, 
   if (linked === undefined) return;
   const corrected = ({ isMadeUp: _isMadeUp, ...fire }: ScheduleFire): ScheduleFire => ({ ...fire, ...decision });
   const fires = row.fires.map((fire) => (fire.run === id ? corrected(fire) : fire));
-  storeSchedule(state, uid, row, { ...countingDrops(state, row), fires });
+  storeSchedule(state, uid, row, { ...countingDrops(row), fires });
   notePositions(state, uid, row.key, linked, [id]);
 }
 
 /** The retry of a run that never started makes up for its time. */
 export function linkRetry(applying: ApplyContext, uid: string, earlier: RunRow, run: string): void {
   const { id, schedule, position } = earlier;
-  if (schedule === undefined || !hasFeature(applying.state, 'schedule-backfills')) return;
+  if (schedule === undefined) return;
   const fire = findSchedule(applying.state, uid, schedule)?.fires.find((one) => one.run === id);
   if (fire !== undefined && fire.outcome !== 'ran' && !fire.isMadeUp)
     replaceFire(applying, uid, schedule, [{ ...fire, run, isMadeUp: true }]);
@@ -135,7 +133,7 @@ export function notePositions(
   runs: readonly string[],
   slice?: BackfillSlice,
 ): void {
-  if (runs.length === 0 || !hasFeature(state, 'owed-work')) return;
+  if (runs.length === 0) return;
   const row = findSchedule(state, uid, key) as ScheduleRow;
   const earlier = row.fires.filter((fire) => fire.firstMs < firstMs);
   const first = countTimes(row, earlier) + (slice?.before?.count ?? 0);

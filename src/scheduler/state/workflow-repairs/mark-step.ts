@@ -8,7 +8,6 @@ import { describeMark } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobRow, refused } from '../core/apply-context.ts';
 import { recordTrigger } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -98,7 +97,7 @@ function answerApproval(applying: ApplyContext, workflow: WorkflowRow, main: Ste
 
 function whyNotNow(applying: ApplyContext, workflow: WorkflowRow, row: JobRow): FireReason | undefined {
   const excluded = policyOf(applying, row, { cause: CAUSE.parent, scheduledAtMs: null });
-  if (excluded !== undefined || !hasFeature(applying.state, 'kept-decisions')) return excluded?.reason;
+  if (excluded !== undefined) return excluded.reason;
   const child = workflow.queuesSteps ? withQueuedOverlaps(row) : row;
   return lackOfRoom(applying, child, requestOf(applying, child, CAUSE.parent));
 }

@@ -8,7 +8,6 @@ import { refusedByQuarantine } from '../core/quarantine.ts';
 import { locateTime } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { RetryPlaces } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
@@ -22,7 +21,7 @@ import { planReset, RETRIED_STEPS_MAX, type Reset, resetSteps } from '../workflo
 import { CANCELLING, isBeingCancelled } from '../workflows/retry-step.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
 import { continueReview, workflowChanged } from './review-workflow.ts';
-import { type RetryPlan, rootAmong, selectedBy, spareSteps } from './spare-steps.ts';
+import { rootAmong, selectedBy, spareSteps } from './spare-steps.ts';
 
 export function retryWorkflow(applying: ApplyContext, request: WorkflowRetry & RetryPlaces): Applied {
   const { workflow: id, from, isAlone, queuesSteps, places } = request;
@@ -40,9 +39,7 @@ export function retryWorkflow(applying: ApplyContext, request: WorkflowRetry & R
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
   const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
-  const plan: RetryPlan = hasFeature(state, 'owed-work')
-    ? spareSteps(state, workflow, reset, request, time?.fire)
-    : reset;
+  const plan = spareSteps(state, workflow, reset, request, time?.fire);
   const { steps } = plan;
   if (steps.length === 0) return workflowChanged(workflow, 0, plan);
   const root = rootAmong(workflow, steps);

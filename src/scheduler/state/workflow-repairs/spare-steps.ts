@@ -7,7 +7,7 @@ import type { FireRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { IndexSource } from '../model/sorted-index.ts';
 import { startingParentsOf } from '../model/step-units.ts';
-import { hasJoinCycles, originsOf } from '../model/unit-index.ts';
+import { originsOf } from '../model/unit-index.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
 import { followsEachParent, hasEndedHere } from '../workflows/join.ts';
@@ -99,8 +99,7 @@ function workOfTwin(source: IndexSource, workflow: WorkflowRow, step: StepRow, b
   if (twin?.state === 'cancelled') return ownClaimOf(source, twin);
   // The twin waits for parents from elsewhere, which this workflow run has.
   const isHere = (name: string): boolean => hasEndedHere(source.get(keys.step(workflow.id, name)));
-  if (twin?.match !== undefined && hasJoinCycles(source) && (step.parents || step.after?.every(isHere)))
-    return undefined;
+  if (twin?.match !== undefined && (step.parents || step.after?.every(isHere))) return undefined;
   const isComing = twin === undefined ? backfill.work.state === 'in-progress' : twin.state === 'waiting';
   return isComing && step.run === undefined ? { ...backfill.work, state: 'in-progress' } : undefined;
 }

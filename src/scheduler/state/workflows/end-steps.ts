@@ -9,7 +9,6 @@ import type { State } from '../core/state.ts';
 import { childrenOf } from '../dependencies/children.ts';
 import { appendTrigger } from '../dependencies/trigger-lists.ts';
 import { isOwnWork } from '../history/job-status.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { hasExpired } from '../model/run-expiry.ts';
 import { attemptOf } from '../model/run-lookup.ts';
@@ -44,7 +43,7 @@ function endedStepOf(state: State, run: RunRow, workflow: string, hasChildren: b
     ...(run.phase === 'missed' ? { reason: run.reason } : {}),
     ...(startedMs === null ? {} : { durationMs: Math.max(0, finishedMs - startedMs) }),
     ...(result === null ? {} : { result }),
-    ...(hasChildren && isResultOmitted(last) && hasFeature(state, 'omitted-results') ? { isResultOmitted: true } : {}),
+    ...(hasChildren && isResultOmitted(last) ? { isResultOmitted: true } : {}),
   };
 }
 

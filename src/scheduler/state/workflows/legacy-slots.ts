@@ -9,7 +9,7 @@ import { endWaitingStep } from './end-steps.ts';
 import { blockedCycleIn, MATCH_TIMEOUT_MS, runsInSlot, storeSlot } from './matching.ts';
 import { stepRow } from './steps.ts';
 
-/** Whether a recent parent run belongs to a chain that started below feature level 10, without a workflow run. */
+/** Whether a recent parent run belongs to a chain that started before level 10, without a workflow run. */
 export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): boolean {
   if (atMs + MATCH_TIMEOUT_MS <= state.meta.loggedMs) return false;
   if (workflow === undefined) return true;
@@ -18,7 +18,7 @@ export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): bo
   return step?.parents?.some((parent) => parent.workflow === undefined) === true;
 }
 
-/** Below level 15, a slot held the runs of a cycle without a record of it, even before the cycle was blocked. */
+/** A slot stored before level 15 holds the runs of a cycle without a record of it, even if the cycle is not blocked. */
 export function adoptSlot(applying: ApplyContext, child: JobRow, slot: Slot): void {
   const { state } = applying;
   const { uid, job } = child;

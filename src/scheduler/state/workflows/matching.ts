@@ -80,7 +80,7 @@ export function withParentRuns(
   return [...kept, ...parents.filter((run) => !kept.some((other) => other.job === run.job))];
 }
 
-export function isReplacedBy(run: ParentRunEnd, others: readonly ParentRunEnd[]): boolean {
+function isReplacedBy(run: ParentRunEnd, others: readonly ParentRunEnd[]): boolean {
   return others.some((other) => other.job === run.job && timeOf(other) >= timeOf(run));
 }
 

@@ -17,7 +17,6 @@ import {
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { countedKindOf, keyOfStep, linkTo, runsOfStep } from '../model/workflow-branches.ts';
@@ -100,7 +99,7 @@ export function putSteps(
   let row = workflow;
   for (const [before, step] of changes) {
     const older = before === undefined ? row.newestStep : before.older;
-    state.put(keys.step(id, step.job, step.branch), { type: 'step', ...step, ...keptOf(state, before, step), older });
+    state.put(keys.step(id, step.job, step.branch), { type: 'step', ...step, ...keptOf(before, step), older });
     if (before !== undefined) counts[countedKindOf(before)] -= 1;
     counts[countedKindOf(step)] += 1;
     if (before?.awaitsApproval !== step.awaitsApproval) {
@@ -125,12 +124,12 @@ export function putSteps(
 }
 
 /** A step keeps its role and its history. If it loses its outcome, its run is added to the history. */
-function keptOf(state: State, before: StepRow | undefined, step: Step): Partial<StepRow> {
+function keptOf(before: StepRow | undefined, step: Step): Partial<StepRow> {
   if (before === undefined) return {};
   const isReset = !isUnfinished(before) && (isUnfinished(step) || step.isVacant === true);
   const earlier = isReset ? runsOfStep(before).slice(-STEP_HISTORY_MAX) : (before.earlier ?? []);
   const { mark, rejections = [] } = before;
-  const isOverruled = isReset && mark?.as === 'rejected' && hasFeature(state, 'kept-decisions');
+  const isOverruled = isReset && mark?.as === 'rejected';
   const rejected = isOverruled ? [...rejections, mark].slice(-STEP_REJECTIONS_MAX) : rejections;
   const isStarting = before.state === 'waiting' && step.state === 'active';
   return {
@@ -164,9 +163,9 @@ export function storeWorkflow(applying: ApplyContext, row: WorkflowRow): void {
   if (row.isBackfill === true) onBackfillWorkflowChanged(applying, changed);
 }
 
-function reopened({ state, loggedMs }: ApplyContext, { listed: _listed, ...row }: WorkflowRow): WorkflowRow {
+function reopened({ loggedMs }: ApplyContext, { listed: _listed, ...row }: WorkflowRow): WorkflowRow {
   const idleMs = (row.idleMs ?? 0) + loggedMs - (row.endedMs ?? loggedMs);
-  return { ...row, endedMs: null, ...(hasFeature(state, 'workflow-statistics') && { idleMs }) };
+  return { ...row, endedMs: null, idleMs };
 }
 
 function ended(

@@ -11,7 +11,6 @@ import { retentionRules } from '../core/retention-rules.ts';
 import { retentionTimeMs, retentionTimerMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { timerId } from '../model/timer-kinds.ts';
 import { keyOfStep } from '../model/workflow-branches.ts';
@@ -44,8 +43,7 @@ export function listEndedWorkflow(applying: ApplyContext, workflow: WorkflowRow)
   const { first, next } = lists[list];
   const key = keys.endedWorkflow(uid, list, next);
   state.put(key, { type: 'ended-workflow', id: workflow.id, atMs: loggedMs });
-  const counted = hasFeature(state, 'workflow-statistics') ? withOutcome(lists, workflow, loggedMs) : lists;
-  storeLists(applying, uid, { ...counted, [list]: { first, next: next + 1 } });
+  storeLists(applying, uid, { ...withOutcome(lists, workflow, loggedMs), [list]: { first, next: next + 1 } });
   return key;
 }
 
