@@ -1,6 +1,6 @@
 /** Submits a scoped token's write: authorizes it, adds the token's cap, and hides other teams' jobs in the result. */
 import type { DesiredJob, Intent, JobResult, Submission } from '../../scheduler/state/model/intent.ts';
-import { blockingChild, hiddenChildRefusal } from '../../scheduler/state/model/parent-refusal.ts';
+import { hiddenChildRefusal } from '../../scheduler/state/model/parent-refusal.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { Backend, Failed, Submitted } from '../backend.ts';
 import type { ScopeGuard } from './scope-guard.ts';
@@ -56,7 +56,7 @@ async function scopedResult(
     }
     case 'refused': {
       if (intent.type !== 'delete-job') return result;
-      const child = blockingChild(result, intent.name);
+      const { child } = result;
       return child === undefined || (await guard.ownJobs([child])).has(child)
         ? result
         : hiddenChildRefusal(intent.name);

@@ -332,17 +332,15 @@ test('a scoped token does not see the names of dependent jobs that belong to oth
   assert.deepEqual(visibleDependents, Array(3).fill(['backup-b']));
 });
 
-test("a refused deletion hides another team's child job, also if an older leader sends only the message", async () => {
+test("a refused deletion hides another team's child job", async () => {
   const { send, backend } = setupScoped(DB_SCOPE);
   store(backend, { name: 'backup-b', metadata: IN_SCOPE.metadata, tags: IN_SCOPE.tags });
-  const released = (child: string) => `job 'backup-a' is the parent of ${child}: delete its children first`;
-  const [own, hidden] = [released("'backup-b'"), released('a job that this token cannot see')];
+  const message = (child: string) => `job 'backup-a' is the parent of ${child}: delete its children first`;
+  const [own, hidden] = [message("'backup-b'"), message('a job that this token cannot see')];
   const cases = [
     [blockedByChild('backup-a', 'report'), hidden],
     [blockedByChild('backup-a', 'backup-b'), own],
     [{ message: 'report depends on it', child: 'report' }, hidden],
-    [{ message: released("'report'") }, hidden],
-    [{ message: own }, own],
     [{ message: 'another conflict' }, 'another conflict'],
   ] as const;
 
