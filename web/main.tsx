@@ -108,7 +108,6 @@ if (root !== null) {
               <Route path="/queues" component={QueuesPage} />
               <Route path="/queues/:job">{({ job }) => <QueuePage key={job} name={job} />}</Route>
               <Route path="/runs" component={RunsPage} />
-              <Route path="/search" component={RunsPage} />
               <Route path="/upcoming" component={UpcomingPage} />
               <Route path="/calendars" component={CalendarsPage} />
               <Route path="/nodes" component={NodesPage} />

@@ -49,7 +49,7 @@ export const PROBLEM = object(
 );
 export type Problem = ValueOf<typeof PROBLEM>;
 
-/** Why a job was rejected. Its type omits the reason that only workers get, so that released programs still compile. */
+/** Why a job was rejected. Its type omits the reason that only workers get. */
 export const JOB_PROBLEM = PROBLEM as Shape<
   Omit<Problem, 'reason'> & { readonly reason?: Exclude<ErrorReason, 'attempt-ended'> }
 >;

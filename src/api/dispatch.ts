@@ -56,7 +56,6 @@ import {
   type ApiResponse,
   type ApiTransport,
   type Operation,
-  requireFeatureLevel,
   wallClockIn,
   withWarnings,
 } from './request.ts';
@@ -181,7 +180,7 @@ async function attempt(
   operation: Operation,
   given: ApiRequest,
 ): Promise<ApiResponse> {
-  const { name, run, isRead, level } = operation;
+  const { name, run, isRead } = operation;
   try {
     const authorization = authorizeRequest(fullContext, transport, operation, given);
     const { context, call: request } = await (fullContext.restoreGate?.isDecided === false
@@ -191,7 +190,6 @@ async function attempt(
       const isInBody = SELECTORS[name as OperationName]?.some((field) => field in (operation.fields ?? {}));
       rejectEmptySelectors(name as OperationName, isInBody ? Object(jsonOf(request)) : request.query);
     }
-    if (level !== undefined) await requireFeatureLevel(context, `'${name}'`, level);
     rejectIgnoredInput(transport, operation, request);
     const answer =
       isRead === true

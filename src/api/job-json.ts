@@ -4,7 +4,7 @@ import { formatCaller } from '../jobs/caller.ts';
 import { OLD_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
-import { FIRST_RELEASE_FIELDS, fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
+import { fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
 import { keptValuesOf } from '../jobs/kept-values.ts';
 import { hasPauseEnded } from '../jobs/pause.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
@@ -62,10 +62,7 @@ export const READ_ONLY_FIELDS: readonly string[] = [
 
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
 
-/**
- * The fields of the early releases are always included. Newer fields are omitted while they have their
- * default value, so that an older client can save a job that it has read.
- */
+/** These fields are always included. Later ones are omitted while they have their default value. */
 const ALWAYS_SHOWN = fieldsUpTo('limits');
 
 /**
@@ -92,7 +89,6 @@ const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}
 
 /** Omits a pause that has expired by `nowMs`. */
 export function writeJob(view: JobView, nowMs: number): JobJson {
-  // The view may come from an older server that lacks some fields.
   const job = fullJob(view.job);
   const shown = { ...BLANK } as Record<string, JsonOut>;
   shown['id'] = job.name;
@@ -127,14 +123,14 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
   return shown;
 }
 
-/** Only on request, because a released CLI refuses to save a job with a field that it does not know. */
+/** Only on request, because `queue_schedules` is not a field of a job document. */
 export function writeJobWithSchedules(view: JobView, nowMs: number): JobJson {
   if (view.queueSchedules === undefined) return writeJob(view, nowMs);
   const { count, nextMs } = view.queueSchedules;
   return { ...writeJob(view, nowMs), queue_schedules: { count, next: writeInstantOrNull(nextMs) } };
 }
 
-/** For a CLI that refuses the field. If it saves or copies the job, `errexit: false` is kept although it is omitted. */
+/** For the CLI of 0.17, which refuses the field. If it saves or copies the job, `errexit: false` is kept although it is omitted. */
 export function writeJobWithoutErrexit(view: JobView, nowMs: number): JobJson {
   const { errexit, ...known } = writeJob(view, nowMs);
   return errexit === true ? { ...known, errexit } : known;
@@ -152,25 +148,6 @@ export function writeAcknowledgement({ sinceMs, untilMs, isMaintenance, by }: Ac
 
 function writeQuarantine({ sinceMs, index, commands }: Quarantine): JobJson {
   return { since: writeInstant(sinceMs), index, commands };
-}
-
-/** Fields added after the first release, with their default values. */
-const NEWER_FIELD_DEFAULTS: ReadonlyMap<string, JsonOut> = new Map([
-  ...FIELDS.filter(([key]) => ALWAYS_SHOWN.has(key) && !FIRST_RELEASE_FIELDS.has(key)).map(
-    ([, { json, kind, standard }]) => [json, standard === null ? null : kind.write(standard)] as const,
-  ),
-  ['paused', null] as const,
-  ['parent_status', null] as const,
-  ['waiting_since', null] as const,
-]);
-
-/** Omits newer fields that have their default, since the first release's CLI refuses to save unknown fields. */
-export function writeBriefJob(view: JobView, nowMs: number): JobJson {
-  const { by: _by, ...known } = view;
-  const fields = Object.entries(writeJob(known, nowMs));
-  return Object.fromEntries(
-    fields.filter(([name, value]) => !NEWER_FIELD_DEFAULTS.has(name) || NEWER_FIELD_DEFAULTS.get(name) !== value),
-  );
 }
 
 /** The longest pause, which may be a shared one that outlasts the job's own hold. */

@@ -109,7 +109,7 @@ export type { JobDocument };
 
 const OWN = object(OWN_FIELDS);
 
-/** Fields added after the first release are omitted at their default. */
+/** Some fields are omitted at their default. */
 export const JOB: Shape<JobDocument & ValueOf<typeof OWN>> = {
   schema: {
     title: 'Job',

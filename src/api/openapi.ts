@@ -147,7 +147,13 @@ function parameters(params: Params): Json[] {
   return Object.entries(params).map(([name, param]) =>
     'isMap' in param
       ? { name, in: 'query', description: param.meaning, style: 'deepObject', explode: true, schema: TEXTS }
-      : { name, in: 'query', description: param.meaning, schema: json(param.schema ?? { type: 'string' }) },
+      : {
+          name,
+          in: 'query',
+          description: param.meaning,
+          ...(param.isDeprecated && { deprecated: true }),
+          schema: json(param.schema ?? { type: 'string' }),
+        },
   );
 }
 

@@ -23,6 +23,7 @@ import {
 
 export interface Param<Value = unknown> extends QueryParser<Value>, Privilege {
   readonly meaning: string;
+  readonly isDeprecated?: true;
 }
 
 interface Privilege {
@@ -83,8 +84,6 @@ export interface OperationDefinition {
   readonly file?: 'application/gzip';
   /** What the operation modifies, if anything. */
   readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
-  /** The feature level that the operation needs. Absent if every cluster in data format 2 supports it. */
-  readonly level?: number;
   /** The response hands tasks to a worker, which needs their real values whatever its role. */
   readonly isUnredacted?: true;
   /** Needs no token; the handler authenticates the caller itself. */

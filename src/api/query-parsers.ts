@@ -30,7 +30,7 @@ export interface QueryParser<Value> {
   readonly read: (text: string) => Value | undefined;
   /** Defaults to any string. */
   readonly schema?: Schema;
-  /** A list is refused. Otherwise its first item is read, as released fields have always done. */
+  /** A list is refused. Otherwise its first item is read. */
   readonly refusesLists?: true;
 }
 

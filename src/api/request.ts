@@ -243,14 +243,7 @@ export interface ApiRequest {
   /** The raw headers of W3C Trace Context. */
   readonly traceparent?: string | undefined;
   readonly tracestate?: string | undefined;
-  /**
-   * The caller looks like an early release of our CLI, which refuses to save a job with unknown fields. It is detected
-   * heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
-   */
-  readonly isCommandLine?: boolean;
-  /** The caller is a CLI up to 0.15.0, which drops the `description` of a job that it updates. */
-  readonly dropsDescription?: boolean;
-  /** The caller is the CLI of 0.16 or 0.17, which refuses to save a job with the field `errexit`. */
+  /** The caller is the CLI of 0.17, which refuses to save a job with the field `errexit`. */
   readonly refusesErrexit?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
   readonly closed?: Promise<void>;

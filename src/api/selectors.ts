@@ -1,7 +1,7 @@
 /**
  * A selector is an optional field, flag or argument that narrows what a write affects. Elsewhere an empty value counts as
  * absent, so an unset shell variable would select everything. The server, the CLI and the client all refuse it: a command
- * may select with a read, and an older server does not check.
+ * may select with a read, which the server does not check.
  */
 import { CodedError } from '../base/errors.ts';
 import type { OperationName } from './operation-table.ts';

@@ -27,7 +27,7 @@ export type ForwardMessage = LeaderRequest | LeaderResponse;
 
 type WriteMessage = Extract<ForwardMessage, { readonly type: 'forward' | 'forward-answer' }>;
 
-/** Membership messages are not batched. Format-1 servers use another type for writes, so neither side executes the other's. */
+/** Membership messages are not batched. */
 export type ForwardFrame =
   { readonly type: 'writes'; readonly messages: readonly WriteMessage[] } | Exclude<ForwardMessage, WriteMessage>;
 

@@ -37,7 +37,6 @@ const MENU_PARENTS: Readonly<Record<string, string>> = {
   '/new': '/jobs',
   '/import': '/jobs',
   '/deleted': '/jobs',
-  '/search': '/runs',
   '/calendars': '/upcoming',
 };
 

@@ -38,7 +38,7 @@ export function useJobDraft(page: string, first: BaseVersion): JobDraft {
     const initial = restored ?? { text: writeDraft(first.document), base: first, aside: [] };
     const read = readDraft(initial.text);
     if (read.type === 'document') return { ...initial, document: read.document };
-    // Earlier versions also stored text that could not be parsed.
+    // The stored draft is damaged.
     return {
       ...initial,
       document: initial.base.document,

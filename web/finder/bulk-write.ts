@@ -1,7 +1,7 @@
 /** Previews or performs a bulk write, step by step. */
 
 import type { ChangedRuns } from '../../src/api/selection/actions/schemas.ts';
-import { ApiError, fetchJson, selection } from '../api/client.ts';
+import { fetchJson, selection } from '../api/client.ts';
 import { oneByOne } from './one-by-one.ts';
 import type { Selector } from './selector.ts';
 import type { Mode, Step, Verb } from './verbs.ts';
@@ -46,19 +46,13 @@ export async function* bulkSteps({ verb, selectors, isOneByOne }: BulkWrite, mod
 
 async function* serverSteps(verb: Verb, selector: Selector, mode: Mode): AsyncGenerator<Step> {
   let cursor: string | null = null;
-  try {
-    do {
-      const path: string = `/v1/runs/${verb}${selection({ ...selector, preview: mode === 'preview' ? 'true' : null, cursor })}`;
-      const { body, warning } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
-      const matched = Object.values(body.skipped).reduce((left, runs) => left - runs, body.matched);
-      yield { ...body, matched, warnings: warning?.split('; ') ?? [] };
-      cursor = body.next;
-    } while (cursor !== null);
-  } catch (error) {
-    if ('as_scheduled' in selector) throw error;
-    if (!(error instanceof ApiError && error.reason === 'upgrade-pending' && cursor === null)) throw error;
-    yield* oneByOne(verb, selector, mode);
-  }
+  do {
+    const path: string = `/v1/runs/${verb}${selection({ ...selector, preview: mode === 'preview' ? 'true' : null, cursor })}`;
+    const { body, warning } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
+    const matched = Object.values(body.skipped).reduce((left, runs) => left - runs, body.matched);
+    yield { ...body, matched, warnings: warning?.split('; ') ?? [] };
+    cursor = body.next;
+  } while (cursor !== null);
 }
 
 function add(totals: Totals, step: Step): Totals {

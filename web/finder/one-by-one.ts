@@ -1,7 +1,4 @@
-/**
- * A bulk write with one request per run. The bulk routes are refused until an upgrade is complete, and to the role
- * `runner`, which may cancel single runs.
- */
+/** A bulk write with one request per run, for the role `runner`, which may cancel only single runs. */
 
 import type { ListedRun } from '../../src/api/runs/schemas.ts';
 import type { FoundRuns } from '../../src/api/selection/schemas.ts';
@@ -22,10 +19,7 @@ export async function* oneByOne(verb: Verb, selector: Selector, mode: Mode): Asy
     const { body } = await fetchJson<FoundRuns>(path);
     const sample = body.items.filter((run) => appliesTo(verb, run, selector));
     if (runs.push(...sample) > RUNS_MAX)
-      throw new ApiError(
-        409,
-        `More than ${RUNS_MAX} runs need the role operator and a fully upgraded cluster. Add a filter.`,
-      );
+      throw new ApiError(409, `More than ${RUNS_MAX} runs need the role operator. Add a filter.`);
     const newestMs = Math.max(0, ...runs.map((run) => Date.parse(run.finished_at ?? run.created_at)));
     yield {
       ...NOTHING,

@@ -89,23 +89,3 @@ export function narrowed(selector: Selector, filter: Selector): Selector {
   if (until !== undefined && Number(until) < Number(filter['until'])) result['until'] = until;
   return result;
 }
-
-const STATE_PHASES: Selector = { pending: 'waiting', running: 'running,retrying' };
-
-/** Translates links to the run list and the search of earlier releases. Undefined for a current link. */
-export function upgradedFields(params: URLSearchParams): Selector | undefined {
-  const { state, from, ...fields } = Object.fromEntries(params);
-  const isByJob = fields['group'] === 'job';
-  if (state === undefined && from === undefined && !isByJob) return undefined;
-  return {
-    ...fields,
-    ...(state && {
-      phase: state
-        .split(',')
-        .map((one) => STATE_PHASES[one] ?? one)
-        .join(),
-    }),
-    ...(from && { since: from }),
-    ...(isByJob && { group: '', by: 'job' }),
-  };
-}

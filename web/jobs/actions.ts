@@ -73,65 +73,32 @@ export function deleteVersion(job: Job): JobAction {
 
 async function remove(name: string, headers: Readonly<Record<string, string>>): Promise<string> {
   const path = `/v1/jobs/${encodeSegment(name)}`;
-  // The response to a deletion lacks the pause. A repeated deletion finds no job here, but must still be sent.
-  const before = await fetchJson<Job>(path).catch((error: unknown) =>
-    isOutcomeUnknown(error) ? Promise.reject(error) : undefined,
-  );
   const { body } = await fetchJson<Job>(path, { method: 'DELETE', headers });
-  noteDeleted({ ...body, paused: before?.body.paused ?? null });
+  noteDeleted(body);
   return DELETED;
 }
 
-export function restoreDeleted(name: string, version: number): Promise<string> {
-  return recreate(name, `/versions/${version}/restore`, { method: 'POST' }).then(() => RESTORED);
-}
-
-const RESTORED = 'was restored';
-
 /** Never replaces a job that has taken the name since. */
-async function recreate(
-  name: string,
-  suffix: string,
-  request: { method: 'POST' | 'PUT'; body?: object },
-): Promise<Job> {
-  const path = `/v1/jobs/${encodeSegment(name)}${suffix}`;
-  const { body } = await fetchJson<Job>(path, { ...request, headers: { 'If-None-Match': '*' } }).catch(
-    (error: unknown) => {
-      throw error instanceof ApiError && error.status === 412
-        ? new ApiError(412, 'a job with this name exists again')
-        : error;
-    },
-  );
+export async function restoreDeleted(name: string, version: number): Promise<string> {
+  const path = `/v1/jobs/${encodeSegment(name)}/versions/${version}/restore`;
+  await fetchJson(path, { method: 'POST', headers: { 'If-None-Match': '*' } }).catch((error: unknown) => {
+    throw error instanceof ApiError && error.status === 412
+      ? new ApiError(412, 'a job with this name exists again')
+      : error;
+  });
   noteRestored(name);
-  return body;
+  return 'was restored';
 }
 
-/** Also renews a job's own pause, unless the server has kept it, as it does from feature level 17. */
+/** The server also restores a job's own pause. */
 export function undoDeletion(deleted: readonly Job[]): JobAction {
   return async (name) => {
     const path = `/v1/jobs/${encodeSegment(name)}`;
-    const job = deleted.find((one) => one.name === name);
-    const { modified_index: index = 0, paused = null } = job ?? {};
+    const index = deleted.find((job) => job.name === name)?.modified_index ?? 0;
     const { body: versions } = await fetchJson<readonly Version[]>(`${path}/versions?consistent=true`);
     const last = versions.find(({ version }) => version <= index);
     if (last === undefined) throw new ApiError(404, 'its definition is no longer retained');
-    if (last.paused !== undefined || paused === null || paused.label !== undefined || !isPaused({ paused }))
-      return restoreDeleted(name, last.version);
-    // Only an existing job can be paused. Until then, a disabled copy starts no run that the pause would prevent.
-    const body = { ...job, paused: null, disabled: true, ...(paused.hold && { on_pause: 'hold' }) };
-    const copy = await recreate(name, '', { method: 'PUT', body });
-    try {
-      await post(
-        name,
-        `pause${query({ reason: paused.reason, until: paused.until, hold: paused.hold ? 'true' : '' })}`,
-      );
-      const headers = { 'If-Match': `"${copy.modified_index}"` };
-      await fetchJson(`${path}/versions/${last.version}/restore`, { method: 'POST', headers });
-    } catch (error) {
-      const remedy = `pause it, and then restore version ${last.version}`;
-      recordWarning(path, `it was restored, but may be disabled instead of paused (${textOf(error)}): ${remedy}`);
-    }
-    return RESTORED;
+    return restoreDeleted(name, last.version);
   };
 }
 
@@ -143,32 +110,15 @@ export interface Pause {
 /** `shouldHold` also sets `on_pause: hold`. */
 export function pauseJob(pause: Pause, shouldHold: boolean): JobAction {
   return async (job) => {
-    const { body } = await (shouldHold ? pauseWithHold(job, pause) : post(job, `pause${query({ ...pause })}`));
+    const { body } = await post(job, `pause${query({ ...pause, hold: shouldHold ? 'true' : '' })}`);
     if (!shouldHold || body.on_pause === 'hold') return 'is paused';
     const path = `/v1/queues/${encodeSegment(job)}`;
     // The pause has taken effect, so a failure here must not be reported as "not changed".
     await fetchJson(path, { method: 'PUT', body: { on_pause: 'hold' } }).catch((error: unknown) =>
-      recordWarning(
-        path,
-        `it is paused, but ${body.paused?.hold ? 'on_pause was not saved' : 'new runs may still start'}: ${textOf(error)}`,
-      ),
+      recordWarning(path, `it is paused, but on_pause was not saved: ${textOf(error)}`),
     );
     return 'is paused';
   };
-}
-
-/** If the cluster cannot store the hold yet, pauses without it, and warns. */
-async function pauseWithHold(job: string, pause: Pause): Promise<Reply<Job>> {
-  try {
-    return await post(job, `pause${query({ ...pause, hold: 'true' })}`);
-  } catch (error) {
-    if (!(error instanceof ApiError && (error.reason === 'upgrade-pending' || error.faults[0]?.field === 'hold')))
-      throw error;
-    const reply = await post(job, `pause${query({ ...pause })}`);
-    const risk = 'only on_pause: hold holds its new runs, so saving the job without it starts them';
-    recordWarning(`/v1/jobs/${encodeSegment(job)}/pause`, `${risk}; ${error.message}`);
-    return reply;
-  }
 }
 
 export function suspensionOf(job: Job): string | undefined {

@@ -4,7 +4,7 @@ import { useState } from 'react';
 import type { BackfillCheck } from '../../src/api/backfills/schemas.ts';
 import type { Job, MissedLine, Preview } from '../../src/api/job-schemas.ts';
 import { BACKFILL_PARALLEL_MAX } from '../../src/jobs/runs/backfill.ts';
-import { ApiError, encodeSegment, fetchJson, query } from '../api/client.ts';
+import { encodeSegment, fetchJson, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
@@ -152,11 +152,6 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
         onChange={setIsAsScheduled}
       />
       <ErrorMessage error={found.error ?? starting.error} />
-      {needsUpgrade(starting.error) && (
-        <p>
-          Until all servers are upgraded, use <code>carillon job backfill</code>.
-        </p>
-      )}
     </Dialog>
   );
 }
@@ -172,13 +167,6 @@ function useWarnings(path: string, request: object | null): readonly string[] {
     gcTime: 0,
   });
   return data?.body.warnings.concat(data.body.refusal ?? []) ?? [];
-}
-
-/** An older server lacks the route, and a newer one refuses the operation during a rolling upgrade. */
-function needsUpgrade(error: unknown): boolean {
-  return (
-    error instanceof ApiError && [404, 409].includes(error.status) && /\/backfills|'backfill-start'/.test(error.message)
-  );
 }
 
 interface Period {

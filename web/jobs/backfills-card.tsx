@@ -28,7 +28,7 @@ const STATES: Readonly<Record<BackfillState, readonly [Status, string]>> = {
 const CANCEL = ['cancel', 'Cancel backfill', 'Starts no more runs. Active runs continue.'] as const;
 const RESUME = ['resume', 'Resume backfill', 'Runs the times that have not started.'] as const;
 
-/** Without a job, shows only active backfills. Shows nothing if an older server lacks the route. */
+/** Without a job, shows only active backfills. */
 export function BackfillsCard({ job }: { readonly job: string }): ReactNode {
   const path = `/v1/backfills${query(job === '' ? { active: 'true' } : { job })}`;
   const { data, isPlaceholderData } = useApi<Page<Backfill>>(path, FAST_POLL_MS);

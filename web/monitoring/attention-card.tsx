@@ -1,9 +1,8 @@
 /** The overview's list of problems: one row for each shared cause or other job, with the cause and a link to the repair. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
-import { levelOf } from '../../src/base/features.ts';
+import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
 import { type Failure, isPaused } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
@@ -96,7 +95,6 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
         <JobRow
           key={problems[0].job}
           problems={problems}
-          isPerProblem={cluster === undefined || cluster.feature_level >= levelOf('problem-acknowledgements')}
           paused={failures.find(({ job }) => job === problems[0].job)?.paused ?? null}
         />
       ))}
@@ -118,11 +116,9 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
 
 interface JobRowProps extends Pick<Failure, 'paused'> {
   readonly problems: JobProblems;
-  /** False during an upgrade, while only a whole job can be acknowledged. */
-  readonly isPerProblem: boolean;
 }
 
-function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
+function JobRow({ problems, paused }: JobRowProps): ReactNode {
   const [first] = problems;
   const { job, taken } = first;
   const zone = useZone(first.zone);
@@ -162,7 +158,6 @@ function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
                 <AcknowledgeButton
                   problem={problem}
                   subject={problems.length === 1 ? job : `${job}, ${problem.summary}`}
-                  isPerProblem={isPerProblem}
                 />
               )}
             </div>
@@ -179,13 +174,13 @@ function acknowledgementText(taken: NonNullable<AttentionItem['taken']>, zone: s
   return `${taken.is_maintenance ? 'Silenced for maintenance' : 'Acknowledged'}${taken.by ? ` by ${taken.by}` : ''} until ${end}.`;
 }
 
-interface AcknowledgeProps extends Pick<JobRowProps, 'isPerProblem'> {
+interface AcknowledgeProps {
   readonly problem: AttentionItem;
   readonly subject: string;
 }
 
 /** Silences a problem, and shows others that somebody is working on it. */
-function AcknowledgeButton({ problem: { job, kind, taken }, subject, isPerProblem }: AcknowledgeProps): ReactNode {
+function AcknowledgeButton({ problem: { job, kind, taken }, subject }: AcknowledgeProps): ReactNode {
   const writes = useWrites();
   if (!usePermissions().may('take')) return null;
   const [text, fields, message] =
@@ -194,7 +189,7 @@ function AcknowledgeButton({ problem: { job, kind, taken }, subject, isPerProble
       : taken.is_maintenance
         ? (['End maintenance', { release: 'true' }, `The maintenance period of ${job} has ended.`] as const)
         : (['Unacknowledge', { release: 'true' }, `The problem of ${job} is no longer acknowledged.`] as const);
-  const path = `/v1/jobs/${encodeSegment(job)}/take${query({ ...fields, ...(isPerProblem && { kind }) })}`;
+  const path = `/v1/jobs/${encodeSegment(job)}/take${query({ ...fields, kind })}`;
   // A promise, because the row may move out of view, and `mutate` would then drop its callbacks.
   const toggle = (): Promise<void> =>
     writes.mutateAsync([{ method: 'POST', path }]).then(

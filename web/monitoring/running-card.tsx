@@ -17,7 +17,7 @@ export function RunningCard(): ReactNode {
   const nowMs = useNow();
   const busy = useApi<readonly Execution[]>('/v1/busy', FAST_POLL_MS).data;
   const [running, hold] = useFrozenOnHover(busy?.body ?? []);
-  const all = <Link href="/runs?state=pending,running">{count(running.length, 'attempt')}</Link>;
+  const all = <Link href="/runs?phase=waiting,running,retrying">{count(running.length, 'attempt')}</Link>;
   return (
     <Card title="Running" note={running.length > 0 && <>{all}, longest first</>} hold={hold}>
       {busy !== undefined && running.length === 0 && <p className="soft vacant">Nothing is running.</p>}

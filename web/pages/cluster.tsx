@@ -5,6 +5,7 @@ import { Link } from 'wouter';
 import type { Cluster, Links } from '../../src/api/cluster/schemas.ts';
 import type { Messages, WaitingMessage } from '../../src/api/notifications/schemas.ts';
 import { bytesText } from '../../src/base/text/disk-text.ts';
+import { DAY_MS } from '../../src/base/time-units.ts';
 import type { Server } from '../api/api-types.ts';
 import { encodeSegment, fetchResponse, selection } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
@@ -123,16 +124,15 @@ function LinksCard({ links: { problems, omitted, unknown } }: { readonly links: 
         </p>
       ))}
       {omitted > 0 && <p className="soft">And {omitted} more.</p>}
-      {unknown.length > 0 && (
-        <p className="soft">No report from {unknown.join(', ')}: just started, or an older version.</p>
-      )}
+      {unknown.length > 0 && <p className="soft">No report from {unknown.join(', ')} yet.</p>}
     </Card>
   );
 }
 
 function ThisServer() {
   const { node, metricOf } = useMetrics();
-  const days = metricOf('carillon_http_certificate_days');
+  const expiresSeconds = metricOf('carillon_expiry_timestamp_seconds', 'http-certificate');
+  const days = expiresSeconds === undefined ? undefined : (expiresSeconds * 1_000 - Date.now()) / DAY_MS;
   const free = metricOf('carillon_disk_free_bytes');
   const writes = metricOf('carillon_raft_fsync_seconds_count') ?? 0;
   const spent = metricOf('carillon_raft_fsync_seconds_sum') ?? 0;
@@ -210,9 +210,11 @@ function useMetrics() {
       return { node: response.headers.get('X-Whom'), text: await response.text() };
     },
   });
-  const metricOf = (name: string): number | undefined => {
-    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(data?.text ?? '')?.[1];
-    return found === undefined ? undefined : Number(found);
+  /** Returns the lowest value, if several series have the label `kind`. */
+  const metricOf = (name: string, kind?: string): number | undefined => {
+    const labels = kind === undefined ? '' : `\\{.*\\bkind="${kind}".*\\}`;
+    const found = [...(data?.text ?? '').matchAll(new RegExp(`^${name}${labels} (\\S+)$`, 'gm'))];
+    return found.length === 0 ? undefined : Math.min(...found.map(([, value]) => Number(value)));
   };
   return { node: data?.node ?? null, metricOf };
 }

@@ -102,8 +102,8 @@ export function NodesPage() {
   );
 }
 
-/** Lists only executors that not every node has. Older servers report none. */
-function Executors({ member: { executors = [] } }: { readonly member: Partial<Member> }) {
+/** Lists only executors that not every node has. */
+function Executors({ member: { executors } }: { readonly member: Member }) {
   const more = extraExecutors(executors);
   return more.length === 0 ? null : <small className="soft">additional executors: {more.join(', ')}</small>;
 }

@@ -75,7 +75,7 @@ export function OverviewPage(): ReactNode {
         <p>{cluster !== undefined && members !== undefined ? describeCluster(cluster, members) : '\u00a0'}</p>
         {isUnknown && (
           <p>
-            Check the <Link href="/runs?state=failed,partially-failed">failed runs</Link> and the queues instead.
+            Check the <Link href="/runs?phase=failed,partially-failed">failed runs</Link> and the queues instead.
           </p>
         )}
       </PageHeader>

@@ -148,7 +148,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
   );
 }
 
-/** Links to the parent runs. Builds before 0.9 did not record them. */
+/** Links to the parent runs. They are absent in runs stored before version 0.9. */
 function Parents({ run: { cause, parents = [] }, zone }: { readonly run: WholeRun; readonly zone: string }) {
   if (parents.length === 0) return cause === 'parent' ? <p>Triggered by a successful run of its parent job.</p> : null;
   return (

@@ -1,6 +1,6 @@
 /** The run finder: one selector for listing, searching, counting and repairing runs. */
 import { Fragment, type ReactNode, useState } from 'react';
-import { Link, Redirect, useSearchParams } from 'wouter';
+import { Link, useSearchParams } from 'wouter';
 import { query } from '../api/client.ts';
 import { PageHeader } from '../components/card.tsx';
 import { CountCard, CountMenu } from '../finder/count-card.tsx';
@@ -12,7 +12,7 @@ import { RunTable } from '../finder/run-table.tsx';
 import { RunTabs } from '../finder/run-tabs.tsx';
 import { SearchField } from '../finder/search-field.tsx';
 import { type EndedSearch, SearchResults } from '../finder/search-results.tsx';
-import { finderPath, ignoredFilter, selectorOf, upgradedFields } from '../finder/selector.ts';
+import { finderPath, ignoredFilter, selectorOf } from '../finder/selector.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 
 export function RunsPage(): ReactNode {
@@ -28,8 +28,6 @@ export function RunsPage(): ReactNode {
     setRefreshes((earlier) => earlier + 1);
   };
   const ignored = ignoredFilter(params);
-  const upgraded = upgradedFields(params);
-  if (upgraded !== undefined) return <Redirect to={finderPath(upgraded)} replace />;
   return (
     <>
       <PageHeader

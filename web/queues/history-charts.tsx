@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from 'react';
 import type { QueueInterval, QueuePeriod, WholeQueue } from '../../src/api/queues/schemas.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../src/base/time-units.ts';
-import { ApiError, encodeSegment, query } from '../api/client.ts';
+import { encodeSegment, query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
@@ -53,8 +53,7 @@ export function HistoryCharts({ queue }: { readonly queue: WholeQueue }): ReactN
   const range = chosen.name === 'night' ? lastNight(zone) : { since: `${chosen.ms / MINUTE_MS}m` };
   const path = `/v1/queues/${encodeSegment(queue.name)}/history${query({ ...range, points: POINTS })}`;
   const { data, error } = useApi<QueuePeriod>(path);
-  const isUpgradePending = error instanceof ApiError && (error.status === 404 || error.reason === 'upgrade-pending');
-  const isStored = !isUpgradePending && data?.body.recorded !== false;
+  const isStored = data?.body.recorded !== false;
   const spans = SPANS.filter(({ ms }) => isStored || ms <= SAMPLED_MS);
   const span = spans.includes(chosen) ? chosen : SPANS[1];
   const isSampled = !isStored || span === SPANS[0];

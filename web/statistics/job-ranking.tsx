@@ -5,7 +5,7 @@ import type { JobRanking, RankedJob, RankingSort } from '../../src/api/statistic
 import { changeText, isSlower, percentText } from '../../src/jobs/statistics-figures.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
-import { PageHeader } from '../components/card.tsx';
+import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Pagination, PER_PAGE, usePage } from '../components/pagination.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
@@ -13,7 +13,7 @@ import { dayOf, useDebounced } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { dayNumber } from './day-scale.ts';
 import { DayStrip } from './day-strip.tsx';
-import { PeriodChoice, StatisticsError, usePeriod } from './period.tsx';
+import { PeriodChoice, usePeriod } from './period.tsx';
 import { durationText, headlineOf, outcomesText } from './statistics-text.ts';
 
 interface Column {
@@ -94,7 +94,7 @@ export function JobRankingPage(): ReactNode {
           Not filtered by label: write it as <code>key=value</code>.
         </p>
       )}
-      <StatisticsError error={error} />
+      <ErrorMessage error={error} />
       {ranking !== undefined && ranking.total > 0 && (
         <section className="card">
           <table className="ranking">

@@ -1,7 +1,5 @@
 /** The period of the statistics, which is kept in the URL. */
 import type { ReactNode } from 'react';
-import { ApiError } from '../api/client.ts';
-import { ErrorMessage } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { useUrlState } from '../components/url-state.ts';
 
@@ -28,10 +26,4 @@ export function PeriodChoice(): ReactNode {
       onChange={(name) => write('period', name)}
     />
   );
-}
-
-/** A cluster that is not fully upgraded has no statistics, which is not a failure. */
-export function StatisticsError({ error }: { readonly error: unknown }): ReactNode {
-  if (!(error instanceof ApiError && error.reason === 'upgrade-pending')) return <ErrorMessage error={error} />;
-  return <p className="soft">No statistics are recorded yet: {error.message}</p>;
 }

@@ -4,10 +4,11 @@ import type { JobStatistics } from '../../src/api/statistics/schemas.ts';
 import { DAY_MS } from '../../src/base/time-units.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
+import { ErrorMessage } from '../components/card.tsx';
 import { dayOf } from '../format/time.ts';
 import { DayChart, editsByDay } from './day-chart.tsx';
 import { dayNumber } from './day-scale.ts';
-import { PeriodChoice, StatisticsError, usePeriod } from './period.tsx';
+import { PeriodChoice, usePeriod } from './period.tsx';
 import { durationText, editsText, outcomesText, summaryOf } from './statistics-text.ts';
 
 const BEGIN_REASONS: Readonly<Record<string, string>> = {
@@ -30,7 +31,7 @@ export function StatisticsCard({ job }: { readonly job: string }): ReactNode {
         <h2>Duration and outcomes by day</h2>
         <PeriodChoice />
       </div>
-      <StatisticsError error={lastError} />
+      <ErrorMessage error={lastError} />
       {statistics !== undefined && (
         <>
           <p className="soft">

@@ -1,7 +1,6 @@
 /** Handlers that create, list and revoke client tokens, and show the caller's identity. */
 
 import { CodedError, type ValidationError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
@@ -18,9 +17,6 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
-  hasFeatureLevel,
-  requireFeatureLevel,
-  untilLevel,
   wallClockIn,
   warningHeader,
 } from '../request.ts';
@@ -68,12 +64,11 @@ const BCRYPT_COST = 4;
 async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const requested = readTokenRequest(request.body, wallClockIn(context));
-  if (requested.role === 'metrics') await requireFeatureLevel(context, 'the role metrics', levelOf('metrics-role'));
   const text = makeToken();
   const hash = sha256Hex(text);
-  const needsLogin = isAtLeast(requested.role, 'viewer');
-  const hasLogin = needsLogin && (await hasFeatureLevel(context, levelOf('nats-logins')));
-  const login = hasLogin ? { natsHash: (await import('bcryptjs')).hashSync(text, BCRYPT_COST) } : {};
+  const login = isAtLeast(requested.role, 'viewer')
+    ? { natsHash: (await import('bcryptjs')).hashSync(text, BCRYPT_COST) }
+    : {};
   await setToken(context, request, { name, value: { hash, ...login, ...requested }, isNew: true }, hash).catch(
     (error: unknown) => {
       if (!(error instanceof CodedError && (error.code === 'request-id-reused' || error.code === 'conflict')))
@@ -93,9 +88,6 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
     ...openApiWarnings(context.access),
     ...sharedNodeWarnings(made.value),
     ...sharedLimitWarnings(context, made.value),
-    ...(needsLogin && !hasLogin
-      ? [`new tokens get no login for the built-in NATS ${untilLevel(context, levelOf('nats-logins'))}`]
-      : []),
   ];
   return { status: 201, headers: warningHeader(warnings), body };
 }

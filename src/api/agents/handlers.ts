@@ -1,7 +1,6 @@
 /** Handlers that create, list and revoke join tokens, and list and revoke agent identities. */
 
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { createJoinToken, formatJoinToken, hashOfJoinSecret } from '../../cluster/agents/join-token.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -11,14 +10,7 @@ import type { AgentChange, AgentRow, JoinTokenRow } from '../../scheduler/state/
 import type { NodeView } from '../../scheduler/state/model/views.ts';
 import type { Submitted } from '../backend.ts';
 import { shorten } from '../json.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  requireFeatureLevel,
-  wallClockIn,
-  warningHeader,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { readGrant } from './read-grant.ts';
@@ -47,16 +39,17 @@ async function listTokens(context: ApiContext): Promise<ApiResponse> {
 
 async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const grant = readGrant(request.body, wallClockIn(context));
-  if (grant.maxOfflineMs !== undefined)
-    await requireFeatureLevel(context, 'ephemeral identities', levelOf('agent-fleets'));
   const terms = context.joinTerms?.() ?? { refusal: NO_CLUSTER };
   if ('refusal' in terms) throw new CodedError('conflict', terms.refusal);
   const { pin } = terms;
-  const { featureLevel } = (await context.backend.cluster.servers()).level;
-  const hasLevel = Math.max(featureLevel, context.backend.cluster.facts().level) >= levelOf('agent-fleets');
-  const recorded = hasLevel ? ({ allowsRejoin: true, ...(pin && { pin }) } as const) : {};
   const made = createJoinToken(pin);
-  const token = { id: made.id, hash: hashOfJoinSecret(made.secret), ...grant, ...recorded };
+  const token = {
+    id: made.id,
+    hash: hashOfJoinSecret(made.secret),
+    ...grant,
+    allowsRejoin: true,
+    ...(pin && { pin }),
+  } as const;
   const result = await change(context, request, { action: 'create-token', token });
   if (result.type === 'refused' && result.code === 'request-id-reused') {
     const advice = 'find it with carillon join-token list, revoke it, and create another';

@@ -14,7 +14,6 @@ import {
   JOIN_TOKENS_MAX,
   type JoinTokenRow,
 } from '../../scheduler/state/model/agent-rows.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { StateSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, type RowOfKind, rangeOf } from '../../scheduler/state/model/row-keys.ts';
@@ -119,15 +118,13 @@ export class StoredAgents implements AgentRegistry, AgentReads {
 
   async pinTokens(pin: string): Promise<void> {
     await this.directory();
-    const older = this.#tokens.filter((token) => token.pin === undefined && !token.allowsRejoin);
-    const ids = older.slice(0, PINNED_PER_COMMAND).map(({ id }) => id);
+    const unpinned = this.#tokens.filter((token) => token.pin === undefined && !token.allowsRejoin);
+    const ids = unpinned.slice(0, PINNED_PER_COMMAND).map(({ id }) => id);
     if (ids.length > 0 && this.#mayMaintain()) await this.#submit({ action: 'pin-tokens', ids, pin });
   }
 
   #mayMaintain(): boolean {
-    if (!this.#server.isLeading()) return false;
-    const source = this.#source();
-    return hasFeature(source, 'agent-fleets') && !isRestoring(source);
+    return this.#server.isLeading() && !isRestoring(this.#source());
   }
 
   /** Resolves once the change is on this server's disk. */

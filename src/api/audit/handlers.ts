@@ -171,7 +171,7 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   const startedMs = context.clock.now();
   const response = await putWithRemains(
     context,
-    { ...request, query: {}, dropsDescription: false, body: Buffer.from(writeJson(document)) },
+    { ...request, query: {}, body: Buffer.from(writeJson(document)) },
     remainsOf(context, { versions, version, live }),
   );
   if (response.status !== 201) return response;

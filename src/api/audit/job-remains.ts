@@ -51,7 +51,7 @@ export function remainsWarnings(context: ApiContext, restore: VersionRestore): r
   return warnings;
 }
 
-/** Whether the version ended with a deletion that kept no position in its stream, as below feature level 17. */
+/** Whether the version ended with a deletion that kept no position in its stream, as in rows stored before level 17. */
 export function lostStream({ job, deleted }: VersionView): boolean {
   return deleted !== undefined && (deleted.stream ?? deleted.isStreamUnread) === undefined && job.natsStream !== '';
 }

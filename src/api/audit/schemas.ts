@@ -52,7 +52,7 @@ const VERSION_FIELDS = {
   changes: listOf(CHANGE, 'differences from the previous version; empty for the oldest retained version'),
   deleted_at: optional(time('when the job was deleted, if this was its last version')),
   deleted_by: optional(orNull(text('who deleted it'))),
-  paused: optional(as(PAUSE, "the job's own pause at its deletion; from feature level 17")),
+  paused: optional(as(PAUSE, "the job's own pause at its deletion")),
   rereads_stream: optional(
     text('a stream that the restored job would read from the start, because its deletion did not keep the position'),
   ),

@@ -1,5 +1,3 @@
-/** Operations on backfills. */
-import { levelOf } from '../../base/features.ts';
 import { listOf, time } from '../../base/json/shape.ts';
 import { parseBackfillId } from '../../jobs/ids.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../jobs/runs/backfill.ts';
@@ -39,7 +37,6 @@ export const BACKFILL_OPERATIONS = {
     answer: BACKFILL,
     status: 202,
     changes: 'runs',
-    level: levelOf('backfills'),
   },
   backfills: {
     does: 'lists backfills, newest first',
@@ -74,7 +71,6 @@ export const BACKFILL_OPERATIONS = {
     nats: 'backfill.cancel',
     answer: BACKFILL,
     changes: 'runs',
-    level: levelOf('backfills'),
   },
   'backfill-resume': {
     does: 'resumes a cancelled backfill with the times that it has not started',
@@ -83,7 +79,6 @@ export const BACKFILL_OPERATIONS = {
     nats: 'backfill.resume',
     answer: BACKFILL,
     changes: 'runs',
-    level: levelOf('backfill-repairs'),
   },
   'backfill-check': {
     does: 'returns the warnings for a backfill without starting it',

@@ -1,7 +1,6 @@
 /** Handlers that check, start, list, show, cancel and resume backfills. */
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { KEPT_BACKFILLS_MAX } from '../../jobs/runs/backfill.ts';
 import { backfillRefusal } from '../../jobs/runs/backfill-rules.ts';
@@ -17,7 +16,6 @@ import {
   type ApiResponse,
   indexHeader,
   type Query,
-  requireFeatureLevel,
   whileWaiting,
   withWarnings,
 } from '../request.ts';
@@ -65,12 +63,10 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
     const none = `job '${wanted.name}' has no scheduled time from ${writeInstant(period.fromMs)} to ${writeInstant(period.toMs)}`;
     throw new CodedError('invalid', [none, ...omissions].join('; '));
   }
-  if (wanted.change !== undefined)
-    await requireFeatureLevel(context, 'inputs in a backfill', levelOf('backfill-repairs'));
   const reruns = await context.backend.backfills.reruns(wanted);
   const { count, doneTimes } = reruns;
   const warnings = await planWarnings(context, plan, reruns);
-  // The fields as sent: by the time of a retry, `24h` means other times. Released builds hash no inputs.
+  // The fields as sent: by the time of a retry, `24h` means other times. Stored hashes have no entry for absent inputs.
   const fields = Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).filter(
     (field) => (field !== 'inputs' || wanted.change !== undefined) && field !== 'missing',
   );

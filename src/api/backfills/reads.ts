@@ -20,7 +20,6 @@ import {
   resultCount,
   TIMES_PER_PART,
 } from '../../scheduler/state/model/backfill-rows.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import { isRerun, workOfTime } from '../../scheduler/state/model/owed-work.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -122,8 +121,7 @@ export function backfillReads({ reader, stored }: StoredState) {
           ? [wanted.name, new Set(wanted.times), Number.POSITIVE_INFINITY]
           : [wanted.job, new Set(timesOf(wanted).slice(wanted.started)), wanted.createdMs];
       const owner = jobNamed(reader, name);
-      const meta = reader.get(keys.meta);
-      if (owner === undefined || (wanted.isMissingOnly && meta && hasFeature({ meta }, 'owed-work'))) return [];
+      if (owner === undefined || wanted.isMissingOnly) return [];
       const inputsOf = ({ change }: typeof wanted) =>
         asVariables({ ...defaultInputs(owner.job.inputs), ...change?.inputValues });
       const { active, ended } = backfillsOf(reader, owner.uid);

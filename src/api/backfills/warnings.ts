@@ -2,12 +2,11 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { backfillWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob } from '../../jobs/job.ts';
+import { REPEATS_WARNING_START, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
-import type { ApiContext } from '../request.ts';
-import { REPEATS_WARNING_START, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import { hasForgottenTimes } from '../jobs/deletion-gap.ts';
-import { missingWarnings } from '../runs/repair-warnings.ts';
+import type { ApiContext } from '../request.ts';
 import type { BackfillPlan } from './read-request.ts';
 import type { Overlap, Reruns } from './reads.ts';
 
@@ -44,7 +43,7 @@ export async function rerunWarnings(
   const { count, unknown, doneTimes } = reruns ?? (await context.backend.backfills.reruns(wanted));
   if (wanted.isMissingOnly) {
     const isUnknown = unknown > 0 || ('name' in wanted && (await hasForgottenTimes(context, wanted, doneTimes)));
-    return [...(await missingWarnings(context)), ...(isUnknown ? [UNKNOWN_RESULT_WARNING] : [])];
+    return isUnknown ? [UNKNOWN_RESULT_WARNING] : [];
   }
   return count === 0
     ? []

@@ -1,4 +1,3 @@
-import { levelOf } from '../../base/features.ts';
 import { anything, bool, integer, listOf, object, optional, text } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { yesOrNo } from '../query-parsers.ts';
@@ -68,6 +67,5 @@ export const BACKUP_OPERATIONS = {
     }),
     answer: JOB_RESTORES,
     changes: 'runs',
-    level: levelOf('job-restores'),
   },
 } as const satisfies Readonly<Record<string, OperationDefinition>>;

@@ -5,7 +5,6 @@ import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { checkBodySize, parseBody } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
-import { OptionGate } from '../runs/check-options.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readJobRestoreStep } from './job-restore-step.ts';
 
@@ -35,8 +34,6 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     await requireFeatureLevel(context, 'restoring checkpoints', levelOf('checkpoints'));
   if (runs.some(({ change }) => change?.isByOperator !== undefined))
     await requireFeatureLevel(context, "restoring an operator's overrides", levelOf('corrected-defaults'));
-  const gate = new OptionGate(context);
-  await Promise.all(runs.map(({ options }) => gate.check(options)));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
   const { job } = expectResult(result, 'job');
   const undoesDeletion = isLast === true && backupMs < job.createdMs;

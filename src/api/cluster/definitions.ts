@@ -109,7 +109,10 @@ export const CLUSTER_OPERATIONS = {
     query: {
       default_zone: param({ allowed: ZONE_SYNTAX, read: (text: string) => text }, 'the default time zone of jobs'),
       default_targets: param(targetsOrAll, 'the default number of nodes that a job runs on'),
-      defaults: param({ allowed: DEFAULTS_SYNTAX, read: parseDefaults }, 'has no effect'),
+      defaults: {
+        ...param({ allowed: DEFAULTS_SYNTAX, read: parseDefaults }, 'deprecated; has no effect'),
+        isDeprecated: true,
+      },
       keep_fires: param(longDuration, 'retention period for schedule outcomes'),
       keep_audit: param(longDuration, 'retention period for the audit log; default: 90 days'),
     },

@@ -17,14 +17,7 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { problem } from '../problem.ts';
 import { invalidField, readFields, readLimitChange } from '../query.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  indexHeader,
-  pageHeaders,
-  requireFeatureLevel,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, pageHeaders } from '../request.ts';
 import { tailOf } from '../runs/read-output.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeExecution, writeLeader, writeMember } from '../view-json.ts';
@@ -64,15 +57,13 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
   if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
   if (defaults === OLD_DEFAULTS)
     throw invalidField('defaults', defaults, 'none', `is no longer supported: ${OLD_DEFAULTS_REMEDY}`);
-  if (defaults !== undefined) await requireFeatureLevel(context, 'defaults', levelOf('job-defaults'));
-  const isAllExplicit = defaultTargets === 'all' && context.backend.cluster.facts().level >= levelOf('job-defaults');
   const settings = {
     ...(defaultZone === undefined ? {} : { defaultZone }),
     ...(defaultTargets === undefined ? {} : { defaultTargets }),
     ...(keepFiresMs === undefined ? {} : { keepFiresMs }),
     ...(keepAuditMs === undefined ? {} : { keepAuditMs }),
     ...(defaults === undefined ? {} : { defaults }),
-    ...(isAllExplicit && { isAllExplicit }),
+    ...(defaultTargets === 'all' && { isAllExplicit: true as const }),
   };
   if (Object.keys(settings).length === 0)
     throw invalidField('settings', null, `one or more of ${Object.keys(FIELDS).join(', ')}`, 'are missing');
@@ -171,7 +162,7 @@ async function setLimit(
 ): Promise<ApiResponse> {
   const { units, rate } = change;
   const intent = { type: 'set-limit', name: request.name, ...change } as const;
-  // This text is hashed to recognise retries. Without a rate, it must stay the same as in older builds.
+  // This text is hashed to recognise retries. Without a rate, it must match the hashes of stored responses.
   const body = JSON.stringify(rate === undefined ? units : [units, rate]);
   const { limits } = expectResult(await submit(context, request, intent, { body }), 'limits');
   return limitsResponse(limits);

@@ -1,6 +1,7 @@
 import {
   anything,
   bool,
+  deprecated,
   integer,
   listOf,
   mapOf,
@@ -94,7 +95,7 @@ export const SETTINGS = object(
     default_zone: text('the default time zone of jobs'),
     default_targets: oneOf(word(['all']), integer('the default number of nodes that a job runs on')),
     default_targets_explicit: optional(bool('`true` if `default_targets` is `all`')),
-    defaults: optional(integer('only for older clients')),
+    defaults: optional(deprecated(integer('deprecated; only the CLI and the web UI of 0.17 use it'))),
   },
   'Settings',
 );
@@ -116,7 +117,7 @@ const LINKS = object(
       'at most 50, those of servers first',
     ),
     omitted: integer('the number of further problems'),
-    unknown: listOf(text(), 'at most 50 nodes that have not reported: they have just started, or run an older version'),
+    unknown: listOf(text(), 'at most 50 nodes that have not reported yet'),
     nats_servers: optional(integer('with an external NATS: how many of its addresses this server knows')),
   },
   'Links',

@@ -33,8 +33,6 @@ export interface Facts {
   readonly receiverProblems: readonly { readonly name: string; readonly problem: string }[];
   /** The stored receivers of people that could switch to incidents, each with the `on` for that. */
   readonly switchableReceivers?: readonly { readonly name: string; readonly on: string }[];
-  /** A rule asks for incidents below their feature level. */
-  readonly hasUnsentIncidents?: boolean;
   readonly lacksHeartbeat?: boolean;
   readonly hasUnreportedClusterProblems?: boolean;
   /** The number of valid tokens; null if the caller may not list them. */
@@ -84,13 +82,12 @@ export function serverReports({ nodes }: Facts): readonly (ServerReport & NodeRe
   );
 }
 
-export const UPGRADE =
-  'Start nodes that are down, and upgrade those that run an older version. Then run carillon doctor again.';
+export const START_NODES = 'Start nodes that are down. Then run carillon doctor again.';
 
 export function silentNodes(nodes: readonly NodeFacts[]): Result[] {
   return about(
     nodes.filter(({ reply }) => reply === undefined),
-    (names) => unknown(`no report from ${names}`, UPGRADE),
+    (names) => unknown(`no report from ${names}`, START_NODES),
   );
 }
 

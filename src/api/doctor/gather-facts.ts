@@ -1,6 +1,5 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
 
-import { levelOf } from '../../base/features.ts';
 import { isQueue, isScheduledJob, type Job } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { isAtLeast } from '../../jobs/role.ts';
@@ -49,15 +48,12 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
 
 async function gatherReceivers(
   context: ApiContext,
-): Promise<Pick<Facts, 'receiverProblems' | 'switchableReceivers' | 'hasUnsentIncidents' | 'lacksHeartbeat'>> {
+): Promise<Pick<Facts, 'receiverProblems' | 'switchableReceivers' | 'lacksHeartbeat'>> {
   const receivers = await listReceivers(context);
-  const hasLevel = context.backend.cluster.facts().level >= levelOf('incident-reports');
-  const subscriptions = context.doctor?.subscriptions() ?? [];
   return {
     receiverProblems: receivers.flatMap(({ name, problem }) => (problem ? { name, problem } : [])),
     switchableReceivers: receivers.flatMap(({ name, incident_on: on }) => (on ? { name, on } : [])),
-    hasUnsentIncidents: !hasLevel && subscriptions.some(({ happenings }) => happenings.includes('incident')),
-    lacksHeartbeat: hasLevel && !receivers.some(({ heartbeat }) => heartbeat),
+    lacksHeartbeat: !receivers.some(({ heartbeat }) => heartbeat),
   };
 }
 
@@ -91,7 +87,6 @@ const UNSEEN_SERVER = {
 
 async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'unreadJobs' | 'hasJobs'>> {
   const subscriptions = context.doctor?.subscriptions() ?? [];
-  const hasIncidents = context.backend.cluster.facts().level >= levelOf('incidents');
   const jobs: JobFacts[] = [];
   let total = 1;
   for (let start = 0; start < Math.min(total, JOBS_MAX); start += PAGE) {
@@ -109,7 +104,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
         isQueue: isQueue(job),
         hasTimeLimit: hasTimeLimit(job),
         onFailure,
-        unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions, hasIncidents) : [],
+        unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions) : [],
         hasQueueSchedules: queueSchedules !== undefined,
         skipsIndefinitely: paused?.untilMs === null && (isScheduledJob(job) || queueSchedules !== undefined),
       });
@@ -129,18 +124,10 @@ export function whoHears(
   return notify?.on?.some((event) => event === 'failed' || event === 'incident') === false ? 'chosen' : 'nobody';
 }
 
-function unreportedFor(
-  job: Job,
-  subscriptions: readonly NotificationSubscription[],
-  hasIncidents: boolean,
-): readonly string[] {
+function unreportedFor(job: Job, subscriptions: readonly NotificationSubscription[]): readonly string[] {
   if (job.notify?.on !== undefined) return [];
   const notified = { ...job, labels: job.metadata ?? {} };
-  return unreportedJobProblems(
-    (happening) =>
-      (hasIncidents || happening !== 'problem') &&
-      matchingSubscriptions(subscriptions, { happening }, notified).length > 0,
-  );
+  return unreportedJobProblems((happening) => matchingSubscriptions(subscriptions, { happening }, notified).length > 0);
 }
 
 /** The executors that send one request, which has a time limit by default. */

@@ -1,7 +1,6 @@
 /** The rules for the items of the go-live checklist that a server can verify. */
 
 import { BACKUP_LATE_MS_MAX } from '../../backup/schedule.ts';
-import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
@@ -213,14 +212,6 @@ function checkNotifications(facts: Facts): readonly Result[] {
           ),
         ]
       : []),
-    ...(facts.hasUnsentIncidents
-      ? [
-          failed(
-            `a rule asks for incidents, which are not sent below feature level ${levelOf('incident-reports')}`,
-            'Finish the upgrade, or use all-problems in that rule until then.',
-          ),
-        ]
-      : []),
     ...unreportedProblems(facts),
     ...silentServers(facts),
     ...unreadJobs(facts),
@@ -259,10 +250,8 @@ function unreportedProblems(facts: Facts): readonly Result[] {
   const jobs = facts.jobs.filter(({ unreported }) => unreported?.length);
   const problems = [...new Set(jobs.flatMap(({ unreported = [] }) => unreported))].join(', ');
   const advice = 'Run carillon notification update NAME --on all-problems, or add all-problems to the on of a rule.';
-  const level = levelOf('incidents');
-  const ofLevel = (facts.cluster.feature_level ?? level) < level ? ` Some of these need feature level ${level}.` : '';
   return [
-    ...about(jobs, (names) => warning(`for ${names}, nobody is notified of: ${problems}`, advice + ofLevel)),
+    ...about(jobs, (names) => warning(`for ${names}, nobody is notified of: ${problems}`, advice)),
     ...(facts.hasUnreportedClusterProblems ? [warning('nobody is notified of cluster problems', advice)] : []),
   ];
 }

@@ -30,7 +30,7 @@ export function checkExpiry(facts: Facts): readonly Result[] {
   return unlessAny(problems, `no token, certificate or calendar in use expires soon${exceptUnchecked(facts)}`);
 }
 
-/** Other checks already fail or are unknown if a node is down or runs an older version. */
+/** Other checks already fail or are unknown if a node is down. */
 function exceptUnchecked(facts: Facts): string {
   const unchecked = reportingNodes(facts).filter(({ reply }) => reply?.report.expiring === undefined);
   return unchecked.length === 0 ? '' : `; not checked on ${namesOf(unchecked)}`;

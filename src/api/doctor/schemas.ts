@@ -30,7 +30,7 @@ export const CHECKS = {
 export type CheckName = keyof typeof CHECKS;
 export const CHECK_NAMES = Object.keys(CHECKS) as readonly CheckName[];
 
-/** The client's declarations keep the checks of 0.15, since a program that covers them all would no longer compile. */
+/** The client's declarations omit `problems`, since a program with an exhaustive switch would no longer compile. */
 type DeclaredCheck = Exclude<CheckName, 'problems'>;
 
 const FINDING = object(

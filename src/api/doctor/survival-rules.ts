@@ -8,8 +8,8 @@ import {
   type JobFacts,
   type NodeFacts,
   reportingNodes,
+  START_NODES,
   silentNodes,
-  UPGRADE,
   unreadJobs,
 } from './facts.ts';
 import { about, failed, ok, type Result, unknown, unlessAny } from './findings.ts';
@@ -74,7 +74,7 @@ function checkMachines(facts: Facts): readonly Result[] {
       ),
     ...about(
       located.filter(({ machine }) => machine === null),
-      (names) => unknown(`the machine of ${names} is not known`, UPGRADE),
+      (names) => unknown(`the machine of ${names} is not known`, START_NODES),
     ),
   ];
   return unlessAny(problems, `the ${working.length} working voters run on ${pluralize(groups.length, 'machine')}`);
@@ -95,7 +95,7 @@ export const LINK_ADVICE: Readonly<Record<LinkCause, string>> = {
 
 /** The broken and unchecked links that start at servers, or those that start at agents. */
 function linkProblems({ cluster: { links }, nodes, cluster }: Facts, isFromServer: boolean): readonly Result[] {
-  if (links === undefined) return [unknown('the responding server does not check links', UPGRADE)];
+  if (links === undefined) return [unknown('the responding server does not check links', START_NODES)];
   const servers = new Set([...cluster.servers, ...nodes.filter(({ isServer }) => isServer)].map(({ name }) => name));
   const isOwn = (name: string): boolean => servers.has(name) === isFromServer;
   const others = 'Fix the listed links, and run carillon doctor again.';
@@ -104,7 +104,7 @@ function linkProblems({ cluster: { links }, nodes, cluster }: Facts, isFromServe
     ...(links.omitted > 0 ? [unknown(`${pluralize(links.omitted, 'more broken link')} not listed`, others)] : []),
     ...about(
       links.unknown.filter(isOwn).map((name) => ({ name })),
-      (names) => unknown(`the links of ${names} are not known`, UPGRADE),
+      (names) => unknown(`the links of ${names} are not known`, START_NODES),
     ),
   ];
 }
@@ -138,7 +138,7 @@ function checkAgents(facts: Facts): readonly Result[] {
 function checkNats({ cluster: { links, servers } }: Facts): readonly Result[] {
   if (links === undefined) {
     if (servers.length === 1) return [ok('a single server needs no NATS to schedule jobs')];
-    return [unknown('the responding server does not report its NATS', UPGRADE)];
+    return [unknown('the responding server does not report its NATS', START_NODES)];
   }
   if (links.status !== 'external') return [ok('each server runs its own NATS server')];
   const { nats_servers: count = 0 } = links;
@@ -192,7 +192,7 @@ function checkJobs(facts: Facts): readonly Result[] {
   const problems = [
     ...about(stranded.none, (names) => failed(`no live node can run: ${names}`, `${start}, or disable these jobs.`)),
     ...[...pinned].flatMap(([place, own]) => about(own, (names) => failed(`only ${place} can run: ${names}`, spare))),
-    ...about(stranded.unsure, (names) => unknown(`the nodes that can run ${names} may share a machine`, UPGRADE)),
+    ...about(stranded.unsure, (names) => unknown(`the nodes that can run ${names} may share a machine`, START_NODES)),
     ...unreadJobs(facts),
   ];
   return unlessAny(problems, jobs.length === 0 ? 'no jobs are enabled' : 'every job can run on a second machine');

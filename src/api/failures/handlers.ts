@@ -20,9 +20,9 @@ import {
   wallClockIn,
   warningHeader,
 } from '../request.ts';
+import { writeResolvedEnd } from '../resolved-ends.ts';
 import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
-import { writeResolvedEnd } from '../resolved-ends.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
@@ -165,7 +165,7 @@ async function readSelection(
   const filter = readFilter(context, request, view);
   if (all !== 'true' && Object.values(filter).every((value) => value === undefined))
     throw new CodedError('invalid', 'select failures with group, since, until, type, key or run, or set all to true');
-  const review = await startReview(context, request);
+  const review = startReview(context, request);
   return { view, review, action: operation === 'queue-retry' ? 'retry' : 'discard', filter, cursor, timeoutMs };
 }
 

@@ -9,10 +9,10 @@ import type { JsonOut } from '../json.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
+import { writeResolvedEnd } from '../resolved-ends.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
-import { writeResolvedEnd } from '../resolved-ends.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';
@@ -34,7 +34,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   const isWanted = ({ isDiscarded, reason }: RunView): boolean =>
     isDiscarded !== true && (reason !== EXPIRED || request.query['state'] !== undefined);
   const listed = page.items.map(({ run }) => run).filter(isWanted);
-  const review = await startReview(context, request);
+  const review = startReview(context, request);
   await review.add(listed.map(({ id }) => id).reverse(), 'write');
   // The runs themselves record their retries, so the request needs no id to be idempotent.
   const { requestId: _requestId, ...own } = request;

@@ -7,14 +7,12 @@ import { CAUSE } from '../../jobs/run.ts';
 import { type Surprise, surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
-import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { SettleFailures } from '../../scheduler/state/model/intent.ts';
 import { failedRepairOf, isSuperseded } from '../../scheduler/state/model/owed-work.ts';
 import { overlapRefusal, type RetryTiming, retryTiming } from '../../scheduler/state/model/retry-timing.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
@@ -38,7 +36,6 @@ export class RetryReview {
   readonly options: RetryOptions;
   readonly #reader: DiskReader;
   readonly #nowMs: number;
-  readonly #meta: MetaRow;
   readonly #jobOf = cacheLast((uid: string) => this.#reader.get(keys.job(uid)));
   /** The deduplication keys and serial queues of the retries so far, each after its job's UID. */
   readonly #keys = new Set<string>();
@@ -50,8 +47,7 @@ export class RetryReview {
   constructor(reader: DiskReader, nowMs: number, options: RetryOptions) {
     this.options = options;
     this.#reader = reader;
-    this.#meta = reader.get(keys.meta) ?? EMPTY_META;
-    this.#nowMs = Math.max(nowMs, this.#meta.loggedMs);
+    this.#nowMs = Math.max(nowMs, reader.get(keys.meta)?.loggedMs ?? 0);
   }
 
   get warnings(): readonly string[] {
@@ -67,7 +63,6 @@ export class RetryReview {
     mode: 'preview' | 'write' | 'by-id',
   ): Promise<ReadonlyMap<string, Obstacle>> {
     const obstacles = new Map<string, Obstacle>();
-    const skipsRepaired = hasFeature({ meta: this.#meta }, 'owed-work');
     let reads = 0;
     for (const given of runs) {
       const run = typeof given === 'string' ? findRun(this.#reader, given) : given;
@@ -75,19 +70,13 @@ export class RetryReview {
       if (run === undefined || row === undefined || !hasEnded(run)) continue;
       const timing = retryTiming(this.#reader, row, run, this.#nowMs);
       const isPartial = run.phase === 'partially-failed';
-      const mayRepeat = !skipsRepaired && run.cause === CAUSE.schedule;
       const isRejoined = run.workflow !== undefined && repeatsJoin(this.#reader, run.workflow.id, run.job);
       const isExamined =
-        mode !== 'write' ||
-        isRejoined ||
-        isPartial ||
-        mayRepeat ||
-        (timing.atMs ?? timing.concurrencyKey) !== undefined;
+        mode !== 'write' || isRejoined || isPartial || (timing.atMs ?? timing.concurrencyKey) !== undefined;
       if ((isExamined || run !== given) && ++reads % RUNS_PER_TURN === 0) await pause();
       if (!isExamined) continue;
-      const isTaken = (skipsRepaired || mayRepeat) && (await this.#isSuperseded(row, run));
-      const isDone =
-        run.retriedAs !== undefined || (mode !== 'by-id' && (run.isDiscarded || (skipsRepaired && isTaken)));
+      const isTaken = await this.#isSuperseded(row, run);
+      const isDone = run.retriedAs !== undefined || (mode !== 'by-id' && (run.isDiscarded || isTaken));
       const obstacle = isDone ? { code: 'already-done' } : this.#refusalOf(row, run, timing);
       if (obstacle !== undefined) {
         obstacles.set(run.id, obstacle);
@@ -96,7 +85,6 @@ export class RetryReview {
       if (isRejoined) this.#warn('rejoined', row);
       if (isPartial) this.#warn('partial', row);
       if (mode === 'by-id' && this.#isMarkedParent(row, run)) this.#warn('marked', row);
-      if (mayRepeat && isTaken) this.#warn('repeated', row);
       if (!this.options.isAsScheduled) this.#noteTiming(row, timing);
     }
     return obstacles;

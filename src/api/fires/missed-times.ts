@@ -15,10 +15,8 @@ import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, dayStartOf, previousInstant } from '../../jobs/schedule/next.ts';
 import { missingParents, triggersOf } from '../../jobs/triggers.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
-import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { activeBackfills, timesLeft } from '../../scheduler/state/model/backfill-lookup.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import { RESTORED } from '../../scheduler/state/model/meta-fields.ts';
 import { workOfRun, workOfTime } from '../../scheduler/state/model/owed-work.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
@@ -80,7 +78,7 @@ export async function readMissed(
   const found: Found[] = [];
   /** Backfilled, but perhaps with other inputs. */
   const covered: Found[] = [];
-  const tellsInputs = tellsInputsApart(reader, row);
+  const tellsInputs = tellsInputsApart(row);
   const backfilledFires: FireRow[] = [];
   for await (const fire of newestFires(reader, row.uid, toMs)) {
     if (fire.lastMs < fromMs) break;
@@ -198,16 +196,14 @@ function timesIn(stretches: readonly Found[], timesMax: number): readonly number
   return times;
 }
 
-/** Below feature level 14, only this list keeps `--missing` from repeating a backfill with inputs. */
-function tellsInputsApart(reader: DiskReader, { job }: JobRow): boolean {
-  const meta = reader.get(keys.meta) ?? EMPTY_META;
-  return job.inputs !== null && triggersOf(job).isScheduled && hasFeature({ meta }, 'owed-work');
+function tellsInputsApart({ job }: JobRow): boolean {
+  return job.inputs !== null && triggersOf(job).isScheduled;
 }
 
 /** Returns the backfilled times, those whose run was lost, and those `owed` despite a backfill, each in ascending order. */
 async function readRuns(reader: DiskReader, row: JobRow, fromMs: number, toMs: number) {
   const { uid } = row;
-  const tellsInputs = tellsInputsApart(reader, row);
+  const tellsInputs = tellsInputsApart(row);
   const hasOtherInputs = ({ change: { inputValues } = {} }: Variant): boolean =>
     tellsInputs &&
     inputValues !== undefined &&

@@ -67,10 +67,9 @@ export async function withJobDefaults(
   const cluster = formed ?? { settings: context.firstSettings, featureLevel: levelOf('corrected-defaults') };
   const { settings, featureLevel } = cluster;
   const isSwitched = featureLevel >= levelOf('corrected-defaults');
-  const isStamped = featureLevel >= levelOf('job-defaults');
   const assumed = isSwitched
     ? { assumesKept: keptFieldsOf(stored, settings) }
-    : { ...(isStamped && own !== PUBLIC_DEFAULTS && { assumesDefaults: true as const }) };
+    : { ...(own !== PUBLIC_DEFAULTS && { assumesDefaults: true as const }) };
   if (!isSwitched && keepsOldDefaults(cluster, stored, own)) return { document: given, assumed };
 
   const isWhole = isExported(fields);
@@ -89,7 +88,7 @@ export async function withJobDefaults(
   const errexit = isSwitched ? {} : { errexit: stated['errexit'] ?? null };
   return {
     document: { ...document, ...errexit, defaults: PUBLIC_DEFAULTS },
-    stamp: { defaults: isSwitched ? CURRENT_DEFAULTS : isStamped ? PUBLIC_DEFAULTS : OLD_DEFAULTS },
+    stamp: { defaults: isSwitched ? CURRENT_DEFAULTS : PUBLIC_DEFAULTS },
     assumed,
     keptFields: Object.keys(kept),
     choosesMatch: isSwitched && isBlank(stated['after_match']),
@@ -98,9 +97,8 @@ export async function withJobDefaults(
 }
 
 /** Below feature level 18, a job stays with the old set of defaults, so that all servers change together. */
-function keepsOldDefaults({ settings, featureLevel }: Cluster, stored: Job | null, own: number | undefined): boolean {
-  const ofJob = featureLevel >= levelOf('job-defaults') ? stored?.defaults : undefined;
-  return own !== PUBLIC_DEFAULTS && (ofJob ?? own ?? settings.defaults ?? OLD_DEFAULTS) === OLD_DEFAULTS;
+function keepsOldDefaults({ settings }: Cluster, stored: Job | null, own: number | undefined): boolean {
+  return own !== PUBLIC_DEFAULTS && (stored?.defaults ?? own ?? settings.defaults ?? OLD_DEFAULTS) === OLD_DEFAULTS;
 }
 
 /** Whether `default-targets` is a number. Unlike `all`, that also decides for the jobs of other schedulers. */
@@ -162,15 +160,6 @@ export async function retryOnStaleDefaults<Saved>(
 
 export function isStaleDefaults(error: unknown): boolean {
   return error instanceof CodedError && error.message === STALE_DEFAULTS_MESSAGE;
-}
-
-/** A caller that does not know `description` cannot mean to remove it. */
-export async function withKeptDescription(context: ApiContext, request: ApiRequest, given: Json): Promise<Json> {
-  if (request.dropsDescription !== true || !isJsonMap(given)) return given;
-  const { name = request.name, description } = withFieldNames(given);
-  if (typeof name !== 'string' || description !== undefined) return given;
-  const { job } = await lookupOf(context, request)(name);
-  return job?.description ? { ...given, description: job.description } : given;
 }
 
 function lookupOf(context: ApiContext, request: ApiRequest): JobLookup {

@@ -19,7 +19,6 @@ import {
   isPlainJob,
   jobPath,
   jobResponse,
-  writeBriefJob,
   writeJob,
   writeJobWithoutErrexit,
   writeJobWithSchedules,
@@ -35,12 +34,9 @@ import {
   type ApiRequest,
   type ApiResponse,
   clusterNow,
-  hasFeatureLevel,
   indexHeader,
   jobWallClock,
   pageHeaders,
-  requireFeatureLevel,
-  untilLevel,
   wallClockIn,
   withWarnings,
 } from '../request.ts';
@@ -106,7 +102,7 @@ function toggleJob(context: ApiContext, request: ApiRequest, disabled?: boolean)
   });
 }
 
-/** The text that is hashed to recognise retries. Without an expected version it is empty, as in older builds. */
+/** The text that is hashed to recognise retries. Without an expected version it is empty. */
 function bodyOf({ expectedIndex }: VersionCondition): string {
   return expectedIndex === undefined ? '' : `of ${expectedIndex}`;
 }
@@ -131,9 +127,7 @@ async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiR
   const { hold, replace } = readFields(OPERATIONS.pause.query, request.query);
   if (hold === 'true' && of.type !== 'job') throw invalidField('hold', hold, 'false', 'requires the name of a job');
   const untilMs = until === '' ? null : readFutureTime('until', until, await jobWallClock(context, request.name));
-  const level = levelOf('pause-holds');
-  if (hold === 'true') await requireFeatureLevel(context, 'hold', level);
-  const holding = hold !== undefined && (await hasFeatureLevel(context, level)) && { isHolding: hold === 'true' };
+  const holding = hold !== undefined && { isHolding: hold === 'true' };
   const answer = await setPause(context, request, {
     of,
     pause: { untilMs, reason, ...holding },
@@ -173,8 +167,6 @@ async function acknowledgeJob(context: ApiContext, request: ApiRequest): Promise
       'cannot be used with maintenance, which covers every problem',
     );
   const { name } = request;
-  const level = levelOf('problem-acknowledgements');
-  if (kind !== undefined) await requireFeatureLevel(context, 'acknowledging one problem', level);
   const clock = await jobWallClock(context, name);
   const endMs = release === 'true' ? null : readFutureTime('until', until ?? '8h', clock);
   if ((endMs ?? 0) > clock.nowMs + ACKNOWLEDGEMENT_MS_MAX)
@@ -189,14 +181,9 @@ async function acknowledgeJob(context: ApiContext, request: ApiRequest): Promise
 
 type Coverage = Pick<Acknowledgement, 'problems' | 'isMaintenance'> & { readonly warning?: string };
 
-/** An acknowledgement without `problems` covers every problem, at any feature level. */
+/** An acknowledgement without `problems` covers every problem. */
 async function coverageOf(context: ApiContext, name: string, isMaintenance: boolean): Promise<Coverage> {
-  if (isMaintenance) {
-    const level = levelOf('maintenance-periods');
-    if (await hasFeatureLevel(context, level)) return { isMaintenance };
-    return { warning: `a maintenance period also ends at the job's next success, ${untilLevel(context, level)}` };
-  }
-  if (!(await hasFeatureLevel(context, levelOf('problem-acknowledgements')))) return {};
+  if (isMaintenance) return { isMaintenance };
   const problems = await currentProblems(context, name);
   if (problems.length > 0) return { problems };
   const advice = 'to silence later problems too, add maintenance=true';
@@ -266,8 +253,7 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
 
 function writerFor(request: ApiRequest): typeof writeJob {
   if (readFields(OPERATIONS.get.query, request.query).queue_schedules === 'true') return writeJobWithSchedules;
-  if (request.refusesErrexit === true) return writeJobWithoutErrexit;
-  return request.isCommandLine === true ? writeBriefJob : writeJob;
+  return request.refusesErrexit === true ? writeJobWithoutErrexit : writeJob;
 }
 
 async function getJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -1,10 +1,7 @@
-/** `keep_next`: an `@every` interval continues from the `next` of a saved job or queue schedule. */
-import { levelOf } from '../../base/features.ts';
 import type { Json } from '../../jobs/job.ts';
 import { unanchoredIntervalMs } from '../../jobs/schedule/schedule.ts';
 import { parseInstant } from '../../jobs/schedule/time/instant.ts';
 import { invalidField } from '../query.ts';
-import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
 
 /** Undefined if the schedule's times do not depend on an anchor, or there is no `next`. */
 export function anchorOfNext(schedule: string, next: Json | undefined, nowMs: number): number | undefined {
@@ -22,11 +19,4 @@ export function anchorOfNext(schedule: string, next: Json | undefined, nowMs: nu
     );
   // A future anchor would also postpone any interval that is saved later.
   return nextMs - Math.max(1, Math.ceil((nextMs - nowMs) / intervalMs)) * intervalMs;
-}
-
-/** Empty if the cluster can store anchors. */
-export async function anchorWarnings(context: ApiContext): Promise<readonly string[]> {
-  const level = levelOf('kept-intervals');
-  if (await hasFeatureLevel(context, level)) return [];
-  return [`a new @every interval counts from now, and cannot keep its next time ${untilLevel(context, level)}`];
 }

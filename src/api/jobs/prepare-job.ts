@@ -2,20 +2,16 @@
 
 import { definedFields } from '../../base/defined-fields.ts';
 import type { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
-import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
-import { hasDayCycle, isAnchored } from '../../jobs/schedule/schedule.ts';
 import { wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { withShortReferences } from '../../jobs/secrets/references.ts';
-import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import { requiredInputs } from '../../jobs/values/inputs.ts';
@@ -28,16 +24,16 @@ import { channelWarnings, ownerWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
-import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
+import { type ApiContext, type ApiRequest, isPresent } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { checkCommand } from './check-command.ts';
-import { withJobDefaults, withKeptDescription } from './choose-defaults.ts';
+import { withJobDefaults } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
-import { anchorOfNext, anchorWarnings } from './keep-next.ts';
+import { anchorOfNext } from './keep-next.ts';
 import { refuseMistakes, wasStoredBefore } from './mistakes.ts';
 import { withFieldNames } from './unknown-fields.ts';
 
@@ -69,7 +65,7 @@ export async function prepareJob(
   assumed?: { readonly limits: readonly SharedLimit[]; readonly schedules: Schedules },
 ): Promise<PreparedJob> {
   const { backend, zones, executors: own, programs, clock, messages } = context;
-  const { defaultZone, nodes, executors: others, level } = backend.cluster.facts();
+  const { defaultZone, nodes, executors: others } = backend.cluster.facts();
   const executors = [...new Set([...own, ...others])];
   const known = programs === undefined ? {} : { programs };
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
@@ -77,7 +73,7 @@ export async function prepareJob(
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const resolved = await withJobDefaults(context, request, document);
   const { job: given, warnings } = readJobDocument(
-    await withKeptDescription(context, request, resolved.document),
+    resolved.document,
     checking,
     request.name === '' ? undefined : request.name,
   );
@@ -85,26 +81,6 @@ export async function prepareJob(
   const job = { ...given, executorConfig, ...resolved.stamp };
   const mistakes = await refuseMistakes(context, request, fields, job);
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
-  if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
-    await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
-  if (level < levelOf('day-cycles') && hasDayCycle(job.schedule))
-    await requireFeatureLevel(context, 'a schedule of several days or weeks at a local time', levelOf('day-cycles'));
-  if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(context, job);
-  // Older servers would run the job without an approval, or never run the cleanup.
-  if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));
-  if (job.retry?.jitter !== undefined) await requireFeatureLevel(context, 'retry.jitter', levelOf('run-policies'));
-  if (triggersOf(job).ends.includes('always'))
-    await requireFeatureLevel(context, "'always' in after", levelOf('always-steps'));
-  if (job.notify?.on?.includes('attention'))
-    await requireFeatureLevel(context, "'attention' in notify.on", levelOf('attention-notifications'));
-  if (job.notify?.on?.some((event) => event === 'problem' || event === 'resolved'))
-    await requireFeatureLevel(context, "'problem' or 'resolved' in notify.on", levelOf('incidents'));
-  if (job.notify?.on?.includes('incident'))
-    await requireFeatureLevel(context, "'incident' in notify.on", levelOf('incident-reports'));
-  if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
-    await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
-  const exitCodeOption = job.executor === 'shell' ? exitCodeOptionIn(job.executorConfig) : undefined;
-  if (exitCodeOption !== undefined) await requireFeatureLevel(context, exitCodeOption, levelOf('exit-codes'));
   // Another server may just have stored the receiver.
   if (channelWarnings(job, messages).length > 0) await messages.load().catch(() => {});
   else if (job.ownerEmail !== '') await messages.load(backend.tokens.recordsIndex()).catch(() => {});
@@ -113,13 +89,12 @@ export async function prepareJob(
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
   const keepsNext = hasKeepNext(request) && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
-  const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
   const commandWarning = await checkCommand(context, request, job);
   const reading = wordsNotes(fields['schedule'], job.schedule);
   // A file that is applied again need not explain its words again.
   const isNewReading = reading.length > 0 && (await backend.workflows.job(job.name))?.schedule !== job.schedule;
   return {
-    ...(notKept.length === 0 && definedFields({ anchorMs })),
+    ...definedFields({ anchorMs }),
     job: shortJob(job),
     full: job,
     keptFields: resolved.keptFields ?? [],
@@ -140,7 +115,6 @@ export async function prepareJob(
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
       ...(resolved.warnings ?? []),
       ...notRun,
-      ...notKept,
       ...(commandWarning === undefined ? [] : [commandWarning]),
     ],
   };
@@ -181,15 +155,6 @@ async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: J
   const allowed = `the secret, or \${secret:NAME} for one that is stored`;
   throw invalid(`job ${shorten(name, 60)}`, [
     { field, value: MASK, allowed, message: 'is a masked secret, not the real value' },
-  ]);
-}
-
-/** Older servers would start a run for each matching subject. */
-function refuseOverlappingSubjects(context: ApiContext, { name, natsSubjects: value }: Job): void {
-  if (!value?.some((subject, index) => value.slice(0, index).some((other) => subjectsOverlap(other, subject)))) return;
-  const message = `can match the same message, which would start two runs ${untilLevel(context, levelOf('overlapping-subjects'))}`;
-  throw invalid(`job ${shorten(name, 60)}`, [
-    { field: 'nats_subjects', value, allowed: 'subjects that do not overlap', message },
   ]);
 }
 

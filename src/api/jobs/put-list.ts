@@ -192,7 +192,7 @@ async function putEach(
   if (failures.length > 0) throw failures.find((error) => hasCode(error, ['outcome-unknown'])) ?? failures[0];
 }
 
-/** The text that is hashed to recognise retries. Without an expected version, it must match older builds. */
+/** The text that is hashed to recognise retries. Without an expected version, it must match the hashes of stored responses. */
 function bodyOf({ job, runOnCreate, expectedIndex }: PreparedJob): string {
   return JSON.stringify(expectedIndex === undefined ? [job, runOnCreate] : [job, runOnCreate, expectedIndex]);
 }

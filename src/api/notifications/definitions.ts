@@ -1,4 +1,3 @@
-import { levelOf } from '../../base/features.ts';
 import { listOf } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, plain } from '../query-parsers.ts';
@@ -7,7 +6,7 @@ import { DELETED_RECEIVER, DISMISSAL_TIME, MESSAGES, RECEIVER, RECEIVER_TYPES, T
 const ROUTE_FIELDS = {
   on: param(
     plain,
-    'event types, comma-separated, `all-problems` or `none`. A new Slack or email receiver gets `incident` from feature level 16. Otherwise the default is `all-problems`, for a webhook without `problem` and `resolved`',
+    'event types, comma-separated, `all-problems` or `none`. A new Slack or email receiver gets `incident`; a webhook gets `all-problems` without `problem` and `resolved`',
   ),
   labels: { isMap: true, meaning: 'labels that a job must have' },
   mail_owners: param(oneOf('true', 'false'), '`true`: its `mail_host` also sends job owners their problems'),
@@ -41,7 +40,6 @@ export const MESSAGE_OPERATIONS = {
     nats: 'message.dismiss',
     answer: DISMISSAL_TIME,
     changes: 'cluster',
-    level: levelOf('stored-receivers'),
   },
   'receiver-set': {
     does: 'creates or replaces a stored receiver; its credentials are encrypted, and never returned',
@@ -69,7 +67,6 @@ export const MESSAGE_OPERATIONS = {
     },
     answer: RECEIVER,
     changes: 'cluster',
-    level: levelOf('stored-receivers'),
   },
   'receiver-update': {
     does: 'changes the given fields of a stored receiver, and keeps its credentials',
@@ -79,7 +76,6 @@ export const MESSAGE_OPERATIONS = {
     fields: { ...ROUTE_FIELDS, all_jobs: param(oneOf('true', 'false'), '`true`: removes its `labels`') },
     answer: RECEIVER,
     changes: 'cluster',
-    level: levelOf('stored-receivers'),
   },
   'receiver-delete': {
     does: 'deletes a stored receiver',
@@ -88,6 +84,5 @@ export const MESSAGE_OPERATIONS = {
     nats: 'receiver.delete',
     answer: DELETED_RECEIVER,
     changes: 'cluster',
-    level: levelOf('stored-receivers'),
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,7 +1,6 @@
 /** Handlers for stored receivers. As with secrets, the receiving server encrypts the options, and no response has them. */
 
 import { CodedError, noSuch } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -17,16 +16,7 @@ import { OWNER } from '../../messages/subscriptions.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  hasFeatureLevel,
-  requireFeatureLevel,
-  untilLevel,
-  warningHeader,
-  withWarnings,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader, withWarnings } from '../request.ts';
 import { keyOf } from '../secrets/handlers.ts';
 import { expectResult, submit } from '../submit.ts';
 import { type ReceiverDefinition, readReceiver } from './read-receiver.ts';
@@ -39,9 +29,7 @@ export const RECEIVER_HANDLERS = {
   'receiver-delete': deleteReceiver,
 };
 
-const REPORTS_LEVEL = levelOf('incident-reports');
 const SHOWN_JOBS_MAX = 5;
-const EXAMINED_PROBLEMS_MAX = 100;
 const CLOSING_EVENTS: ReadonlySet<string> = new Set(['recovered', 'resolved', 'cluster-recovered']);
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
@@ -52,8 +40,7 @@ async function setReceiver(context: ApiContext, request: ApiRequest): Promise<Ap
   const rows = await context.backend.notifications.receivers();
   // A script that stores its receivers at every deployment must not switch them to incidents.
   const existing = rows.find(({ name, value }) => name === request.name && value.type !== 'webhook')?.value;
-  const getsReports =
-    isForPeople && (existing ? prefersReports(existing) : await hasFeatureLevel(context, REPORTS_LEVEL));
+  const getsReports = isForPeople && (existing === undefined || prefersReports(existing));
   const definition = readReceiver(request.body, undefined, getsReports);
   const response = await storeReceiver(context, request, definition);
   return withWarnings(response, relayWarnings(context, rows, request.name));
@@ -88,16 +75,9 @@ async function storeReceiver(
     const message = 'is missing, and the servers have no default';
     throw invalid('the receiver', [{ field: 'mail_host', value: undefined, allowed: 'an SMTP server', message }]);
   }
-  if (route.on.includes('incident')) await requireFeatureLevel(context, "'incident' in on", REPORTS_LEVEL);
-  // An older leader would send no pings, which would raise a false alarm.
-  if (route.isHeartbeat) await requireFeatureLevel(context, 'a heartbeat URL', REPORTS_LEVEL);
   if (route.mailsOwners) await checkMailOwners(context, name);
   const { box, warnings: keyWarnings } = keyOf(context);
-  const warnings = [
-    ...keyWarnings,
-    ...(await incidentWarnings(context, name, route)),
-    ...(await switchWarnings(context, name, route)),
-  ];
+  const warnings = [...keyWarnings, ...(await switchWarnings(context, name, route))];
   const value = { ...route, sealed: box.seal(sealedName(name), JSON.stringify(options)) };
   const body = box.fingerprint(JSON.stringify([route, options]));
   expectResult(
@@ -109,7 +89,6 @@ async function storeReceiver(
 }
 
 async function checkMailOwners(context: ApiContext, name: string): Promise<void> {
-  await requireFeatureLevel(context, 'mail_owners', levelOf('incidents'));
   if (context.messages.hasMailSettings())
     throw new CodedError('conflict', "the servers' mail-host already emails job owners: turn mail_owners off");
   const other = (await context.backend.notifications.receivers()).find(
@@ -118,19 +97,6 @@ async function checkMailOwners(context: ApiContext, name: string): Promise<void>
   if (other === undefined) return;
   const remedy = `run carillon notification update ${other.name} --no-mail-owners first`;
   throw new CodedError('conflict', `receiver '${other.name}' already emails job owners: ${remedy}`);
-}
-
-async function incidentWarnings(context: ApiContext, name: string, { on }: ReceiverRoute): Promise<readonly string[]> {
-  const { notifications, attention } = context.backend;
-  const level = levelOf('incidents');
-  if (!on.includes('problem')) return [];
-  if (!(await hasFeatureLevel(context, level)))
-    return [`problem and resolved are not sent ${untilLevel(context, level)}`];
-  if (await hasFeatureLevel(context, levelOf('last-word'))) return [];
-  if ((await notifications.receivers()).some((row) => row.name === name && row.value.on.includes('problem'))) return [];
-  const { items } = await attention.list({ job: undefined, metadata: {}, limit: EXAMINED_PROBLEMS_MAX });
-  if (items.every(({ job }) => job.incidents === undefined)) return [];
-  return ['current problems that another receiver already got are not sent again: see carillon run failures'];
 }
 
 /** A pager closes an alert only on the event that belongs to the one that opened it. */
@@ -148,10 +114,9 @@ async function switchWarnings(
   ];
 }
 
-function writeReceiver({ messages, backend }: ApiContext, name: string, route: ReceiverRoute): Receiver {
+function writeReceiver({ messages }: ApiContext, name: string, route: ReceiverRoute): Receiver {
   const { type, target, on, labels, mailsOwners, isHeartbeat } = route;
-  const maySwitch = type !== 'webhook' && backend.cluster.facts(REPORTS_LEVEL).level >= REPORTS_LEVEL;
-  const switched = maySwitch ? switchedToIncidents(on) : undefined;
+  const switched = type === 'webhook' ? undefined : switchedToIncidents(on);
   const problems = on.length === 0 ? [] : messages.unreported(labels);
   return {
     ...{ name, type, target, on, labels },

@@ -7,15 +7,12 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
-import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import {
   type Acknowledgements,
   acknowledgementOf,
   withErrorGroups,
 } from '../../scheduler/state/core/acknowledgements.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type Check, jobChecks } from '../health-checks.ts';
 import { clusterNow } from '../request.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
@@ -27,7 +24,7 @@ import { selectPage } from '../state/page.ts';
 import { describeProblem } from './describe.ts';
 import { blockingAgentOf, type Fleet, neededAgents, readFleet } from './lost-agents.ts';
 import type { AttentionFilter, AttentionReads, DescribedProblem } from './reads.ts';
-import { type Problem, problemsOf, type Symptoms } from './rule.ts';
+import { problemsOf, type Symptoms } from './rule.ts';
 import { byUrgency, countJobs, foldSteps, type JobProblem } from './select.ts';
 import { SharedCauses } from './shared-causes.ts';
 import { readSymptoms } from './symptoms.ts';
@@ -135,12 +132,6 @@ export class AttentionReader implements AttentionReads {
     const { reader, backend, clock, growth } = this.#options;
     const [nowMs, clusterMs, { pauses }] = [clock.now(), clusterNow(this.#options), reader];
     const problems: JobProblem[] = [];
-    const meta = reader.get(keys.meta);
-    // Acknowledgements and notifications write the kind to the log, so every server must know it.
-    const isKnown = ({ kind }: Problem): boolean => {
-      const { feature } = JOB_PROBLEM_KINDS[kind];
-      return feature === undefined || (meta !== undefined && hasFeature({ meta }, feature));
-    };
     let fleet: Fleet | undefined;
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
@@ -155,7 +146,7 @@ export class AttentionReader implements AttentionReads {
         withoutWorker: (types) => typesWithoutWorker(types, job.name, backend.cluster.facts(0).nodes ?? []),
         growth: (spanMs) => growth(job.uid, spanMs),
       });
-      for (const problem of found.filter(isKnown)) {
+      for (const problem of found) {
         // Only an acknowledged job costs another read.
         const taken =
           (examined.taken ?? examined.takenProblems) === null

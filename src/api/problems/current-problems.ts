@@ -12,7 +12,7 @@ export interface CurrentProblem extends ProblemName {
 
 /** Further problems appear when earlier ones have ended. */
 const LISTED_MAX = 100;
-/** The list outlasts a failover, but not a leader of an older build, which attaches none. */
+/** The list outlasts a failover, but not a long time without a leader. */
 const VALID_MS = 60_000;
 
 export class CurrentProblems {

@@ -16,7 +16,7 @@ import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { TAKEN } from '../common-schemas.ts';
 import { UNDELIVERED_SUMMARY } from '../notifications/schemas.ts';
 
-/** The client's declarations keep the kinds of 0.14, since a program that covers them all would no longer compile. */
+/** The client's declarations list only these kinds, since a program with an exhaustive switch would no longer compile. */
 type DeclaredKind =
   | 'quarantined'
   | 'broken-source'

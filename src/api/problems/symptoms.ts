@@ -206,7 +206,7 @@ async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Pr
   return { count: 1, sinceMs, run: run?.id, workflow: run?.workflow?.id, lostNode: lostAgentOfRun(reader, run) };
 }
 
-/** For a job that failed below feature level 12. */
+/** For a status without `lastFailure`, which is absent in rows stored before level 12. */
 async function newestFailure(reader: DiskReader, uid: string, status: StatusRow): Promise<RunRow | undefined> {
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext))
     return run.phase === 'succeeded' ? undefined : run;

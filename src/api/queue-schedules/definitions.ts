@@ -1,6 +1,5 @@
 /** Operations on the schedules of a queue. A key is arbitrary text, such as `..` or `a/b`, so it is never in a path. */
 
-import { levelOf } from '../../base/features.ts';
 import { pageOf } from '../common-schemas.ts';
 import { PAST_FIRE, WHY } from '../job-schemas.ts';
 import { JOB_OPERATIONS } from '../jobs/definitions.ts';
@@ -37,7 +36,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     body: SCHEDULE_LIST,
     answer: SAVED_SCHEDULES,
     changes: 'jobs',
-    level: levelOf('queue-schedules'),
   },
   'queue-schedules': {
     does: 'lists the schedules of a queue, ordered by key',
@@ -52,7 +50,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     },
     answer: QUEUE_SCHEDULES,
     isRead: true,
-    level: levelOf('queue-schedules'),
   },
   'queue-unschedule': {
     does: 'removes a schedule of a queue, with its outcomes; the runs that it has enqueued continue',
@@ -62,7 +59,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: SCHEDULE_KEY,
     answer: REMOVED_SCHEDULE,
     changes: 'jobs',
-    level: levelOf('queue-schedules'),
   },
   'queue-schedule-fires': {
     does: "lists the outcomes of a queue's schedule, newest first",
@@ -72,7 +68,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: { ...SCHEDULE_KEY, ...JOB_OPERATIONS.fires.query },
     answer: pageOf(PAST_FIRE),
     isRead: true,
-    level: levelOf('queue-schedules'),
   },
   'queue-schedule-why': {
     does: "explains what happened at a scheduled time of a queue's schedule",
@@ -82,7 +77,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: { ...SCHEDULE_KEY, ...JOB_OPERATIONS.why.query },
     answer: WHY,
     isRead: true,
-    level: levelOf('queue-schedules'),
   },
   'queue-schedule-missed': {
     does: "lists the times of a queue's schedules that did not run and have not been backfilled",
@@ -98,7 +92,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     },
     answer: MISSED_SCHEDULES,
     isRead: true,
-    level: levelOf('queue-schedules'),
   },
   'queue-schedule-backfill': {
     does: 'enqueues up to 100 of the times that `queue-schedule-missed` lists, each once; repeat it until `next` is null',
@@ -108,6 +101,5 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: MISSED_SELECTOR,
     answer: BACKFILLED_SCHEDULES,
     changes: 'jobs',
-    level: levelOf('schedule-backfills'),
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -49,7 +49,7 @@ export async function backfillMissedTimes(context: ApiContext, request: ApiReque
   const selector = readSelector(context, request, reads);
   const plan = await reads.planBackfill(selector);
   const intent = { type: 'backfill-schedules', name: request.name, ...plan } as const;
-  // A repeated request must have the hash that a released build gave it.
+  // A repeated request must have the hash of its stored response, which has no entry for an unset `as_scheduled`.
   const fields = Object.keys(MISSED_SELECTOR).filter((field) => field !== 'as_scheduled' || selector.isAsScheduled);
   const body = JSON.stringify(fields.map((field) => request.query[field]));
   const { backfill } = expectResult(await submit(context, request, intent, { body }), 'schedules');

@@ -1,22 +1,19 @@
 /** Saves the schedules of a request, in as many log entries as they need. */
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { hasDayCycle, isAnchored } from '../../jobs/schedule/schedule.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import {
   type QueueSchedule,
   SCHEDULES_PER_ENTRY,
   type ScheduleOutcome,
 } from '../../scheduler/state/model/schedule-rows.ts';
-import { anchorOfNext, anchorWarnings } from '../jobs/keep-next.ts';
+import { anchorOfNext } from '../jobs/keep-next.ts';
 import { parseJson, shorten } from '../json.ts';
 import { afterWrite } from '../partial-write.ts';
 import { invalid, quotedName, unknownJob } from '../problem.ts';
 import { invalidField } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
-import { OptionGate } from '../runs/check-options.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { readSchedules } from './read-request.ts';
 
@@ -37,20 +34,11 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
   const reads = await context.backend.queueSchedules.of(name);
   const saving = { find: (key: string) => reads?.find(key), keepsCycles: sent['keep_next'] === true };
   const { schedules, warnings } = readSchedules(context, request, queue, sent['schedules'], saving);
-  if (schedules.some(({ timing }) => timing.inherit))
-    await requireFeatureLevel(context, 'inherit', levelOf('schedule-inheritance'));
-  if (schedules.some(({ timing }) => isAnchored(timing.schedule)))
-    await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
-  if (schedules.some(({ timing }) => hasDayCycle(timing.schedule)))
-    await requireFeatureLevel(context, 'a schedule of several days or weeks at a local time', levelOf('day-cycles'));
-  const gate = new OptionGate(context);
-  await Promise.all(schedules.map(({ terms }) => gate.check(terms)));
   await requireCalendars(context, schedules);
   const anchored = withAnchors(schedules, sent, context.clock.now());
-  const notKept = anchored.some(({ anchorMs }) => anchorMs !== undefined) ? await anchorWarnings(context) : [];
-  const outcomes = await submitAll(context, { ...request, name }, notKept.length === 0 ? anchored : schedules);
+  const outcomes = await submitAll(context, { ...request, name }, anchored);
   const body = { schedules: schedules.map(({ key }, at) => ({ key, outcome: outcomes[at] })) };
-  return { status: 200, headers: warningHeader([...notKept, ...warnings]), body };
+  return { status: 200, headers: warningHeader(warnings), body };
 }
 
 function withAnchors(schedules: readonly QueueSchedule[], sent: JsonMap, nowMs: number): readonly QueueSchedule[] {

@@ -1,6 +1,5 @@
 /** A queue is an ordinary job. These operations create one with queue defaults, and show any job as a queue. */
 
-import { levelOf } from '../../base/features.ts';
 import { anything, mapOf } from '../../base/json/shape.ts';
 import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
 import { endOf, numberUpTo, oneOf, past, plain, yesOrNo } from '../query-parsers.ts';
@@ -51,7 +50,6 @@ export const QUEUE_OPERATIONS = {
       ),
     },
     answer: QUEUE_PERIOD,
-    level: levelOf('queue-history'),
     isRead: true,
   },
   'queue-put': {

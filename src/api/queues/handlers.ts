@@ -1,6 +1,5 @@
 /** Handlers that create queues and report their depth, throughput and workers. */
 
-import { levelOf } from '../../base/features.ts';
 import { byImpact } from '../../jobs/attention.ts';
 import { hasPauseEnded, isHoldingAt } from '../../jobs/pause.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
@@ -64,7 +63,7 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
   if (queue === undefined) throw unknownJob(name);
   const body = {
     ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), clusterNow(context))),
-    schedules: context.backend.cluster.facts().level >= levelOf('queue-schedules') ? queue.schedules : undefined,
+    schedules: queue.schedules,
     worker_list: queue.workers.map((worker) => ({
       id: worker.node,
       name: worker.name,

@@ -1,12 +1,11 @@
 /** Handlers that purge a job's backlog and report the progress. */
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { PURGED_KINDS, type PurgedKind, sizeOfBacklog } from '../../jobs/runs/queue-purge.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { JobView, ListedRun } from '../../scheduler/state/model/views.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { SAMPLE_MAX } from '../selection/actions/handlers.ts';
 import { listedMatch } from '../selection/handlers.ts';
@@ -27,7 +26,6 @@ async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<Api
   const { only = null, delete_payloads, preview } = readFields(QUERY, request.query);
   if (preview === 'true') return previewPurge(context, request, only);
   const evictsPayloads = delete_payloads === 'true';
-  if (evictsPayloads) await requireFeatureLevel(context, 'delete_payloads', levelOf('freeing-space'));
   const intent = { type: 'purge-queue', name: request.name, only, ...(evictsPayloads && { evictsPayloads }) } as const;
   const body = `${only ?? ''}${evictsPayloads ? ' payloads' : ''}`;
   await context.compression?.order.wait(request.name);

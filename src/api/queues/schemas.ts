@@ -124,7 +124,7 @@ export type QueueWorker = ValueOf<typeof QUEUE_WORKER>;
 export const WHOLE_QUEUE = object(
   {
     ...QUEUE_FIELDS,
-    schedules: optional(integer('how many schedules it has; absent until all servers support them')),
+    schedules: integer('how many schedules it has'),
     worker_list: listOf(QUEUE_WORKER, 'the connected workers'),
     history: listOf(
       QUEUE_SAMPLE,

@@ -1,6 +1,5 @@
 /** Operations that repair runs: run them now, or retry one with another payload. */
 
-import { levelOf } from '../../base/features.ts';
 import { PROMOTED_KINDS, type PromotionCursor } from '../../scheduler/state/model/promotion.ts';
 import { type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { durationUpToDay, oneOf, plain, type QueryParser, runKey, yesOrNo } from '../query-parsers.ts';
@@ -26,7 +25,6 @@ export const REPAIR_OPERATIONS = {
     nats: 'run.now',
     answer: PROMOTED_RUNS,
     changes: 'runs',
-    level: levelOf('run-repairs'),
   },
   'queue-run-now': {
     does: "ends the delay or backoff of a job's matching runs, each at most once, in the order in which they were due",
@@ -43,7 +41,6 @@ export const REPAIR_OPERATIONS = {
     },
     answer: PROMOTED_RUNS,
     changes: 'runs',
-    level: levelOf('run-repairs'),
   },
   'run-retry': {
     does: 'retries a failed, missed or cancelled run at most once, optionally with another payload or inputs; a retrying run is edited in place and runs now',
@@ -61,6 +58,5 @@ export const REPAIR_OPERATIONS = {
     answer: RETRIED_RUN,
     status: 202,
     changes: 'runs',
-    level: levelOf('run-repairs'),
   },
 } as const satisfies Record<string, OperationDefinition>;

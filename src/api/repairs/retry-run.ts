@@ -1,6 +1,5 @@
 /** Retries one run by its ID. An edited payload or inputs pass the same checks as those of a new run. */
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { isFinished, type RunOverrides } from '../../jobs/run.ts';
@@ -10,7 +9,7 @@ import { missingParentsError } from '../failures/missing-parents.ts';
 import { startReview } from '../failures/start-review.ts';
 import { RefusalError, unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
 import { admitOwnCommand } from '../runs/own-command.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
@@ -27,7 +26,6 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
   const { id } = request;
   const wanted = readRequestedOverrides(request);
   const isFromStart = readFields(QUERY, request.query).from_start === 'true';
-  if (isFromStart) await requireFeatureLevel(context, 'from_start', levelOf('checkpoints'));
   const { name, run } = await runToRepair(context, id);
   const view = (await context.backend.jobs.get(name))?.job;
   if (view === undefined) throw unknownJob(name);
@@ -37,7 +35,7 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
   const edited = { ...(Object.keys(edit).length > 0 && { edit }), ...(isFromStart && { isFromStart }) };
   // An edit also applies to a retrying run, which may have succeeded by the time that the request is repeated.
   if (run !== undefined && Object.keys(edited).length === 0) requireFailure(run);
-  const review = await startReview(context, request);
+  const review = startReview(context, request);
   if (run !== undefined) await review.add([id], 'by-id');
   const intent = { type: 'settle-failures', name, action: 'replay', runs: [id], ...edited, ...review.options } as const;
   const own = { by: request.by, requestId: sha256Hex(JSON.stringify([requestIdOf(context, request), id])) };

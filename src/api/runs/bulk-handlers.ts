@@ -23,7 +23,7 @@ import { listProblem } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
-import { hasUnusedRetry, OptionGate } from './check-options.ts';
+import { hasUnusedRetry } from './check-options.ts';
 import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
 import { fullJobOf, mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
@@ -173,18 +173,14 @@ async function readList(
   const view = { zone: found.zone, job: fullJobOf(found) };
   const answers: JsonOut[] = given.map(() => null);
   const runs = new Map<number, Writable<Run>>();
-  const gate = new OptionGate(context);
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
       const run = readRun(context, request, view, { given: checkJson(one), text: written[index]?.text ?? '' });
-      const gated = gate.check(run.terms);
-      if (gated !== undefined) await gated;
       // Submitting checks this too, but would refuse the other calls as well.
       if (kind.isUnbatched === true) context.mayRun?.(found.job, run.change);
       runs.set(index, run);
     } catch (error) {
-      // The check of the feature level may find no leader, and clients retry only a whole request.
       if (!isRefusal(error)) throw error;
       answers[index] = refusal(error);
     }
@@ -221,7 +217,7 @@ async function submitPart(
   }
 }
 
-/** The parts from `number` on, as a released build formed them, and as they were before an edit made runs invalid. */
+/** The parts from `number` on, as old stored responses have them, and as they were before an edit made runs invalid. */
 function earlierSplits({ written, found, followUp, runs, parts }: RunList, number: number): readonly Part[][] {
   const job = fullJobOf(found);
   const rest = [...written.keys()].slice((parts[number - 1]?.at(-1) ?? -1) + 1);

@@ -1,15 +1,9 @@
 /** Checks of enqueue options that a parser of single values cannot make. */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
 import { forbidsOverlap, fullJob, type Job, type Json, queuesAllRuns } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
-import {
-  ENQUEUE_OPTIONS,
-  type EnqueueOption,
-  type EnqueueOptions,
-  type OptionKind,
-} from '../../jobs/runs/enqueue-options.ts';
+import type { EnqueueOptions, OptionKind } from '../../jobs/runs/enqueue-options.ts';
 import { checkDelays, DEFAULT_RETRY, type RetryPolicy, retryParts } from '../../jobs/runs/retry.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -18,7 +12,7 @@ import { coversLimit } from '../access/scope.ts';
 import { shorten, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField } from '../query.ts';
-import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../request.ts';
+import type { ApiRequest } from '../request.ts';
 
 /** A run that would hold a slot or a limit, or block its job, for longer needs the rights to edit the job. */
 export function authorizeOptions(rights: ApiRequest['rights'], job: Job, { timeoutMs, retry }: EnqueueOptions): void {
@@ -60,32 +54,6 @@ export function readRetryParts(given: Json): EnqueueOptions['retry'] {
     '',
     shown.map((fault) => ({ ...fault, field: shorten(fault.field, 60), value: shortenValue(fault.value as Json) })),
   );
-}
-
-const GATED_OPTIONS = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).flatMap(([name, { json, feature }]) =>
-  feature === undefined ? [] : [{ name: name as keyof EnqueueOptions, json, level: levelOf(feature) }],
-);
-
-/** Refuses the options that the cluster does not support yet. It queries the level at most once for each option. */
-export class OptionGate {
-  readonly #context: ApiContext;
-  readonly #checks = new Map<string, Promise<void>>();
-
-  constructor(context: ApiContext) {
-    this.#context = context;
-  }
-
-  /** Returns undefined if there is nothing to wait for. */
-  check(options: EnqueueOptions | undefined): Promise<unknown> | undefined {
-    const { cluster } = this.#context.backend;
-    const doubtful = GATED_OPTIONS.filter(
-      ({ name, level }) => options?.[name] !== undefined && cluster.facts(level).level < level,
-    );
-    if (doubtful.length === 0) return undefined;
-    for (const { json, level } of doubtful)
-      if (!this.#checks.has(json)) this.#checks.set(json, requireFeatureLevel(this.#context, json, level));
-    return Promise.all(doubtful.map(({ json }) => this.#checks.get(json)));
-  }
 }
 
 export const ENTRY_NAME = /^[a-z0-9][\w.-]*$/i;

@@ -1,6 +1,5 @@
 /** Reads and checks the field `then` of a batch: the job that starts when all its runs have ended. */
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
 import type { EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
@@ -10,7 +9,7 @@ import type { FollowUpRequest } from '../../scheduler/state/model/intent.ts';
 import { checkJson } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
 import { invalidField } from '../query.ts';
-import { type ApiContext, type ApiRequest, requireFeatureLevel, wallClockIn } from '../request.ts';
+import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
 import { type RequestFields, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { changeField, prepareNestedRun } from './prepare-run.ts';
 import { RUN_TERMS } from './run-terms.ts';
@@ -45,8 +44,6 @@ export async function readFollowUp(
   if (onlyIf !== null && onlyIf !== 'succeeded')
     throw invalidField('then.only_if', onlyIf, 'succeeded', 'is not allowed');
   const options = rawEnqueueOptions(fields);
-  const gated = Object.keys(options)[0] ?? (onlyIf && 'only_if');
-  if (gated !== null) await requireFeatureLevel(context, `then.${gated}`, levelOf('run-policies'));
   const found = await context.backend.jobs.toRun(name, true);
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
   const job = fullJob(found.job);

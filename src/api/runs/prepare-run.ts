@@ -25,7 +25,7 @@ interface RequestedRun {
 
 interface PreparedRun {
   readonly change: RunOverrides;
-  /** The overrides before their inputs were escaped, which released builds hashed for idempotency. */
+  /** The overrides before their inputs were escaped, which old stored responses have hashed (`released-requests.ts`). */
   readonly parsed: RunOverrides;
 }
 

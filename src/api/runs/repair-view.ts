@@ -18,7 +18,7 @@ export function withRepair(source: IndexSource, row: RunRow): RunView {
   return { ...runView(row), repair: work.run === row.id ? { state: work.state } : work };
 }
 
-/** Also finds a backfill from below feature level 14, which only the schedule history records. */
+/** Also finds a backfill stored before level 14, which only the schedule history records. */
 export function repairOf(source: IndexSource, row: RunRow): Work {
   const work = workOfRun(source, row);
   if (work.state !== 'owed' || work.run !== row.id || row.cause !== CAUSE.schedule) return work;

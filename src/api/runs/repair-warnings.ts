@@ -1,8 +1,5 @@
-/** Tells the caller of a repair what it has skipped or repeated. */
-import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { describeRepair, isClaimed, type Work } from '../../jobs/runs/work-state.ts';
-import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
 
 export function repeatWarnings(subject: string, work: Work | undefined): readonly string[] {
   if (work === undefined) return [];
@@ -18,11 +15,4 @@ export function stillOwedWarnings(work: Work | undefined): readonly string[] {
 
 export function skipWarnings(count: number, noun = 'run'): readonly string[] {
   return count === 0 ? [] : [`skipped ${pluralize(count, noun)} that another repair has taken over`];
-}
-
-/** For a request with `missing`. */
-export async function missingWarnings(context: ApiContext): Promise<readonly string[]> {
-  const level = levelOf('owed-work');
-  if (await hasFeatureLevel(context, level)) return [];
-  return [`another repair can run the same times again ${untilLevel(context, level)}`];
 }

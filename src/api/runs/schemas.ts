@@ -268,7 +268,7 @@ export const ENQUEUED_RUNS = object(OUTCOMES, 'EnqueuedRuns');
 export const MANY_RUNS = object(
   {
     batch: text('the batch ID of the new runs'),
-    follow_up: optional(text('the job in `then`. A server that predates `then` omits this, and starts no such job')),
+    follow_up: optional(text('the job in `then`')),
     ...OUTCOMES,
   },
   'ManyRuns',

@@ -1,9 +1,7 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { LARGE_JUMP_MS } from '../../base/jump-guard.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
@@ -23,14 +21,13 @@ import {
   type ApiRequest,
   type ApiResponse,
   clusterNow,
-  untilLevel,
   wallClockIn,
   whileWaiting,
   withWarnings,
 } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
-import { hasUnusedRetry, OptionGate } from './check-options.ts';
+import { hasUnusedRetry } from './check-options.ts';
 import { hasForeignBody } from './foreign-body.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
@@ -47,7 +44,6 @@ import { admitOwnCommand } from './own-command.ts';
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
-import { missingWarnings } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { requireCancelled } from './require-cancelled.ts';
 import { storeInOrder, storePayload } from './store-payload.ts';
@@ -107,7 +103,6 @@ async function runWithOverrides(
   const clock = wallClockIn(context, view.zone);
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
   const isMissingOnly = readRunQuery(request.query).missing === 'true';
-  const warnings = isMissingOnly ? await missingWarnings(context) : [];
   const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;
   const isKept = (field: string): boolean => KEPT_OPTIONS.some(([, { json }]) => json === field);
@@ -119,8 +114,6 @@ async function runWithOverrides(
       'cannot be used together with at, delay, priority or a key',
     );
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
-  const gated = new OptionGate(context).check(terms.terms);
-  if (gated !== undefined) await gated;
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(job, { fields, payload, source: bodySource(request) });
   // A plain enqueue must not wait here, or later requests could overtake it.
@@ -141,7 +134,7 @@ async function runWithOverrides(
     },
     { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
-  return withWarnings(response, hasUnusedRetry(job, terms.terms) ? [...warnings, UNUSED_RETRY_WARNING] : warnings);
+  return withWarnings(response, hasUnusedRetry(job, terms.terms) ? [UNUSED_RETRY_WARNING] : []);
 }
 
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
@@ -165,7 +158,7 @@ function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse>
 
 interface RunCall {
   readonly body?: string;
-  /** Returns what a released build hashed in place of `body`. */
+  /** Returns the text that old stored responses have hashed in place of `body` (`released-requests.ts`). */
   readonly released?: () => string;
   /** The request has a start time or a delay, although the intent does not. */
   readonly isLater?: boolean;
@@ -191,10 +184,7 @@ async function awaitRun(
       return expectResult(result, 'run');
     return expectResult(await submit(context, request, intent, { body: released(), again, waitMs, callerKey }), 'run');
   };
-  if (!isWaiting) {
-    const accepted = await send();
-    return withWarnings(await runResponse(context, intent, accepted, surprises), jumpWarnings(context, accepted));
-  }
+  if (!isWaiting) return runResponse(context, intent, await send(), surprises);
   return whileWaiting(context, async () => {
     const startedMs = clock.monotonic();
     const result = await send(timeoutMs);
@@ -218,17 +208,6 @@ async function surprisesOf({ backend, clock }: ApiContext, job: string, failed: 
   const review = backend.selection.review(clock.now(), {});
   review.addRequest(job, failed);
   return review.warnings;
-}
-
-/** A new run that already looks old was created before cluster time followed a clock jump. */
-function jumpWarnings(
-  context: ApiContext,
-  { run, isRepeated }: Extract<Submitted, { readonly type: 'run' }>,
-): readonly string[] {
-  if (run.phase !== 'delayed' || isRepeated || context.clock.now() - run.createdMs <= LARGE_JUMP_MS) return [];
-  const level = levelOf('pending-jumps');
-  if (context.backend.cluster.facts(level).level >= level) return [];
-  return [`the server's clock has jumped ahead, which can shorten a delay ${untilLevel(context, level)}`];
 }
 
 async function isDelayed({ backend }: ApiContext, intent: Intent): Promise<boolean> {
@@ -307,7 +286,7 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
   // Without a count in the tags, run on one node rather than on all that match.
   const targets = tags.type === 'tags' && tags.count !== null ? null : 1;
   const stored = await storePayload(context, EXEC_JOB, { ...change, targets });
-  // This job is never edited, so the released hash still serves.
+  // This job is never edited, so the hash of `released-requests.ts` is stable.
   const body = releasedBody(EXEC_JOB, { ...parsed, targets });
   return awaitRun(context, own, { type: 'run-job', name: EXEC_JOB.name, change: stored }, { body });
 }

@@ -1,6 +1,5 @@
 /** Decides whether a payload stays in its run's row, and uploads it if not. Every source of runs calls this. */
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { configWithFields } from '../../jobs/executor-kinds/shell-fields.ts';
@@ -11,7 +10,7 @@ import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
 import { EVENT_BYTES_MAX, packPayload, packPayloadWith } from '../../jobs/runs/stored-payload.ts';
 import { inputText, WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
 import { withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
-import { type ApiContext, hasFeatureLevel } from '../request.ts';
+import type { ApiContext } from '../request.ts';
 import { submit } from '../submit.ts';
 
 const ID_LENGTH = 24;
@@ -28,7 +27,7 @@ export async function storePayload(
   const { name } = job;
   const inline = isListed ? undefined : inlinePayload(job, change);
   if (inline !== undefined) return inline;
-  const { payload = 'null', ...others } = isListed ? change : await withFittingInputs(context, job, change);
+  const { payload = 'null', ...others } = isListed ? change : withFittingInputs(job, change);
   const bytes = Buffer.byteLength(payload);
   if (bytes > EVENT_BYTES_MAX)
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
@@ -89,14 +88,14 @@ export function inlinePayload(job: Job, change: RunOverrides): RunOverrides | un
 }
 
 /** Only a stored payload can have more inputs than fit in a row. */
-async function withFittingInputs(context: ApiContext, job: Job, given: RunOverrides): Promise<RunOverrides> {
+function withFittingInputs(job: Job, given: RunOverrides): RunOverrides {
   const change = withInputs(job, given);
   const oversized = new Set(oversizedInputs(change));
   if (oversized.size === 0) return change;
-  const canOmit = await hasFeatureLevel(context, levelOf('omitted-inputs'));
-  const fields = Object.entries(change.payloadInputs ?? {})
-    .filter(([name]) => canOmit || !oversized.has(name))
-    .map(([name, value]) => [name, oversized.has(name) ? null : value]);
+  const fields = Object.entries(change.payloadInputs ?? {}).map(([name, value]) => [
+    name,
+    oversized.has(name) ? null : value,
+  ]);
   return { ...change, payloadInputs: Object.fromEntries(fields) };
 }
 

@@ -1,8 +1,7 @@
 /** Frees uploaded payloads that no run has taken. Many refusals and repeats never reach `apply`, so the server does it. */
 import { messageOf } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, hasFeatureLevel } from '../request.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { submit } from '../submit.ts';
 
 /** Runs a handler, and then discards its unused uploads, whatever the outcome. */
@@ -37,8 +36,7 @@ export async function isUploadLost({ backend }: ApiContext, name: string, change
 /** No response waits for this. If it fails, the upload expires (`stored-payloads.ts`). */
 async function discard(context: ApiContext, name: string, id: string): Promise<void> {
   try {
-    if (await hasFeatureLevel(context, levelOf('late-eviction')))
-      await submit(context, {}, { type: 'discard-upload', name, id });
+    await submit(context, {}, { type: 'discard-upload', name, id });
   } catch (error) {
     context.log.debug('an upload could not be discarded', { job: name, error: messageOf(error) });
   }

@@ -1,4 +1,3 @@
-import { levelOf } from '../../base/features.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { endOf, numberUpTo, oneOf, past, runStates } from '../query-parsers.ts';
 import { scanCursor } from '../selection/cursor.ts';
@@ -28,7 +27,6 @@ export const SEARCH_OPERATIONS = {
       cursor: param(scanCursor, 'the `next` of the previous page'),
     },
     answer: SEARCH_PAGE,
-    level: levelOf('run-search'),
     isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -12,7 +12,7 @@ export interface ScanCursor {
   readonly attempt: number;
   /** How many requests for this job's output another server has left unanswered. */
   readonly timeouts: number;
-  /** Absent in the cursor of a search, which servers of earlier releases must be able to read. */
+  /** Absent in the cursor of a search. */
   readonly start?: ScanStart | undefined;
   /** For "run now": see `PromotionCursor`. */
   readonly floorMs?: number | undefined;

@@ -1,4 +1,3 @@
-import { levelOf } from '../../base/features.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, type QueryParser, shortWait, yesOrNo } from '../query-parsers.ts';
 import { RUN_FILTERS } from '../runs/definitions.ts';
@@ -67,7 +66,6 @@ export const SELECTION_OPERATIONS = {
     },
     input: 'selection',
     answer: FOUND_RUNS,
-    level: levelOf('run-search'),
     isRead: true,
   },
   'run-count': {
@@ -78,7 +76,6 @@ export const SELECTION_OPERATIONS = {
     query: { ...SCAN_PARAMS, by: param(countBy, `the field to group by: ${countBy.allowed}`) },
     input: 'selection',
     answer: COUNTED_RUNS,
-    level: levelOf('run-search'),
     isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

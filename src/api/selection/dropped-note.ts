@@ -1,6 +1,5 @@
 /** Tells the caller of a list, count or search over a period that retention has dropped runs of that period. */
 
-import { levelOf } from '../../base/features.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { RUN_STATE_NAMES, type RunEnd, type RunState } from '../../jobs/run.ts';
 import { droppedRunsText } from '../../jobs/runs/search-progress.ts';
@@ -40,16 +39,12 @@ export async function droppedNote(
     ...{ sinceMs: sinceMs ?? 0, untilMs: untilMs ?? Number.POSITIVE_INFINITY },
   });
   if (dropped === undefined) return NO_NOTE;
-  const level = levelOf('job-statistics');
   const [first = '', second] = dropped.jobs;
   const [command, route] = second === undefined ? [` ${first}`, `jobs/${first}/stats`] : ['', 'stats/jobs'];
   const period = statisticsPeriod(sinceMs, untilMs, clock.now());
   const flags = period.map(([name, date]) => ` --${name} ${date}`).join('');
   const query = period.map((field) => field.join('=')).join('&');
-  const advice =
-    backend.cluster.facts(level).level < level
-      ? ''
-      : `: carillon job stats${command}${flags} (GET /v1/${route}?${query}) counts all runs by day`;
+  const advice = `: carillon job stats${command}${flags} (GET /v1/${route}?${query}) counts all runs by day`;
   const summary = { job: first, has_more_jobs: second !== undefined, is_certain: dropped.is_certain };
   return { fields: { dropped_runs: summary }, warnings: [droppedRunsText(dropped) + advice] };
 }

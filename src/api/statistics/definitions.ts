@@ -1,4 +1,3 @@
-import { levelOf } from '../../base/features.ts';
 import { JOB_FILTERS, LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
 import { oneOf, past, yesOrNo } from '../query-parsers.ts';
 import { JOB_RANKING, JOB_STATISTICS, RANKING_SORTS } from './schemas.ts';
@@ -32,7 +31,6 @@ export const STATISTICS_OPERATIONS = {
       _end: { ...PAGE._end, meaning: 'index after the last item; a page has at most 1000, or 100 with `days`' },
     },
     answer: JOB_RANKING,
-    level: levelOf('job-statistics'),
     isRead: true,
   },
   'job-stats': {
@@ -42,7 +40,6 @@ export const STATISTICS_OPERATIONS = {
     nats: 'job.stats',
     query: PERIOD,
     answer: JOB_STATISTICS,
-    level: levelOf('job-statistics'),
     isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,4 +1,3 @@
-import { levelOf } from '../../base/features.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import type { QueryParser } from '../query-parsers.ts';
 import { STREAM_RANGES } from './schemas.ts';
@@ -17,7 +16,6 @@ const WRITE = {
   query: { range: param(sequences, 'the messages to select among the recorded ranges; required') },
   answer: STREAM_RANGES,
   changes: 'runs',
-  level: levelOf('stream-ranges'),
 } as const;
 
 export const RANGE_OPERATIONS = {

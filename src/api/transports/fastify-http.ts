@@ -183,8 +183,6 @@ export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, r
     until: headers[UNTIL_HEADER.toLowerCase()]?.toString(),
     traceparent: headers['traceparent']?.toString(),
     tracestate: headers['tracestate']?.toString(),
-    isCommandLine: isEarlierCommandLine(headers),
-    dropsDescription: headers['user-agent'] === 'carillon-cli',
     refusesErrexit: headers['user-agent'] === 'carillon-cli/2',
     ...(operation.isOpen === true ? { hook: readHookHeaders(headers) } : {}),
   };
@@ -210,12 +208,5 @@ function readHookHeaders(headers: FastifyRequest['headers']): HookHeaders {
 }
 
 const FORGES = ['github', 'gitea', 'forgejo', 'gogs'];
-
-/** Detects early releases of our CLI, which send only Node's default headers, unlike Python or curl. */
-function isEarlierCommandLine(headers: FastifyRequest['headers']): boolean {
-  const { accept, connection } = headers;
-  const isNamed = headers['user-agent'] !== undefined || headers['accept-encoding'] !== undefined;
-  return !isNamed && accept === 'application/json' && connection !== undefined;
-}
 
 const NO_BYTES = new Uint8Array(0);

@@ -168,11 +168,6 @@ function readNatsRequest(operation: Operation, { headers, data: body }: NatsRequ
     traceparent: header('traceparent'),
     tracestate: header('tracestate'),
     authorization: header('Authorization'),
-    isCommandLine: header('Nats-Msg-Id') !== undefined,
-    dropsDescription:
-      header(CALLER_HEADER)?.includes('@') === true &&
-      header(UNTIL_HEADER) !== undefined &&
-      (header('User-Agent') ?? 'carillon-cli') === 'carillon-cli',
     refusesErrexit: header('User-Agent') === 'carillon-cli/2',
     query: {},
     body,

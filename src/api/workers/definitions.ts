@@ -1,6 +1,5 @@
 /** The protocol for workers: external processes that poll the API for attempts to run and report the results. */
 
-import { levelOf } from '../../base/features.ts';
 import {
   anything,
   as,
@@ -126,9 +125,7 @@ const WORK = object(
     retries: optional(integer('the `retries` of the run, or else of its job')),
     last_attempt: optional(bool('`true`: no retry follows if this attempt fails')),
     retries_used: optional(integer('how many retries the run has used; absent if none. Snoozes use none')),
-    enqueued_ms: optional(
-      integer('when the run was enqueued, in milliseconds since the epoch. Absent below feature level 17'),
-    ),
+    enqueued_ms: optional(integer('when the run was enqueued, in milliseconds since the epoch')),
     event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     grace_ms: optional(integer("the job's `grace`, if the worker has set `kills`")),
@@ -139,7 +136,7 @@ const WORK = object(
     lease_ms: optional(
       orNull(
         integer(
-          "the job's `lease`: each response with a positive `valid_ms` lets the attempt continue for this long after the request was sent. Absent if the server predates `hand_back` and `snooze`",
+          "the job's `lease`: each response with a positive `valid_ms` lets the attempt continue for this long after the request was sent",
         ),
       ),
     ),
@@ -284,6 +281,5 @@ export const WORKER_OPERATIONS = {
     body: WORKER_CHECKPOINT,
     answer: object({}),
     changes: 'runs',
-    level: levelOf('checkpoints'),
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,7 +1,6 @@
 /** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import {
   isLargeTask,
@@ -12,17 +11,8 @@ import {
 } from '../../executors/workers/worker-call.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { type JsonOut, RawJson, writeJson } from '../json.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  requireFeatureLevel,
-  untilLevel,
-  type WorkerPort,
-  withWarnings,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, type WorkerPort, withWarnings } from '../request.ts';
 import { readResult } from '../view-json.ts';
-import { requireExactDelays } from './exact-delays.ts';
 import { readHeartbeat, readWorkerCall } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
 
@@ -30,8 +20,6 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
   const { body, closed, responseBytesMax } = request;
   const workers = workersOf(context);
   const call = { ...readWorkerCall(body), id: context.makeRequestId() };
-  if (call.types !== undefined) await requireTypes(context);
-  requireExactDelays(context, call);
   const jobs = await ServedJobs.of(context.backend, call);
   const send = (sent: WorkerCall) => awaitWork(context, sent, jobs);
   try {
@@ -41,33 +29,12 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
       responseBytesMax === undefined ? answer : await withoutOversized(send, call, answer, responseBytesMax);
     const unserved = jobs.unservedIn(fitting);
     const written = { ...writeWorkerResponse(fitting, responseBytesMax), stream: true, ...(unserved && { unserved }) };
-    return withWarnings({ status: 200, headers: {}, body: written }, [
-      ...jobs.warnings,
-      ...sharingWarnings(context, call),
-      ...slotWarnings(context, answer),
-    ]);
+    return withWarnings({ status: 200, headers: {}, body: written }, jobs.warnings);
   } catch (error) {
     workers.abandon(call);
     await deregisterIfRejected(workers, { ...call, jobs: jobs.names }, error);
     throw error;
   }
-}
-
-/** Only the response to a worker's first poll has this warning. */
-function sharingWarnings(context: ApiContext, { sharing, place }: WorkerCall): string[] {
-  const level = levelOf('slot-sharing');
-  if (sharing === undefined || place !== null || context.backend.cluster.facts(level).level >= level) return [];
-  return [`weights and ordered have no effect ${untilLevel(context, level)}`];
-}
-
-function slotWarnings(context: ApiContext, { fixedSlots }: WorkerAnswer): string[] {
-  if (fixedSlots === undefined) return [];
-  return [`the worker keeps its ${fixedSlots} slots ${untilLevel(context, levelOf('run-types'))}`];
-}
-
-/** An older server would give the worker runs of every type. */
-export function requireTypes(context: ApiContext): Promise<void> {
-  return requireFeatureLevel(context, "a worker's types", levelOf('run-types'));
 }
 
 /** Fails a task that no NATS response can carry, which would otherwise block all of the worker's other tasks. */

@@ -98,7 +98,6 @@ export function readLaterLine(bytes: Uint8Array): StreamLine {
     runs: readRuns(document, wrong, bytes),
     isLeaving: document['leaving'] === true,
     place: isId(document['place']) ? (document['place'] as string) : null,
-    // Released versions ignored the field here, so null is no error.
     ...(document['slots'] === null ? undefined : readSlots(document, wrong)),
   }));
 }

@@ -5,8 +5,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
 import type { ApiContext, ApiRequest, ApiResponse, LineChannel } from '../request.ts';
-import { requireExactDelays } from './exact-delays.ts';
-import { awaitWork, requireTypes } from './handlers.ts';
+import { awaitWork } from './handlers.ts';
 import { LineReader } from './line-reader.ts';
 import { readFirstLine } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
@@ -45,9 +44,7 @@ async function openStream(
   const reader = new LineReader(channel);
   const timer = isSocket ? clock.after(FIRST_LINE_MS, () => channel.end()) : undefined;
   const { seq, ...first } = readFirstLine(await reader.first().finally(() => timer?.cancel()));
-  requireExactDelays(context, first);
   const receivedMs = clock.monotonic();
-  if (first.types !== undefined) await requireTypes(context);
   const jobs = await ServedJobs.of(backend, first);
   const id = context.makeRequestId();
   // Chunked requests last 20 s each. Behind a load balancer, the lease must not follow them from server to server.

@@ -13,7 +13,6 @@ import { permissionsOf } from '../access/authorize.ts';
 import { writeJson } from '../json.ts';
 import { problemOf } from '../problem.ts';
 import type { ApiContext, LineChannel } from '../request.ts';
-import { exactDelayRefusal } from './exact-delays.ts';
 import { deregisterIfRejected, workersOf, writeAnswerLine } from './handlers.ts';
 import type { ServedJobs } from './served-jobs.ts';
 
@@ -69,8 +68,6 @@ export class StreamSession {
   receive(line: StreamLine): void {
     if (this.#hasEnded) return;
     const nowMs = this.#options.context.clock.monotonic();
-    const refusal = exactDelayRefusal(this.#options.context, line);
-    if (refusal !== undefined) return this.fail(refusal);
     this.#toLease(line);
     if (nowMs - this.#checkedMs < CHECK_MS) return;
     this.#checkedMs = nowMs;

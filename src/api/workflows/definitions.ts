@@ -1,5 +1,3 @@
-/** Operations on workflow runs. Wherever one takes an ID, the ID of any of its runs will do. */
-import { levelOf } from '../../base/features.ts';
 import { isJobName, parseWorkflowId } from '../../jobs/ids.ts';
 import {
   MARK_REASON_LENGTH_MAX,
@@ -147,7 +145,6 @@ export const WORKFLOW_OPERATIONS = {
     },
     answer: pageOf(RETRIED_WORKFLOW),
     changes: 'runs',
-    level: levelOf('step-repairs'),
   },
   'workflow-mark': {
     does: 'marks an unsuccessful step as succeeded or skipped and continues with its descendants, or approves or rejects a step',
@@ -161,6 +158,5 @@ export const WORKFLOW_OPERATIONS = {
     },
     answer: WHOLE_WORKFLOW_RUN,
     changes: 'runs',
-    level: levelOf('step-repairs'),
   },
 } as const satisfies Record<string, OperationDefinition>;

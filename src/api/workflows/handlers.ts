@@ -3,7 +3,6 @@
 import { pauseOn } from '../../base/clock.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
 import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { objectionsTo } from '../../jobs/workflows/describe-workflow.ts';
@@ -21,7 +20,6 @@ import {
   type ApiResponse,
   indexHeader,
   jobWallClock,
-  requireFeatureLevel,
   warningHeader,
   whileWaiting,
   withWarnings,
@@ -105,8 +103,7 @@ async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<
   const { from, only } = readFields(query, request.query);
   if (only !== undefined && from !== undefined)
     throw new CodedError('invalid', 'from and only cannot be used together');
-  if (only !== undefined) await requireFeatureLevel(context, "'only'", levelOf('step-repairs'));
-  const review = await startReview(context, request);
+  const review = startReview(context, request);
   const start = only === undefined ? definedFields({ from }) : ({ from: only, isAlone: true } as const);
   const intentFor = (workflow: string) => ({ type: 'retry-workflow', workflow, ...start, ...review.options }) as const;
   const body = only === undefined ? from : `only ${only}`;

@@ -1,8 +1,6 @@
 /** Predicts the retry of a workflow run from the rows on disk, with the state machine's own plan. */
 
 import { partsOfRun } from '../../jobs/ids.ts';
-import { EMPTY_META } from '../../scheduler/state/core/state.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { WorkflowRetry } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
@@ -37,7 +35,7 @@ export function reviewRetry(
     steps,
     repeats,
     spared = 0,
-  }: RetryPlan = request.queuesSteps && hasFeature({ meta: reader.get(keys.meta) ?? EMPTY_META }, 'owed-work')
+  }: RetryPlan = request.queuesSteps
     ? spareSteps(reader, workflow, reset, request, rangeWith(reader, partsOfRun(workflow.id)[0], workflow.logicalMs))
     : reset;
   // Other steps follow their jobs' concurrency, and so does the root in a bulk retry.

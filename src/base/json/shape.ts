@@ -6,6 +6,7 @@ export interface Schema {
   /** The name by which documents refer to a shared shape. */
   readonly title?: string;
   readonly description?: string;
+  readonly deprecated?: true;
   readonly type?: string;
   readonly format?: string;
   readonly enum?: readonly string[];
@@ -58,6 +59,10 @@ export function orNull<Value>({ schema }: Shape<Value>, description?: string): S
 
 export function optional<Value>({ schema }: Shape<Value>): Shape<Value> & { readonly isOptional: true } {
   return { schema, isOptional: true };
+}
+
+export function deprecated<Value>({ schema }: Shape<Value>): Shape<Value> {
+  return { schema: { ...schema, deprecated: true } };
 }
 
 export function as<Value>({ schema }: Shape<Value>, description: string): Shape<Value> {

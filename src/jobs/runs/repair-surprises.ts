@@ -32,10 +32,6 @@ const SURPRISES = {
     'a manual run has already completed a join after #, so that join runs again',
     'to close such a failure without another run, use run discard instead',
   ],
-  repeated: [
-    'a backfill has already taken over a scheduled time of #, so its work runs twice',
-    'until the cluster reaches feature level 14, retry only the runs of --phase owed',
-  ],
 } as const satisfies Record<string, readonly [effect: string, remedy: string]>;
 
 export type Surprise = keyof typeof SURPRISES;

@@ -7,7 +7,7 @@ import { expectResult, submitPart } from '../../submit.ts';
 
 /**
  * With another team's key, a request would inherit that team's start, and spare all later runs. The claim has an entry
- * of its own, so that the starts which other releases store stay valid. A token's replacement has the same scope.
+ * of its own, so that stored starts without a claim stay valid. A token's replacement has the same scope.
  */
 export async function claimKey(
   context: ApiContext,

@@ -1,4 +1,3 @@
-import { levelOf } from '../../../base/features.ts';
 import { type OperationDefinition, PREVIEW, param, RETRY_PARAMS } from '../../operation-definition.ts';
 import { yesOrNo } from '../../query-parsers.ts';
 import { SCAN_PARAMS } from '../definitions.ts';
@@ -15,7 +14,6 @@ const ACTION = {
   query: ACTION_PARAMS,
   answer: CHANGED_RUNS,
   changes: 'runs',
-  level: levelOf('bulk-actions'),
 } as const;
 
 export const ACTION_OPERATIONS = {

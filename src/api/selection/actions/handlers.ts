@@ -4,7 +4,6 @@
  */
 
 import { CodedError } from '../../../base/errors.ts';
-import { levelOf } from '../../../base/features.ts';
 import type { RunPhase } from '../../../jobs/run.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
@@ -16,16 +15,10 @@ import { startReview } from '../../failures/start-review.ts';
 import { ALL_JOBS } from '../../jobs/list-jobs.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  requireFeatureLevel,
-  warningHeader,
-} from '../../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../../request.ts';
+import { writeResolvedEnd } from '../../resolved-ends.ts';
 import { writeListedRuns } from '../../runs/listed-json.ts';
 import { listedMatch } from '../handlers.ts';
-import { writeResolvedEnd } from '../../resolved-ends.ts';
 import { isOwed, keptFailureOf } from '../run-fields.ts';
 import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';
@@ -70,7 +63,6 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     (phase) => owedOnly !== undefined || !(sparesCancelled && phase === 'cancelled'),
   );
   const includesOwed = action === 'discard' && owedOnly !== undefined;
-  if (includesOwed) await requireFeatureLevel(context, "discarding the phase 'owed'", levelOf('owed-work'));
   const selection = { ...given, selector: { ...given.selector, phases, owedOnly } };
   const sample: ListedRun[] = [];
   const { job, sinceMs = null, untilMs = given.nowMs } = given.selector;
@@ -91,7 +83,7 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
         return visit(match);
       },
     });
-  const review = action === 'retry' ? await startReview(context, request) : undefined;
+  const review = action === 'retry' ? startReview(context, request) : undefined;
   const isPreview = preview === 'true';
   const writer = new BulkWriter(
     context,
