@@ -5,7 +5,8 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { ARCHIVE, MANIFEST, UNPACKED, unpackFrozenServer } from './frozen-server.mjs';
+import { unpackFrozenServer } from './frozen-server.mjs';
+import { ARCHIVE, MANIFEST, UNPACKED, unpackReplayers } from './replayer-archive.mjs';
 
 /** `web` is compiled for the tests that import it. `build-web.mjs` builds the UI itself. */
 const SOURCES = ['src', 'test', 'bench', 'examples', 'web'];
@@ -18,7 +19,7 @@ const STARTER = 'src/executors/shell/starter.c';
 const STARTER_OUTPUT = `dist/${STARTER.slice(0, -'.c'.length)}-${process.platform}-${process.arch}`;
 /** Other inputs. After a change to one of them, everything is compiled again. */
 const SETTINGS = [TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
-const FROZEN = [ARCHIVE, MANIFEST];
+const PINNED = [ARCHIVE, MANIFEST];
 /** The digest of the output, then a line per input. It is written last, so an interrupted build leaves no matching stamp. */
 const STAMP = 'dist/built';
 /** The compiler's cache for the declarations. */
@@ -44,7 +45,8 @@ process.stderr.write('compiling Carillon …\n');
 // Another tool, such as `npm run dev`, has changed the output.
 if (!isOutputIntact) rmSync('dist', { recursive: true, force: true });
 const isFullBuild = !changed.every(isSource);
-if (isFullBuild && FROZEN.some((file) => existsSync(file))) unpackFrozenServer();
+if (isFullBuild && PINNED.some((file) => existsSync(file))) unpackReplayers();
+if (isFullBuild && existsSync('format-1')) unpackFrozenServer();
 const tsc = fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url));
 const needsTypes = existsSync(TYPES) && (isFullBuild || changed.some((file) => file.startsWith('src/')));
 const types = needsTypes ? run(tsc, '--project', TYPES, '--incremental', '--tsBuildInfoFile', BUILD_INFO) : [0];
@@ -98,7 +100,7 @@ function compileStarter() {
 /** Removes the output of deleted sources, which the compiler leaves behind. */
 function removeOrphans() {
   for (const file of filesIn('dist')) {
-    if (file.startsWith(`${UNPACKED}/`)) continue;
+    if (file.startsWith(`${UNPACKED}/`) || file.startsWith('dist/format-1/')) continue;
     const source = /^dist\/(.+)\.(?:js|js\.map|d\.ts)$/.exec(file)?.[1];
     if (source !== undefined && !existsSync(`${source}.ts`)) rmSync(file);
   }
@@ -117,7 +119,7 @@ function digestInputs() {
 }
 
 function mapInputs(read) {
-  const settings = [...SETTINGS, ...FROZEN].filter((file) => existsSync(file));
+  const settings = [...SETTINGS, ...PINNED].filter((file) => existsSync(file));
   return new Map([...SOURCES.flatMap(filesIn).filter(isSource), ...settings].map((file) => [file, read(file)]));
 }
 

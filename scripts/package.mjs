@@ -51,6 +51,7 @@ cpSync(`node_modules/classic-level/prebuilds/${platform.level}`, `${folder}/dist
 const starter = `${folder}/dist/starter-linux-${architecture}`;
 run(`${platform.triple}-gcc`, '-O2', '-s', '-static', '-o', starter, 'src/executors/shell/starter.c');
 cpSync('web/dist', `${folder}/web/dist`, { recursive: true, filter: (file) => !file.endsWith('/built') });
+cpSync('dist/replayers', `${folder}/dist/replayers`, { recursive: true });
 writeJson(`${folder}/package.json`, { name, version, description, license, type: 'module' });
 cpSync('deploy/package/carillon', `${folder}/bin/carillon`);
 const nats = addNatsServer({ folder: `${folder}/nats-server`, version: config.nats, architecture });

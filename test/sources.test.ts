@@ -18,6 +18,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['api'],
   ['monitoring', 'streams'],
   ['client', 'node', 'format-1'],
+  ['migrations'],
   ['startup'],
   ['cli'],
 ];
@@ -27,6 +28,8 @@ const ADAPTER =
   /^(level|nats|piscina|fastify|prom|pino|statsd|otel|system|worker|intl|comlink)-|-(executor|client)\.ts$/;
 const ENTRY =
   /^src\/(main\.ts$|node\/node\.ts$|startup\/|cli\/|client\/)|\.worker\.ts$|^src\/actors\/thread-entry\.ts$/;
+/** The files that may import `src/migrations`, whatever their layer. */
+const MIGRATING = /^src\/(startup\/|backup\/|cli\/commands\/.*(migrate|recover|directory-backup))/;
 
 test('no file has more than 500 lines', () => {
   assert.ok(SOURCES.length > 0, `no sources below ${ROOT}`);
@@ -43,6 +46,18 @@ test('a file imports only from its own folder and from the layers below', () => 
       const imported = posix.normalize(posix.join(posix.dirname(path), target));
       if (!mayImport(path, imported)) violations.push(`${path} imports ${imported}`);
     }
+  }
+
+  assert.deepEqual(violations, []);
+});
+
+test('only start-up, `carillon migrate` and the backup reader load src/migrations, and only on demand', () => {
+  const violations: string[] = [];
+  for (const { path, text } of SOURCES.filter(({ path }) => folderOf(path) !== 'migrations')) {
+    const isOfMigrations = (target: string): boolean => /^\.[./]*\/migrations\//.test(target);
+    const eager = [...text.matchAll(/^(?:import|export) (?!type )[^;]*?'([^']+)';/gm)].map(([, target = '']) => target);
+    if (eager.some(isOfMigrations)) violations.push(`${path} must use import()`);
+    else if (importsOf(text).some(isOfMigrations) && !MIGRATING.test(path)) violations.push(path);
   }
 
   assert.deepEqual(violations, []);
@@ -192,7 +207,7 @@ function importsOf(text: string): string[] {
 /** Files directly in `src/` are the top layer, and only they import one another. */
 function mayImport(path: string, imported: string): boolean {
   const [source, target] = [folderOf(path), folderOf(imported)];
-  if (source === target) return true;
+  if (source === target || (target === 'migrations' && MIGRATING.test(path))) return true;
   const sourceLayer = source === '' ? LAYERS.length : layerOf(source);
   const targetLayer = target === '' ? LAYERS.length : layerOf(target);
   if (source === 'cli') return true;

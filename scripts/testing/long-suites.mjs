@@ -65,10 +65,9 @@ const RELEASE = {
     debian: CHAOS_TOOLS,
   },
   package: {
-    about: 'the npm package; the .deb, .rpm and tarball on a minimal Debian; a rebuild of the frozen server',
+    about: 'the npm package; the .deb, .rpm and tarball on a minimal Debian',
     items: [
       test('integration/package', { reads: IN_PACKAGES }),
-      program('frozen server', 'node scripts/freeze.mjs', { lane: 'ordinary' }),
       program(
         'deploy/package',
         [

@@ -2,19 +2,17 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import type { apply } from '../../src/scheduler/state/apply.ts';
+import type { Replayer } from '../../src/migrations/replayers.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import type { decodeCommand } from '../../src/scheduler/state/model/command.ts';
-import { VirtualClock } from '../base/virtual-clock.ts';
+import type { Storage } from '../../src/store/storage.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { runningClock } from '../helpers/running-clock.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';
 
-export interface StateMachine {
-  readonly apply: typeof apply;
-  readonly State: typeof State;
-  readonly decodeCommand: typeof decodeCommand;
-}
+/** A replayer, or today's state machine. */
+export type StateMachine = Replayer<Pick<State, 'meta' | 'rowHash' | 'flush'>, { readonly type: string }>;
 
 export interface RecordedLog {
   /** Where the log was recorded. */
@@ -28,23 +26,34 @@ export interface RecordedLog {
 }
 
 export interface Checkpoint {
-  readonly state: State;
-  /** Drives the state's storage. */
-  readonly clock: VirtualClock;
+  readonly index: number;
+  flushedStorage(): Promise<Storage>;
 }
 
-/** Throws at the first row hash that differs from the recorded one, and calls `onMatch` after each other one. */
+export interface ReplayOptions {
+  /** Called after each row hash that matches. */
+  readonly onMatch?: (checkpoint: Checkpoint) => Promise<void>;
+  /** Applies the entries after the one that raises the feature level to `level`. */
+  readonly successor?: { readonly level: number; readonly machine: StateMachine };
+}
+
+/** Throws at the first row hash that differs from the recorded one. Returns how many entries the last machine applied. */
 export async function replay(
-  machine: StateMachine,
+  first: StateMachine,
   { source, entries, terms, hashes }: RecordedLog,
-  onMatch?: (checkpoint: Checkpoint) => Promise<void>,
-): Promise<void> {
-  const clock = new VirtualClock(0);
-  const state = new machine.State(new MemoryDatabase({ label: 'state', clock }).open());
-  let index = 0;
+  { onMatch, successor }: ReplayOptions = {},
+): Promise<number> {
+  const storage = new MemoryDatabase({ label: 'state', clock: runningClock() }).open();
+  let [machine, state, index, firstIndex] = [first, first.openState(storage), 0, 0];
+  const flushedStorage = async (): Promise<Storage> => {
+    await promisify(state.flush.bind(state))();
+    return storage;
+  };
   for (const { index: lastIndex, hash } of hashes) {
     const types = new Set<string>();
     while (index < lastIndex) {
+      if (machine === first && successor !== undefined && state.meta.featureLevel >= successor.level)
+        [machine, state, firstIndex] = [successor.machine, successor.machine.openState(await flushedStorage()), index];
       const entry = entries[index] as string;
       const term = terms?.[index] ?? 1;
       const command = entry === '' ? null : machine.decodeCommand(Buffer.from(entry, 'base64'));
@@ -53,8 +62,9 @@ export async function replay(
       if (command !== null) types.add(command.type);
     }
     assert.equal(state.rowHash(), hash, `${source}: the rows differ after entry ${index} (${[...types].join(', ')})`);
-    await onMatch?.({ state, clock });
+    await onMatch?.({ index, flushedStorage });
   }
+  return index - firstIndex;
 }
 
 export function readLogs(name: string): readonly RecordedLog[] {

@@ -1,23 +1,16 @@
-/**
- * Produces real rows of old feature levels, with the frozen server's `apply`. The frozen server is a bundled earlier
- * build that uses data format 1.
- */
-import { packageFile } from '../../src/base/process/system-package.ts';
-import { BatchWriter } from '../../src/format-1/batch-writer.ts';
-import { settleKey } from '../../src/format-1/settle-keys.ts';
-import { ownersOf, syncRow } from '../../src/format-1/sync-rows.ts';
+/** Produces real rows of data format 1 (feature levels 1 to 10), with the pinned state machine of that format. */
+import { type Format1State, loadFormat1Replayer, SWITCH_LEVEL } from '../../src/migrations/replayers.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import { State } from '../../src/scheduler/state/core/state.ts';
 import type { Command } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { FORMAT_2_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result } from '../../src/scheduler/state/model/intent.ts';
 import { NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
 import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import { Machine } from './machine.ts';
+import { level17 } from './released-machine.ts';
 
-const { loadStateMachine } = await import(packageFile('dist/format-1/server.js'));
-const frozenBuild = await loadStateMachine();
+const format1 = await loadFormat1Replayer();
 
 /** After `upgrade`, it applies commands with the current code. It cannot replay its log. */
 export class FrozenMachine extends Machine {
@@ -27,12 +20,12 @@ export class FrozenMachine extends Machine {
 
   constructor(level: number) {
     super();
-    this.state = new frozenBuild.State(this.state.storage);
+    this.state = format1.openState(this.state.storage) as unknown as State;
     this.#applyFrozen({ type: 'raise-level', level, version: '' });
   }
 
   override apply(command: Command): readonly StateEvent[] {
-    if (this.state.meta.featureLevel >= FORMAT_2_LEVEL) return super.apply(command);
+    if (this.state.meta.featureLevel >= SWITCH_LEVEL) return super.apply(command);
     return this.#applyFrozen({ ...command, requestId: this.#requestId });
   }
 
@@ -83,8 +76,8 @@ export class FrozenMachine extends Machine {
     this.convert();
   }
 
-  /** Like `convertState`, but synchronous, and by default in place. */
-  convert(destination: Machine = this): void {
+  /** Like `convertFormat1`, but synchronous, and by default in place. Raising the level to 17 changes no row. */
+  convert(destination: Machine = this, level = 17): void {
     const [oldRows, { storage }] = [this.stored(), destination.state];
     storage.write(
       [...oldRows.keys()].map((key) => ({ type: 'delete', key })),
@@ -92,17 +85,19 @@ export class FrozenMachine extends Machine {
     );
     destination.clock.advance(0);
     oldRows.delete(HASH_KEY);
-    const writer = new BatchWriter(oldRows, storage);
-    for (const key of oldRows.keys()) if (ownersOf(key).includes(key)) syncRow(writer, key, writer.read(key));
-    for (const key of oldRows.keys()) if (key.startsWith('line/')) Array.from(settleKey(writer, key));
+    const writer = level17.openWriter(oldRows, storage);
+    for (const [key, value] of oldRows)
+      if (level17.ownersOf(key).includes(key)) level17.syncRow(writer, key, writer.decode(value));
+    for (const key of oldRows.keys()) if (key.startsWith('line/')) Array.from(level17.settleKey(writer, key));
     destination.state = writer.state;
-    destination.state.meta = { ...destination.state.meta, featureLevel: FORMAT_2_LEVEL };
+    destination.state.meta = { ...destination.state.meta, featureLevel: level };
     destination.flush();
+    destination.state = new State(storage);
   }
 
-  #applyFrozen(command: object): readonly StateEvent[] {
+  #applyFrozen<Fields extends { readonly type: string }>(command: Fields): readonly StateEvent[] {
     const entry = { index: this.state.meta.appliedIndex + 1, term: 1 };
-    this.events = frozenBuild.apply(this.state, entry, { nowMs: this.nowMs, ...command });
+    this.events = format1.apply(this.state as unknown as Format1State, entry, { nowMs: this.nowMs, ...command });
     this.checkFailures(this.events);
     return this.events;
   }
@@ -110,7 +105,7 @@ export class FrozenMachine extends Machine {
 
 /** Returns the machine, or a converted copy if it is still in format 1, so that the current code can read and check it. */
 export function inFormat2(machine: Machine): Machine {
-  if (!(machine instanceof FrozenMachine) || machine.state.meta.featureLevel >= FORMAT_2_LEVEL) return machine;
+  if (!(machine instanceof FrozenMachine) || machine.state.meta.featureLevel >= SWITCH_LEVEL) return machine;
   const copy = new Machine();
   machine.convert(copy);
   return copy;
