@@ -59,7 +59,7 @@ for (const log of PREVIOUS_RELEASE_LOGS)
   });
 
 test('the replay detects a planted change to apply, unless a newer feature level guards it', async () => {
-  const to = `$& if (command?.type === 'run-jobs' && state.meta.featureLevel >= apply.plantedLevel)
+  const to = `$& if (command?.type === 'finish' && state.meta.featureLevel >= apply.plantedLevel)
     state.put('planted', { type: 'name', uid: String(entry.index) });`;
   const folder = await buildMutant({ file: 'scheduler/state/apply.js', from: /export function apply\(.*\) \{/, to });
   const load = (file: string) => import(pathToFileURL(join(folder, 'scheduler/state', file)).href);
@@ -70,6 +70,6 @@ test('the replay detects a planted change to apply, unless a newer feature level
     for (const log of PREVIOUS_RELEASE_LOGS) await replay(level17, log, { successor: { level: 17, machine } });
   };
 
-  await assert.rejects(replayFrom(17), /the rows differ after entry \d+ \(.*run-jobs/);
+  await assert.rejects(replayFrom(17), /the rows differ after entry \d+ \(.*finish/);
   await replayFrom(18);
 });
