@@ -6,7 +6,6 @@
 import type { AlikeOrder, ExecuteItem } from '../executors/protocol.ts';
 import { overridesMentionSecrets } from '../jobs/secrets/payload-references.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { type ExecutionRows, rowsOf, startByMsOf } from './orders.ts';
 
 /** Keeps an order with its list far below the size of a message, even if escapes double it. */
@@ -20,21 +19,17 @@ export function alikeOrders(
   build: (execution: string) => ExecuteItem | undefined,
 ): readonly ExecuteItem[] {
   const items: ExecuteItem[] = [];
-  const listsSchedules = hasFeature(state, 'schedule-bursts');
-  const listsTimes = hasFeature(state, 'run-policies');
   let model: { readonly rows: ExecutionRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
   for (const execution of executions) {
     const rows = rowsOf(state, execution);
-    const payload = rows && plainPayload(rows, listsSchedules);
+    const payload = rows && plainPayload(rows);
     if (rows && payload !== undefined && model && isAlike(model.rows, rows)) {
       const { schedule, createdMs, options } = rows.run;
       const type = options?.type;
       model.characters += CHARACTERS_PER_ORDER + payload.length + (schedule?.length ?? 0) + (type?.length ?? 0);
       if (model.characters <= LIST_CHARACTERS_MAX) {
-        const order = [execution, rows.row.fence, startByMsOf(rows.row), payload] as const;
-        if (type !== undefined) model.alike.push([...order, schedule ?? '', createdMs, type]);
-        else if (listsTimes) model.alike.push([...order, schedule ?? '', createdMs]);
-        else model.alike.push(schedule === undefined ? order : [...order, schedule]);
+        const order = [execution, rows.row.fence, startByMsOf(rows.row), payload, schedule ?? '', createdMs] as const;
+        model.alike.push(type === undefined ? order : [...order, type]);
         continue;
       }
     }
@@ -46,9 +41,9 @@ export function alikeOrders(
 }
 
 /** Returns the payload if it is all that the run adds to the order for its first attempt, apart from its schedule and type. */
-function plainPayload({ run, job, attempt }: ExecutionRows, listsSchedules: boolean): string | undefined {
+function plainPayload({ run, job, attempt }: ExecutionRows): string | undefined {
   const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
-  if (scheduledAtMs !== null && !(listsSchedules && run.schedule !== undefined)) return undefined;
+  if (scheduledAtMs !== null && run.schedule === undefined) return undefined;
   const hasContext = (parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
   if (hasContext || attempt > 1 || job.readsSecrets === true || job.job.executor !== 'worker') return undefined;
   for (const option in options) if (option !== 'type') return undefined;

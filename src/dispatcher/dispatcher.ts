@@ -28,7 +28,6 @@ import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { recordsActivity } from '../scheduler/state/model/activity-rows.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import type { WriteCall } from '../scheduler/state/model/intent.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { runLacking } from '../scheduler/state/runs/stored-results.ts';
@@ -37,7 +36,6 @@ import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts
 import { BurstResults } from './burst-results.ts';
 import { DiskShortages } from './disk-shortages.ts';
 import { LeaderLease } from './failure-detector.ts';
-import { withListedExitCodes } from './listed-exit-codes.ts';
 import { abandonedFinish, Orders, rowsOf } from './orders.ts';
 import { Outgoing } from './outgoing.ts';
 import { raiseLevel } from './raise-level.ts';
@@ -151,7 +149,7 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   unlogged(): Readonly<Record<string, number>> | undefined {
     const [{ state }, { byJob }] = [this.#options, this.#finishes];
-    if (byJob.size === 0 || !hasFeature(state, 'running-peaks')) return undefined;
+    if (byJob.size === 0) return undefined;
     const ofQueues = [...byJob].filter(([uid]) => {
       const row = jobRow(state, uid);
       return row !== undefined && recordsActivity(row.job);
@@ -208,7 +206,7 @@ export class Dispatcher implements Dispatching<FromNode> {
         else {
           this.#sessions.heartbeat(message);
           if (message.keptJobs !== undefined) this.#reportDeleted(node, message.keptJobs);
-          if (message.held !== undefined) this.#leader.cache.roster.boundOrphans(node, message.boot, message.held);
+          this.#leader.cache.roster.boundOrphans(node, message.boot, message.held);
         }
         return this.#refreshNode(node);
       case 'leases':
@@ -226,12 +224,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'packed-finish':
       case 'finish':
         this.#sessions.heard(node);
-        this.#results.take(
-          node,
-          this.#admission
-            .admitFinishes(message.finishes.map(unpackFinish))
-            .map((finish) => withListedExitCodes(this.#options.state, finish)),
-        );
+        this.#results.take(node, this.#admission.admitFinishes(message.finishes.map(unpackFinish)));
         return this.#flushSoon();
     }
   }
@@ -300,15 +293,11 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   #proposeFinishes(finishes: readonly Finish[]): void {
     const offers = this.#leader.refill(finishes);
-    const isPacked = hasFeature(this.#options.state, 'packed-runs');
-    this.#leader.propose(
-      { type: 'finish', nowMs: this.#leader.nowMs, finishes, ...(isPacked && { offers, isPacked }) },
-      (outcome) => {
-        if (isAppended(outcome)) return;
-        this.#finishes.notAppended(finishes);
-        this.#leader.cache.releaseOffers(offers);
-      },
-    );
+    this.#leader.propose({ type: 'finish', nowMs: this.#leader.nowMs, finishes, offers, isPacked: true }, (outcome) => {
+      if (isAppended(outcome)) return;
+      this.#finishes.notAppended(finishes);
+      this.#leader.cache.releaseOffers(offers);
+    });
   }
 
   /** Handles an order that reached no subscriber: executions that certainly did not start can be reassigned. */
@@ -349,7 +338,6 @@ export class Dispatcher implements Dispatching<FromNode> {
   }
 
   #recordPayloadShortage(): void {
-    // No payload is pinned below feature level 17, so this proposes nothing there.
     const { pinnedPayloadBytes = 0, payloadShortage = [] } = this.#options.state.meta;
     const servers = this.#shortages.updateForPayloads(pinnedPayloadBytes, payloadShortage);
     if (servers === undefined) return;

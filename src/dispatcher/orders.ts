@@ -1,6 +1,6 @@
 /** Builds and tracks the leader's orders. An "order" is an `execute` item: it starts one attempt. */
 
-import { levelOf } from '../base/features.ts';
+import { peerHas } from '../base/peer-features.ts';
 import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
 import { orderedPayload, passesAsText } from '../executors/ordered-payload.ts';
 import type { ExecuteItem } from '../executors/protocol.ts';
@@ -12,7 +12,7 @@ import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import type { Job } from '../jobs/job.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
-import { DEFAULT_STATUS_CLASS, expandStatusClasses } from '../jobs/options/status-codes.ts';
+import { DEFAULT_STATUS_CLASS } from '../jobs/options/status-codes.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
 import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isLastAttempt, isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
@@ -24,14 +24,13 @@ import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/payload-store.ts';
-import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
 import { expiryOf } from '../scheduler/state/model/run-expiry.ts';
 import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
-import { withoutIgnoredLists } from './listed-exit-codes.ts';
+import { withoutIgnoredLists } from './ignored-exit-codes.ts';
 
 /** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
 const START_WINDOW_MS_MIN = 1_000;
@@ -41,15 +40,14 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
-  const input = knownLevelOf(state, row.node) >= levelOf('payload-texts') ? payloadAsText(found) : undefined;
+  const input = payloadAsText(found);
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
   const change = input === undefined ? run.change : { ...run.change, payload: '{}' };
   const wanted = withRunOptions(withRunOverrides(withoutIgnoredLists(job), change), run.options);
   const stored = change && orderedPayload(wanted, change);
   const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
-  const config = wanted.executor === 'http' ? httpConfigFor(knownLevelOf(state, row.node), options) : options;
+  const config = wanted.executor === 'http' ? httpConfigFor(state.get(keys.node(row.node)), options) : options;
   const expiryMs = expiryOf(run, state.meta.loggedMs);
-  const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
   const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
   const checkpoint = wanted.executor === 'worker' ? checkpointFor(state, run, execution) : undefined;
@@ -60,16 +58,10 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     attempt,
     fence: row.fence,
     scheduledAtMs: run.scheduledAtMs,
-    // An older node would mistake secret names for their values, or run without a stored payload, so send it an
-    // executor name that it will reject.
-    executor: isTooOld
-      ? `${wanted.executor} with a stored payload`
-      : named.length > 0 && knownLevelOf(state, row.node) < 8
-        ? `${wanted.executor} with secrets`
-        : wanted.executor,
-    // Without secrets to decrypt, escapes are removed here, so that nodes of every version get the same text.
+    executor: wanted.executor,
+    // Without secrets to decrypt, the node takes the options literally, so escapes are removed here.
     config: readsSecrets && named.length === 0 ? resolveOptions(wanted.executor, config, () => '') : config,
-    ...(stored === undefined || isTooOld ? {} : { payload: stored.payload }),
+    ...(stored === undefined ? {} : { payload: stored.payload }),
     ...(input === undefined ? {} : { input }),
     ...(checkpoint === undefined ? {} : { checkpoint }),
     ...(change?.event === undefined ? {} : { event: change.event }),
@@ -85,22 +77,20 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
     ...(isSuspect(run) ? { isSuspect: true } : {}),
     ...(row.tries < wanted.retries && isRetriedAfterStop(wanted, row.tries + 1) ? { isRetried: true } : {}),
-    ...(wanted.executor === 'worker' ? workerContext(state, wanted, found) : {}),
+    ...(wanted.executor === 'worker' ? workerContext(wanted, found) : {}),
     ...(job.job.keepOutputBytes === JOB_DEFAULTS.keepOutputBytes ? {} : { keepOutputBytes: job.job.keepOutputBytes }),
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
     ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
     ...((job.isByOperator ?? change?.isByOperator) && !isHarmlessExecutor(wanted.executor) && { isByOperator: true }),
     session: row.session,
-    notBeforeMs: 0,
     startByMs: startByMsOf(row, expiryMs),
     ...(expiryMs === undefined ? {} : { expires: true }),
   };
 }
 
-function workerContext(state: State, job: Job, { run, row: { tries } }: ExecutionRows): Partial<ExecuteItem> {
+function workerContext(job: Job, { run, row: { tries } }: ExecutionRows): Partial<ExecuteItem> {
   const limits = { retries: job.retries, isLastAttempt: isLastAttempt(job, tries + 1) };
-  if (!hasFeature(state, 'run-policies')) return limits;
   return Object.assign(limits, { enqueuedMs: run.createdMs }, tries > 0 ? { retriesUsed: tries } : null);
 }
 
@@ -116,12 +106,11 @@ function payloadAsText({ run: { change = {} }, job: { job } }: ExecutionRows): s
   return Buffer.byteLength(payload) <= RUN_OVERRIDES_BYTES_MAX ? payload : undefined;
 }
 
-/** An older node would accept any status and let a redirect drop the body. A still older one rejects a status class. */
-function httpConfigFor(knownLevel: number, config: ExecutorConfig): ExecutorConfig {
-  if (knownLevel >= levelOf('corrected-defaults')) return config;
+/** A node without the corrected defaults would accept any status, and let a redirect drop the body. */
+function httpConfigFor(node: NodeRow | undefined, config: ExecutorConfig): ExecutorConfig {
+  if (peerHas(node, 'corrected-defaults')) return config;
   const given = (option: string): string => String(config[option] ?? '').trim();
-  const codes = given('expectCode') || DEFAULT_STATUS_CLASS;
-  const expectCode = knownLevel >= levelOf('status-classes') ? codes : expandStatusClasses(codes);
+  const expectCode = given('expectCode') || DEFAULT_STATUS_CLASS;
   return { ...config, expectCode, redirectToGet: given('redirectToGet') || 'false' };
 }
 
@@ -175,10 +164,6 @@ function resultOf(
   if (targets === 1) return { result: attempt?.result ?? null, isOmitted: isResultOmitted(attempt) };
   const step = workflow === undefined ? undefined : state.get(keys.step(workflow, job, branch));
   return step?.run === run ? { result: step.result ?? null, isOmitted: step.isResultOmitted === true } : {};
-}
-
-function knownLevelOf(state: State, node: string): number {
-  return state.get(keys.node(node))?.knownLevel ?? 1;
 }
 
 /** Returns the encrypted secrets. The node decrypts them and reports any that are missing. */

@@ -1,5 +1,4 @@
 /** Buffers the leader's messages to nodes, and sends them in batches. */
-import { levelOf } from '../base/features.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { uidOfExecution } from '../jobs/ids.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
@@ -100,8 +99,7 @@ export class Outgoing {
   #buildAll(node: string, executions: readonly string[]): readonly ExecuteItem[] {
     const { state } = this.#options;
     const build = (execution: string): ExecuteItem | undefined => this.#build(node, execution, executeItem);
-    const { via, knownLevel = 1 } = state.get(keys.node(node)) ?? {};
-    if (via !== undefined && knownLevel >= levelOf('worker-streams') && executions.length > 1)
+    if (executions.length > 1 && state.get(keys.node(node))?.via !== undefined)
       return alikeOrders(state, executions, build);
     return executions.flatMap((execution) => build(execution) ?? []);
   }

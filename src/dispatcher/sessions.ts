@@ -8,8 +8,8 @@
  *   heartbeat ──► welcome, if the lease needs renewing     silent ──► close-session
  */
 
-import { definedFields } from '../base/defined-fields.ts';
 import type { Clock } from '../base/clock.ts';
+import { definedFields } from '../base/defined-fields.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
@@ -18,7 +18,6 @@ import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Command, type Target } from '../scheduler/state/model/command.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { episodesOf, findEpisode } from '../scheduler/state/notifications/cluster-problems.ts';
@@ -146,7 +145,7 @@ export class Sessions {
 
   /** Handles the heartbeats of a server's workers. Returns those whose liveness may differ from the roster's. */
   renewLeases({ node: server, boot, report, workers }: NodeMessage<'leases'>, roster: Roster): readonly NodeRow[] {
-    const { node: leader, state, mayGrant, keptMs, toNode, propose } = this.#options;
+    const { node: leader, mayGrant, keptMs, toNode, propose } = this.#options;
     const monotonicMs = this.#monotonicMs;
     const declined: number[] = [];
     const changed: NodeRow[] = [];
@@ -168,7 +167,7 @@ export class Sessions {
       else this.#away.delete(row.node);
     });
     // The next report repeats whatever is omitted or dropped.
-    if (stalls.length > 0 && hasFeature(state, 'worker-stalls'))
+    if (stalls.length > 0)
       propose({ type: 'note-stalls', nowMs: this.#nowMs, workers: stalls.slice(0, COMMAND_ITEMS_MAX) });
     if (mayGrant())
       toNode(server, { type: 'leases-renewed', leader, boot, report, nowMs: this.#nowMs, keptMs: keptMs(), declined });
@@ -296,7 +295,7 @@ export class Sessions {
       ({ isOpen }) => !isOpen,
     )) {
       if (this.#options.isServer(node) || busy.has(node)) continue;
-      // Rows from older builds have no `closedMs`; treat them as long gone.
+      // A row stored without `closedMs` counts as long gone.
       const goneMs = nowMs - (closedMs ?? 0);
       // If another node uses its name, this one was replaced or restarted with an empty disk, and will never return.
       const isReplaced = present.has(name);
@@ -305,7 +304,7 @@ export class Sessions {
       if (gone.length === FORGOTTEN_PER_COMMAND * Math.ceil(rows.length / 1_000)) break;
     }
     const { state, propose } = this.#options;
-    const keepsLastSeen = hasFeature(state, 'agent-fleets') && gone.some(({ node }) => state.has(keys.agent(node)));
+    const keepsLastSeen = gone.some(({ node }) => state.has(keys.agent(node)));
     if (gone.length > 0) propose({ type: 'forget-nodes', nowMs, nodes: gone, ...(keepsLastSeen && { keepsLastSeen }) });
   }
 
@@ -362,7 +361,7 @@ export class Sessions {
   /** Records a changed or missing executor list, or changed slots. It may be proposed more than once before the entry is applied. */
   #recordExecutors(row: NodeRow, { executors }: NodeState, slots = row.slots): void {
     const { node, session } = row;
-    const resized = slots !== row.slots && hasFeature(this.#options.state, 'run-types') && { slots };
+    const resized = slots !== row.slots && { slots };
     if (executors === undefined || (!resized && executors.join() === row.executors?.join())) return;
     this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors, ...resized });
   }
@@ -370,7 +369,7 @@ export class Sessions {
   /** Lets every server explain why the node takes no work. The next heartbeat repeats a dropped proposal. */
   #recordDisk({ node, session, isDiskFull: wasFull }: NodeRow): void {
     const isDiskFull = this.#full.has(node);
-    if (isDiskFull === (wasFull === true) || !hasFeature(this.#options.state, 'full-disks')) return;
+    if (isDiskFull === (wasFull === true)) return;
     this.#options.propose({ type: 'note-disk', nowMs: this.#nowMs, node, session, isDiskFull });
   }
 

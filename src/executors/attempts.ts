@@ -13,7 +13,6 @@
 import type { ActorContext } from '../actors/actor.ts';
 import { BLACKOUT, mayHaveStarted, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
 import { EXPOSED_REASON } from '../jobs/exposure.ts';
-import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { NODE_STALLED_STOP } from './endings.ts';
 import type { Ending, Executor, OutputPart } from './executor.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
@@ -220,9 +219,8 @@ export class Attempts {
     this.#isShuttingDown = true;
     let longestMs = 0;
     for (const [execution, { item, executor }] of this.#running) {
-      const { graceMs = JOB_DEFAULTS.graceMs } = item;
-      executor.cancel(execution, graceMs);
-      longestMs = Math.max(longestMs, graceMs);
+      executor.cancel(execution, item.graceMs);
+      longestMs = Math.max(longestMs, item.graceMs);
     }
     return longestMs;
   }
@@ -237,8 +235,7 @@ export class Attempts {
       finishedAtMs: this.#context.clock.now(),
     };
     const ended = finishOfEnding(execution, ending, times);
-    // The node itself cancelled the attempt. It reports `lost`, which older leaders record; newer ones go by the
-    // reason code.
+    // The node itself cancelled the attempt. It reports `lost`, and the leader decides the outcome by the reason code.
     const isLost =
       ending.outcome === 'cancelled' && (this.#isShuttingDown || ended.reasonCode === NODE_STALLED_STOP.reasonCode);
     const why = this.#isShuttingDown ? ({ reason: NODE_STOPPED, reasonCode: NODE_STOPPED } as const) : {};

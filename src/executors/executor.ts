@@ -20,7 +20,7 @@ export interface ParentRun {
   readonly state: RunState;
   /** The result as JSON text; null if there is none or it is too large to send. */
   readonly result: string | null;
-  /** There was a result, but `result` is null. Spelt as job code sees it, so that older nodes pass it on. */
+  /** There was a result, but `result` is null. Spelt as job code sees it. */
   readonly result_omitted?: true;
 }
 
@@ -77,27 +77,26 @@ export interface Task {
   readonly begunAtMs?: number;
   /** The work is remote: it continues if its client exits, and only cancellation ends it. Set by the executor. */
   readonly livesElsewhere?: true;
-  /** Another attempt follows if the node stops now. Older builds omit this. */
+  /** Another attempt follows if the node stops now. */
   readonly isRetried?: true;
   /** Only for workers: the run's `retries` or else the job's, and whether none follows a failure of this attempt. */
   readonly retries?: number;
   readonly isLastAttempt?: boolean;
-  /** Only for workers, from feature level 17: when the run was created, and how many retries it has used, if any. */
+  /** Only for workers: when the run was created, and how many retries it has used, if any. */
   readonly enqueuedMs?: number;
   readonly retriesUsed?: number;
   /** The parent runs that triggered this run, in the order in which they finished. */
   readonly parents?: readonly ParentRun[];
-  /** Older builds ignore this and the next field. */
   readonly workflow?: TaskWorkflow;
   /** The batch whose end started this run. */
   readonly batch?: EndedBatch;
   /** For a worker: the JSON text that an earlier attempt saved. It is literal, whatever it contains. */
   readonly checkpoint?: string;
-  /** The key of the queue schedule that enqueued the run. Older builds ignore it. */
+  /** The key of the queue schedule that enqueued the run. */
   readonly scheduleKey?: string;
-  /** The run's type. Older builds ignore it. */
+  /** The run's type. */
   readonly type?: string;
-  /** The headers that the run was enqueued with. Older builds ignore them. */
+  /** The headers that the run was enqueued with. */
   readonly headers?: Readonly<Record<string, string>>;
   /** W3C Trace Context parent for the attempt's own spans. Absent unless the cluster or the caller traces. */
   readonly traceparent?: string;
@@ -108,7 +107,7 @@ export interface Ending {
   readonly outcome: ExecutionOutcome;
   /** A short explanation such as `exit status 3`, `memory limit` or `run host died`; may be empty. */
   readonly reason: string;
-  /** If absent, as from an older build's run host, `reasonCodeOf` supplies it. */
+  /** If absent, as in a result that a shell host stored without one, `reasonCodeOf` supplies it. */
   readonly reasonCode?: ReasonCode;
   readonly exitCode: number | null;
   /** A signal name such as `SIGKILL`. */
@@ -142,7 +141,7 @@ export interface OutputPart {
   readonly writtenBytes: number;
   /** Which stream wrote which range, starting at `from`. Absent means `both`. */
   readonly streams?: readonly StreamChange[];
-  /** The process that keeps the output open after the run's first process has exited. Older builds omit this. */
+  /** The process that keeps the output open after the run's first process has exited. */
   readonly waitsFor?: OutputHolder;
   /** Absent if the job has reported none. */
   readonly progress?: WorkProgress;

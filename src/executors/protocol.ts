@@ -18,35 +18,31 @@ export type { Finish, ResultPart };
 
 /** An attempt that a committed entry has assigned to this node. */
 export interface ExecuteItem
-  extends Omit<Task, 'outputBytesMax' | 'graceMs' | 'masked' | 'begunAtMs' | 'livesElsewhere' | 'hasStoredPayload'> {
-  /** Older builds omit this, in which case the default applies. */
-  readonly graceMs?: number;
+  extends Omit<Task, 'outputBytesMax' | 'masked' | 'begunAtMs' | 'livesElsewhere' | 'hasStoredPayload'> {
   /** The secrets that `config` refers to, by name, sealed by `SecretBox`. If absent, `config` is taken literally. */
   readonly secrets?: Readonly<Record<string, string>>;
-  /** Such an order may need several frames. Sent only to nodes that support feature level 10. */
+  /** Such an order may need several frames. */
   readonly payload?: OrderedPayload;
   /** The node session it was assigned to. Any other session refuses it. */
   readonly session: number;
-  /** Always 0. Older builds wait until this time. */
-  readonly notBeforeMs: number;
   /** Cluster time after which the attempt must not start. */
   readonly startByMs: number;
   /** The run has its own `start_within`, so the attempt must also have reached its worker by then. */
   readonly expires?: true;
-  /** An exposed node must not start it (`exposure.ts`). Older builds ignore this. */
+  /** An exposed node must not start it (`exposure.ts`). Nodes without `corrected-defaults` ignore this. */
   readonly isByOperator?: true;
-  /** Further orders that are otherwise like this one. Sent only to workers whose server supports feature level 12. */
+  /** Further orders that are otherwise like this one. Sent only to workers. */
   readonly alike?: readonly AlikeOrder[];
 }
 
-/** `input` is JSON text. `scheduleKey` is sent from feature level 13. From level 17 it may be empty, and `enqueuedMs` follows. */
+/** `input` is JSON text. `scheduleKey` is empty unless a queue schedule enqueued the run. */
 export type AlikeOrder = readonly [
   execution: string,
   fence: number,
   startByMs: number,
   input: string,
-  scheduleKey?: string,
-  enqueuedMs?: number,
+  scheduleKey: string,
+  enqueuedMs: number,
   type?: string,
 ];
 
@@ -61,10 +57,10 @@ export type ToNode =
       readonly session: number;
       /** `sentAtMs` of the message being answered. The node's lease runs from this time. */
       readonly echoMs: number;
-      /** Cluster time. Older builds omit this. */
-      readonly nowMs?: number;
-      /** The session lasts at least this long after `echoMs`. Older builds omit it; the shorter lease applies. */
-      readonly keptMs?: number;
+      /** Cluster time. */
+      readonly nowMs: number;
+      /** The session lasts at least this long after `echoMs`. */
+      readonly keptMs: number;
     }
   | LeasesRenewed
   | { readonly type: 'execute'; readonly leader: string; readonly items: readonly ExecuteItem[] }
@@ -72,7 +68,7 @@ export type ToNode =
       readonly type: 'cancel';
       readonly executions: readonly string[];
       readonly graceMs: number;
-      /** The cancellation is caused by a blackout, not by a user. Older builds omit this. */
+      /** The cancellation is caused by a blackout, not by a user. */
       readonly isBlackout?: true;
     }
   /**
@@ -126,7 +122,7 @@ export interface NodeFacts {
   readonly via?: string;
   readonly sharing?: Sharing;
   readonly types?: WorkerTypes;
-  /** Tells the leader whether the machine has rebooted. Absent if unknown, and in older builds. */
+  /** Tells the leader whether the machine has rebooted. Absent if unknown. */
   readonly machine?: MachineStart;
   /** How long the node's shell jobs can outlive it. Absent if they die with it. */
   readonly outlivedMs?: number;
@@ -137,19 +133,19 @@ export interface NodeState {
   /** The node starts no more attempts during this boot. */
   readonly isDraining: boolean;
   readonly shortage?: Shortage;
-  /** The disk space that a server has for large results. Absent if there is no limit, and in older builds. */
+  /** The disk space that a server has for large results. Absent if there is no limit. */
   readonly spareBytes?: number;
-  /** A server's free disk space above `min-free-mib`. Absent if unknown, and in older builds. */
+  /** A server's free disk space above `min-free-mib`. Absent if unknown. */
   readonly headroomBytes?: number;
-  /** A worker that takes no new work for now. Older leaders ignore this, and their assignments are refused. */
+  /** A worker that takes no new work for now. */
   readonly isAway?: true;
   /** The node's monotonic clock. Opaque to the leader, which echoes it back. */
   readonly sentAtMs: number;
   /** The node's wall clock at the same moment, for detecting clock skew. */
   readonly wallMs: number;
-  /** The part of `wallMs` that is a jump which the node does not believe yet. Older builds omit this. */
+  /** The part of `wallMs` that is a jump which the node does not believe yet. */
   readonly pendingJumpMs?: number;
-  /** The available executors. Absent means unchanged. Older builds omit this. */
+  /** The available executors. Absent means unchanged. */
   readonly executors?: readonly string[];
 }
 
@@ -162,12 +158,12 @@ export type FromNode =
       readonly node: string;
       readonly boot: number;
       readonly session: number;
-      /** Number of running and waiting executions. Older builds omit this. */
-      readonly held?: number;
+      /** Number of running and waiting executions. */
+      readonly held: number;
       readonly outbox: number;
-      /** The uids of some jobs whose output is kept on the node. Older leaders ignore this. */
+      /** The uids of some jobs whose output is kept on the node. */
       readonly keptJobs?: readonly string[];
-      /** The node's lease was renewed recently, so it needs no `welcome`. Older leaders send one anyway. */
+      /** The node's lease was renewed recently, so it needs no `welcome`. */
       readonly isContent?: true;
     })
   /**
@@ -184,14 +180,14 @@ export type FromNode =
       readonly workers: readonly LeaseStatus[];
     }
   | { readonly type: 'result-part'; readonly node: string; readonly boot: number; readonly part: ResultPart }
-  /** Like `finish`, to a leader that has answered `leases`. */
+  /** Like `finish`, from a server for its workers. */
   | {
       readonly type: 'packed-finish';
       readonly node: string;
       readonly boot: number;
       readonly finishes: readonly PackedFinish[];
     }
-  /** Resent until acknowledged. A server also sends those of its workers. */
+  /** Resent until acknowledged. */
   | { readonly type: 'finish'; readonly node: string; readonly boot: number; readonly finishes: readonly Finish[] };
 
 /** Sent by a node to the servers: an attempt's whole output tail for them to store. It fits in one message. */
@@ -200,15 +196,13 @@ export interface OutputChunk {
   readonly execution: string;
   /** The originating node, if another node forwards the message. */
   readonly node?: string;
-  /** Always 0. Older builds could assemble several chunks. */
-  readonly offset: number;
   readonly totalBytes: number;
   readonly crc: number;
   readonly bytes: Uint8Array;
 }
 
 export function outputMessage(execution: string, bytes: Uint8Array): OutputChunk {
-  return { type: 'output', execution, offset: 0, totalBytes: bytes.length, crc: crc32Of(bytes), bytes };
+  return { type: 'output', execution, totalBytes: bytes.length, crc: crc32Of(bytes), bytes };
 }
 
 export function isIntact({ totalBytes, crc, bytes }: Omit<OutputChunk, 'type'>): boolean {

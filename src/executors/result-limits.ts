@@ -7,7 +7,7 @@ import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import { type OmissionReason, RESULT_TOO_LARGE } from '../jobs/execution.ts';
 
 export const RESULT_BYTES_MAX = 1024 * 1024;
-/** The limit of released servers. A larger result travels and is stored in parts (`result-parts.ts`). */
+/** A larger result travels and is stored in parts (`result-parts.ts`). */
 export const INLINE_RESULT_BYTES_MAX = 64 * 1024;
 
 /** A result that cannot be kept is omitted and the run still succeeds, because a retry would repeat the work. */

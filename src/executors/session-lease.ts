@@ -86,7 +86,7 @@ export class SessionLease {
     session,
     echoMs,
     nowMs,
-    keptMs = this.#leaseMs,
+    keptMs,
   }: Omit<Extract<ToNode, { type: 'welcome' }>, 'type'>): 'old' | 'same-session' | 'new-session' {
     if (boot !== this.#boot || (this.#session !== null && session < this.#session)) return 'old';
     const isNew = session !== this.#session;
@@ -94,7 +94,7 @@ export class SessionLease {
     if (isNew) this.#forgetAnswers();
     if (leader === this.#leader && echoMs > this.#awakeSinceMs) {
       this.#welcomedBy = leader;
-      if (nowMs !== undefined && echoMs >= this.#answeredMs) this.#clusterOffsetMs = nowMs - echoMs;
+      if (echoMs >= this.#answeredMs) this.#clusterOffsetMs = nowMs - echoMs;
       this.#answeredMs = Math.max(this.#answeredMs, echoMs);
       this.#keptUntilMs = Math.max(this.#keptUntilMs, echoMs + keptMs);
     }

@@ -1,7 +1,6 @@
 /** Turns an attempt that the leader has assigned (`ExecuteItem`) into a `Task`, decrypting its secrets. */
 
 import type { SecretBox } from '../cluster/secret-box.ts';
-import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { attemptTraceparent } from '../jobs/runs/trace-context.ts';
 import { resolveOptions, secretNames } from '../jobs/secrets/references.ts';
 import type { Task } from './executor.ts';
@@ -22,7 +21,7 @@ export interface TaskOptions {
 
 /** Returns the task for an executor, or an error message about a secret that is unavailable. */
 export function taskOfItem(item: ExecuteItem, { secretBox, unpacker, isTraced = false }: TaskOptions): Task | string {
-  const { session: _session, notBeforeMs: _notBefore, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
+  const { session: _session, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
   const opened = openSecrets(item, secretBox);
   if (typeof opened === 'string') return opened;
   const filled = payload && withPayload(item.executor, opened.config, payload, unpacker?.take(payload));
@@ -31,7 +30,7 @@ export function taskOfItem(item: ExecuteItem, { secretBox, unpacker, isTraced = 
   const outputBytesMax = Math.min(OUTPUT_BYTES_MAX, item.keepOutputBytes ?? OUTPUT_BYTES_MAX);
   const traceparent = attemptTraceparent(item.execution, item.headers, isTraced);
   const trace = traceparent === undefined ? {} : { traceparent };
-  return { graceMs: JOB_DEFAULTS.graceMs, ...rest, ...opened, ...stored, ...trace, outputBytesMax };
+  return { ...rest, ...opened, ...stored, ...trace, outputBytesMax };
 }
 
 export type SecretOpener = Pick<SecretBox, 'open'>;

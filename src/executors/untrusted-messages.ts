@@ -76,7 +76,7 @@ export function readAgentOutput(message: Fields): OutputChunk | PartResponse | u
   if (!(bytes instanceof Uint8Array)) return undefined;
   if (type === 'part') return readPart(message, bytes);
   if (type !== 'output' || !isExecutionId(execution) || bytes.length > OUTPUT_BYTES_MAX) return undefined;
-  return { type, execution, offset: 0, totalBytes: count(message['totalBytes']), crc: count(message['crc']), bytes };
+  return { type, execution, totalBytes: count(message['totalBytes']), crc: count(message['crc']), bytes };
 }
 
 function readFacts(message: Fields, { node, name, tags }: Agent, boot: number): NodeFacts {

@@ -21,7 +21,7 @@ export interface Caller {
 
 export type SignInMethod = 'oidc' | 'proxy';
 
-/** A row that records who changed it. `by` is absent if the cluster itself did, or an old version wrote the row. */
+/** A row that records who changed it. `by` is absent if the cluster itself did, or the row was stored without it. */
 export interface Attributed {
   readonly by?: Caller;
 }

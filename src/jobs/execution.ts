@@ -68,7 +68,7 @@ export interface Finish {
   readonly reporter?: string;
   readonly outcome: ExecutionOutcome;
   readonly reason: string;
-  /** Absent if `reason` is empty. Older agents omit it, so the leader adds it (`reason-code.ts`). */
+  /** Absent if `reason` is empty. An outbox may have stored a result without it, so the leader adds it (`reason-code.ts`). */
   readonly reasonCode?: ReasonCode;
   /** By the node's wall clock. Null if the attempt never started or the time is unknown. */
   readonly startedAtMs: number | null;
@@ -80,7 +80,7 @@ export interface Finish {
   readonly resultParts?: number;
   /** What the job's code asked for about a retry. */
   readonly retryInMs?: RetryHint;
-  /** `retryInMs` replaces the backoff, instead of being its minimum. Only from workers, from feature level 17. */
+  /** `retryInMs` replaces the backoff, instead of being its minimum. Only from workers. */
   readonly isExact?: true;
   readonly excuse?: Excuse;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */

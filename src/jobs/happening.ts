@@ -52,5 +52,5 @@ export const INCIDENT_EVENTS: readonly Happening[] = [...PROBLEM_EVENTS, 'proble
 /** In `on`, stands for every problem of jobs and of the cluster, and its end. */
 export const ALL_PROBLEMS = 'all-problems';
 
-/** In `on`, another spelling of `incident`. */
+/** In `on`, the deprecated spelling of `incident`. */
 export const INCIDENTS = 'incidents';

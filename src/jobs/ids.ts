@@ -103,12 +103,12 @@ export function orderedRunIdOf(
   return [uid, '-', cause, sortableTime(createdMs), sortable(ordinal, ORDINAL_LENGTH), check].join('');
 }
 
-/** Whether `orderedRunIdOf` made the id at `createdMs`. No other run, of any feature level, has ever had such an id. */
+/** Whether `orderedRunIdOf` made the id at `createdMs`. No other run has such an id. */
 export function isOrderedRunId(run: string, createdMs: number): boolean {
   return run.startsWith(sortableTime(createdMs), run.length - HASH_LENGTH);
 }
 
-/** The creation time in an id from `orderedRunIdOf`, or a run's scheduled time. Meaningless for an older, hashed id. */
+/** The creation time in an id from `orderedRunIdOf`, or a run's scheduled time. Meaningless for a hashed id. */
 export function timeOfRunId({ key, nominalMs }: RunIdParts): number {
   return nominalMs ?? [...key.slice(0, TIME_LENGTH)].reduce((ms, char) => 32 * ms + SORTED_BASE32.indexOf(char), 0);
 }

@@ -4,9 +4,7 @@
  */
 
 import type { ValidationError } from '../base/errors.ts';
-import { levelOf } from '../base/features.ts';
 import { MASK } from '../base/text/mask.ts';
-import { pluralize } from '../base/text/pluralize.ts';
 import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
 import { smallerLimitWarnings } from './executor-kinds/job-limits.ts';
@@ -17,7 +15,7 @@ import { START_WITHIN_MS_MIN } from './fields/run-fields.ts';
 import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
 import { urlVariableWarnings } from './options/http-options.ts';
-import { type ExecutorConfig, parseGoBool } from './options/option-reader.ts';
+import type { ExecutorConfig } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
 import { shellWarnings } from './options/shell-syntax.ts';
 import { type HasExecutors, hasExecutor } from './placement/node-executors.ts';
@@ -78,7 +76,6 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
   if (faults.length > 0 || tags.type === 'fault') return { faults, warnings: [], schedule: timing.schedule };
   const warnings = [
     ...placementWarnings(job, tags, timing.schedule, context),
-    ...olderNodeWarnings(job, tags, context),
     ...timingWarnings(job, timing, context),
     ...executor.warnings,
     ...shellWarnings(job),
@@ -203,17 +200,6 @@ function placementWarnings(
   }
   const isCapped = count !== null && count > 1 && job.targets === 1;
   return isCapped ? [`runs on one node, although its tags ask for ${count}: remove targets`] : [];
-}
-
-function olderNodeWarnings(job: Job, { conditions }: ParsedTags, { nodes }: JobCheckContext): string[] {
-  if (job.executor !== 'http' || parseGoBool(String(job.executorConfig?.['redirectToGet'])) !== false) return [];
-  const older = (nodes ?? []).filter(
-    (node) =>
-      (node.knownLevel ?? 1) < levelOf('job-defaults') && matchesTags(node, conditions) && hasExecutor(node, job),
-  );
-  return older.length === 0
-    ? []
-    : [`redirectToGet has no effect on ${pluralize(older.length, 'node')} with an older version`];
 }
 
 /** Describes what happens while no node can run the job: manual runs are rejected, and other runs wait. */

@@ -65,10 +65,17 @@ type All<Union> = (Union extends unknown ? (one: Union) => void : never) extends
   ? Each
   : never;
 
-/** Fields that need a feature level are optional, so that an older document still compiles. */
-type EarlyField = Extract<Fields[keyof Fields], { readonly level?: 1 }>;
+type KeysAfter<Last, Keys> = Keys extends readonly [infer First, ...infer Rest]
+  ? First extends Last
+    ? Rest[number]
+    : KeysAfter<Last, Rest>
+  : never;
 
-export type JobDocument = All<Written<EarlyField>> & Partial<All<Written<Exclude<Fields[keyof Fields], EarlyField>>>>;
+/** Appended fields are optional, so that a new field does not stop an application's documents from compiling. */
+type OptionalKey = KeysAfter<'gatherPayloads', typeof FIELD_ORDER>;
+
+export type JobDocument = All<Written<Fields[Exclude<keyof Fields, OptionalKey>]>> &
+  Partial<All<Written<Fields[OptionalKey]>>>;
 
 export const JOB_DEFAULTS = Object.fromEntries(
   Object.entries(JOB_FIELDS).map(([key, { standard }]) => [key, standard]),

@@ -58,13 +58,13 @@ export function fullJob(job: ShortJob): Job {
   return withDefaults(job, JOB_DEFAULTS);
 }
 
-/** Drops the fields that servers at this feature level (the cluster's format version) do not know. */
+/** Drops the fields that servers at this feature level do not know. */
 export function jobAtLevel(job: ShortJob, featureLevel: number): ShortJob {
   const isKnown = ([key]: [string, unknown]) => (JOB_FIELDS[key as keyof Job]?.level ?? 1) <= featureLevel;
   return Object.fromEntries(Object.entries(job).filter(isKnown)) as ShortJob;
 }
 
-/** Omits newer fields that have their default value, so that old and new servers store identical bytes. */
+/** Omits appended fields that have their default value, so that a new field does not change the stored bytes. */
 export function jobOfAllLevels(job: Job): Job {
   const isWritten = ([key, value]: [string, unknown]) =>
     FIRST_RELEASE_FIELDS.has(key) || value !== JOB_DEFAULTS[key as keyof Job];

@@ -1,4 +1,4 @@
-/** A short form of a success without output, for the log and for messages between servers. From feature level 12. */
+/** A short form of a success without output, for the log and for messages between servers. */
 import type { Finish } from './execution.ts';
 
 export type PackedFinish = Finish | Success;

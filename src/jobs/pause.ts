@@ -13,7 +13,7 @@ export interface Pause extends Attributed {
   /** Scheduled times at or after this instant run again. Null if the pause is indefinite. */
   readonly untilMs: number | null;
   readonly reason: string;
-  /** It holds manual and enqueued runs, whatever the job's `on_pause`. From feature level 14. */
+  /** It holds manual and enqueued runs, whatever the job's `on_pause`. */
   readonly isHolding?: boolean;
 }
 

@@ -58,7 +58,7 @@ export function hasOwnInput(change: RunOverrides | undefined): boolean {
 }
 
 /** The overrides that restrict a run's nodes and are not job fields. */
-export const PLACEMENT_OVERRIDES = ['node', 'storedPayload'] as const;
+export const PLACEMENT_OVERRIDES = ['node'] as const;
 
 /** A job with one run's overrides applied, and with that run's type. */
 export type JobOfRun = Job & Pick<RunOverrides, (typeof PLACEMENT_OVERRIDES)[number]> & { readonly runType?: string };

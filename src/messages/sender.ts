@@ -162,10 +162,10 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
   }
 
   /** Sends a notice about the cluster to all human readers, unless they get it as a problem. Returns how many were reached. */
-  async notify(title: string, isAlsoProblem = false, isAlsoIncident = isAlsoProblem): Promise<number> {
+  async notify(title: string): Promise<number> {
     const subscribers = [
-      ...(isAlsoProblem ? clusterRecipients(this.#config, 'cluster-problem') : []),
-      ...(isAlsoIncident ? clusterRecipients(this.#config, 'incident') : []),
+      ...clusterRecipients(this.#config, 'cluster-problem'),
+      ...clusterRecipients(this.#config, 'incident'),
     ];
     const { clock } = this.#options;
     const names = allRecipients(this.#config, null).filter(

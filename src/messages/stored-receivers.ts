@@ -24,13 +24,13 @@ export interface ReceiverRoute {
   readonly target: string;
   readonly on: readonly RuleEvent[];
   readonly labels: Rule['labels'];
-  /** With an empty `on`: the jobs that refer to it send it all their problems. Receivers of 0.14 lack this. */
+  /** With an empty `on`: the jobs that refer to it send it all their problems. Absent in rows stored before level 15. */
   readonly getsIncidents?: true;
-  /** With an empty `on`: they send it the event type `incident` instead. From feature level 16. */
+  /** With an empty `on`: they send it the event type `incident` instead. */
   readonly getsReports?: true;
-  /** A webhook that gets a ping every minute, and no events. From feature level 16. */
+  /** A webhook that gets a ping every minute, and no events. */
   readonly isHeartbeat?: true;
-  /** Its SMTP server replaces a missing `mail-host`, and sends job owners their problems. From feature level 15. */
+  /** Its SMTP server replaces a missing `mail-host`, and sends job owners their problems. */
   readonly mailsOwners?: true;
 }
 

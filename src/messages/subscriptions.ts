@@ -84,15 +84,14 @@ export function matchingSubscriptions(
   );
 }
 
-/** Subscribers to `missed` also get `waiting`, because older releases reported long-waiting runs as missed. */
+/** Subscribers to `missed` also get `waiting`: in both cases, a run has not started in time. */
 export function wants(happenings: readonly Happening[], happening: Happening): boolean {
   return happenings.includes(happening) || (happening === 'waiting' && happenings.includes('missed'));
 }
 
 function jobSubscriptions(subscriptions: readonly NotificationSubscription[], notify: Notify | null): readonly Match[] {
   if (notify === null) return [];
-  // A stored receiver that emails owners sets the default for all addresses. Only from feature level 16 can it have
-  // `isDefault`, or be a default with `incident`, so older servers get the same results.
+  // A stored receiver that emails owners sets the default for all addresses.
   const email = subscriptions.find(
     ({ receiver, happenings, isDefault }) => receiver === OWNER && (isDefault || happenings.includes('problem')),
   );

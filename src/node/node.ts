@@ -110,7 +110,6 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? OLDEST_LEVEL),
     isJobGone: (uid) => server?.isJobGone(uid) === true,
     rowOf: (node) => server?.rowOf(node),
-    featureLevel: () => server?.backend?.cluster.facts().level ?? OLDEST_LEVEL,
     isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
     assignees: async () => (await server?.assignees()) ?? new Set(),

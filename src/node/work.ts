@@ -46,7 +46,6 @@ export interface WorkOptions
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: WorkerRegistryOptions['rowOf'];
-  readonly featureLevel: WorkerRegistryOptions['featureLevel'];
   /** Resolves to whether the node was assigned the execution. Rejects if that is unknown, as without a leader. */
   readonly isAssignee: (execution: string, node: string) => Promise<boolean>;
   readonly assignedAttempts: WorkerRegistryOptions['begun'];
@@ -147,7 +146,6 @@ function openWorkerRegistry(
     assignedAttempts,
     assignees,
     rowOf,
-    featureLevel,
     platform,
   }: WorkOptions,
   to: Pick<WorkerRegistryOptions, 'toLeader' | 'toServer'>,
@@ -158,7 +156,6 @@ function openWorkerRegistry(
     ...(secretBox === undefined ? {} : { secretBox }),
     ...{ ...platform, log: system.log, server: self.node, boot: self.boot, begun: assignedAttempts },
     rowOf,
-    featureLevel,
     assignees,
     ...to,
   });

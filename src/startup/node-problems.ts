@@ -1,20 +1,17 @@
 /** Connects the watches for the cluster's own problems to a server. */
 
-import { levelIssues } from '../api/cluster/level-issues.ts';
 import { clusterStatus } from '../api/cluster/membership-handlers.ts';
-import { countToldIncidents } from '../monitoring/incidents/incident-reporter.ts';
+import type { ApiContext } from '../api/request.ts';
+import type { DiskReader } from '../api/state/disk-reader.ts';
+import type { Log } from '../base/telemetry.ts';
+import { isConfigured } from '../messages/receiver-outcomes.ts';
+import type { NotificationSender } from '../messages/sender.ts';
 import { startHeartbeat } from '../monitoring/heartbeat.ts';
+import { countToldIncidents } from '../monitoring/incidents/incident-reporter.ts';
 import type { BriefReport } from '../monitoring/problems/find-problems.ts';
 import { ProblemWatch, type ProblemWatchOptions } from '../monitoring/problems/problem-watch.ts';
 import { QuorumWatch, type QuorumWatchOptions } from '../monitoring/problems/quorum-watch.ts';
 import { startWatches } from '../monitoring/problems/start-watches.ts';
-import type { ApiContext } from '../api/request.ts';
-import type { DiskReader } from '../api/state/disk-reader.ts';
-import { levelOf } from '../base/features.ts';
-import type { Log } from '../base/telemetry.ts';
-import { isConfigured } from '../messages/receiver-outcomes.ts';
-import type { NotificationSender } from '../messages/sender.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeBackups } from './node-backups.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
@@ -41,8 +38,6 @@ export interface NodeProblems {
 export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const { context, reader, sender, member, self, log, current } = options;
   const { backend, clock, makeRequestId } = context;
-  const level = levelOf('cluster-problems');
-  const hasLevel = (wanted: number = level): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= wanted;
   let backupFailure: string | null | undefined = options.backups === undefined ? null : undefined;
   let removalFailure: string | null = null;
   const report = async (problemsOfLeader?: unknown): Promise<BriefReport> => {
@@ -80,7 +75,6 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     ...{ clock, log, watches: [quorum, problems] },
     rules: () => sender.post,
     loadReceivers: async () => context.messages.load(backend.tokens.recordsIndex()),
-    levelIssues: () => (hasLevel() ? [] : levelIssues(backend.cluster.serverLevels(), level)),
   });
   const stopHeartbeat = startHeartbeat({
     ...{ sender, clock, log },
@@ -98,7 +92,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     onRemoval(failure) {
       removalFailure = failure;
     },
-    notify: (text) => void sender.notify(text, hasLevel(), hasLevel(levelOf('incident-reports'))),
+    notify: (text) => void sender.notify(text),
     stop() {
       stopWatches();
       stopHeartbeat();

@@ -17,7 +17,6 @@ export class ConsumerHistory {
   /** The stream was replaced, and no reader has opened it since. */
   isReplaced = false;
   loggedWarnings: readonly string[] = [];
-  hasLoggedKept = false;
   #last: { readonly info: ConsumerInfo; readonly atMs: number } | undefined;
   #activeMs = 0;
   #missingMs: number | undefined;

@@ -1,8 +1,8 @@
 /** What the settings of a stream and its consumer mean for a job: which stop it, and which limit the record of losses. */
 import type { ConsumerInfo, JsMsg, StoredMsg, StreamConfig } from '@nats-io/jetstream';
 import type { MsgHdrs } from 'nats';
-import { isCovered } from '../jobs/runs/stream-ranges.ts';
 import { headersOf } from '../api/transports/nats-message.ts';
+import { isCovered } from '../jobs/runs/stream-ranges.ts';
 
 /** Why the consumer must not be read now. */
 export function obstacleOf({ name, paused, config }: ConsumerInfo): string | undefined {
@@ -43,14 +43,6 @@ export function warningsOf(stream: StreamConfig, { config }: ConsumerInfo, subje
       stream.storage !== 'memory' &&
       'has a consumer with mem_storage, so a restart of NATS deletes it, which runs the open ranges',
   ].filter((warning) => warning !== false);
-}
-
-/** Like `warningsOf`, below feature level 14, where a new leader knows only the stream's `consumer_limits`. */
-export function expiryWarningsOf(stream: StreamConfig, { config }: ConsumerInfo): string[] {
-  if (!config.inactive_threshold || config.inactive_threshold === stream.consumer_limits?.inactive_threshold) return [];
-  return [
-    'has a consumer with its own inactive_threshold, which is not recorded below feature level 14 (see hold-feature-level): a new leader would take its expiry for a deletion, and run the open ranges',
-  ];
 }
 
 /** Whether every sequence number of the stream is that of a message for the job. */

@@ -1,16 +1,16 @@
 /** Passes a stream's messages to its feed, records the gaps between them, and runs the requested ranges. */
 import type { JsMsg, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
+import type { ApiContext } from '../api/request.ts';
+import type { Drops } from '../api/transports/nats-buffer.ts';
 import { PAYLOAD_BYTES_MAX } from '../jobs/run.ts';
 import { messageHeaders } from '../jobs/runs/message-headers.ts';
 import { isConsumed, type StreamPosition } from '../jobs/runs/stream-cursor.ts';
 import { advanceRanges, mapRanges, pass, runningRanges } from '../jobs/runs/stream-ledger.ts';
 import { contains, RANGES_MAX, replacePart, type StreamRange } from '../jobs/runs/stream-ranges.ts';
 import type { JobView } from '../scheduler/state/model/views.ts';
-import type { ApiContext } from '../api/request.ts';
-import type { Drops } from '../api/transports/nats-buffer.ts';
 import type { ConsumerHistory } from './consumer-history.ts';
 import { controlKindOf, readsAll, storedHeaders } from './nats-features.ts';
-import { type GapEvidence, isCreatedSince, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
+import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
 import { mayBePruned } from './nats-pruning.ts';
 import { type NatsStream, positionOf } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
@@ -58,16 +58,6 @@ export class StreamReader {
   /** The cursor of a new or quiet job is old, which must not be taken for a backlog that has reached `max_age`. */
   startAt(cursor: StreamPosition, info: StreamInfo): void {
     this.#unreadSinceMs = unreadSince(info, cursor, this.reading.context.clock.now());
-  }
-
-  /**
-   * Below feature level 14, only the cursor's time can tell the next reader that a restored stream has been verified. It
-   * must not pass an unread message, whose age shows whether `max_age` may have removed it.
-   */
-  async noteCreation(lastSequence: number): Promise<void> {
-    const { progress } = this.feed;
-    if (progress?.cursor.sequence !== lastSequence || !isCreatedSince(this.#opened, progress)) return;
-    await this.feed.write({ ...progress, cursor: { ...progress.cursor, storedMs: Date.parse(this.#opened.created) } });
   }
 
   /** The messages that the stream has now may have had to wait for a pull. */
@@ -150,7 +140,6 @@ export class StreamReader {
       if (isDue || config.allow_msg_ttl) await this.passTo(state.last_seq);
     }
     this.#unreadSinceMs = nowMs;
-    await this.noteCreation(state.last_seq);
   }
 
   /** Runs the requested ranges in order. Each run shortens them, so another reader continues where this one stopped. */
@@ -255,18 +244,7 @@ export class StreamReader {
     const isInRange = ranges.some(
       (range) => range.stream === this.stream.name && range.state !== 'gone' && contains(range, message),
     );
-    if (isInRange) this.#warnOfRollback();
     return kind === 'schedule' || isInRange ? { ...message, acknowledge: () => given.nak(KEPT_MS) } : message;
-  }
-
-  #warnOfRollback(): void {
-    const { context, history, view } = this.reading;
-    if (this.feed.hasIdentities || history.hasLoggedKept) return;
-    history.hasLoggedKept = true;
-    context.log.warn(
-      `JetStream stream ${this.stream.name} keeps the messages of open or dismissed ranges, which 0.13.0 would run after a rollback (see hold-feature-level): before a rollback, run the ranges by number, or purge their messages`,
-      { job: view.job.name },
-    );
   }
 }
 

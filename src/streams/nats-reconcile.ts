@@ -3,7 +3,6 @@
  * existing consumer is never replaced, because a stream with interest retention would discard its messages.
  */
 import { type ConsumerConfig, type ConsumerInfo, DeliverPolicy, type StreamInfo } from '@nats-io/jetstream';
-import { levelOf } from '../base/features.ts';
 import type { Job } from '../jobs/job.ts';
 import type { StreamCursor } from '../jobs/runs/stream-cursor.ts';
 import {
@@ -18,7 +17,7 @@ import {
 } from '../jobs/runs/stream-ledger.ts';
 import { isSubjectWithin, subjectsOverlap } from '../jobs/subjects.ts';
 import { inactiveMsOf } from './consumer-history.ts';
-import { expiryWarningsOf, subjectsOf, warningsOf } from './nats-features.ts';
+import { subjectsOf, warningsOf } from './nats-features.ts';
 import { isCreatedSince, positionAt } from './nats-gaps.ts';
 import { lastStored, verifyCursor } from './nats-identity.ts';
 import { recordPruned } from './nats-pruning.ts';
@@ -46,17 +45,14 @@ export async function openConsumer(
   const { view, signal, context, history } = reader.reading;
   const subjects = filtersOf(view.job);
   const problem = await checkFilter(stream, before, subjects);
-  const hasLedger = context.backend.cluster.facts().level >= levelOf('stream-ranges');
-  const { progress, isReplaced, isRecovered }: Partial<Start> = hasLedger
-    ? await startingPoint(reader, before, known)
-    : {};
-  if (progress !== undefined) reader.startAt(progress.cursor, before);
+  const { progress, isReplaced, isRecovered } = await startingPoint(reader, before, known);
+  reader.startAt(progress.cursor, before);
   // The next reader could not tell that the consumer was missing. Another stream is recorded only once it is readable.
-  if (progress !== undefined && feed.cursor?.stream === stream.name) await feed.write(progress);
+  if (feed.cursor?.stream === stream.name) await feed.write(progress);
   if (isReplaced) history.noteReplaced();
 
   signal.throwIfAborted();
-  const start = startOf(view.job, before, progress?.cursor ?? feed.cursor, hasLedger);
+  const start = startOf(view.job, before, progress.cursor);
   const description = `Carillon job ${view.job.name}${isRecovered ? RECOVERED : ''}`;
   const askedMs = context.clock.now();
   let consumer = known ?? (await stream.addConsumer(subjects, { description, ...start }));
@@ -66,29 +62,24 @@ export async function openConsumer(
   if (known === undefined) history.noteActive(askedMs);
   if (!isSameFilter(filterOf(consumer), subjects)) consumer = await stream.setFilter(subjects);
   const observed = observe(reader, before, consumer);
-  if (progress !== undefined) await catchUp(reader, withSource(progress, observed), { known, consumer, before });
-  else if (consumer.num_ack_pending > 0)
-    await reader.readStored(consumer.ack_floor.stream_seq, consumer.delivered.stream_seq, subjects);
-  await reader.noteCreation(before.state.last_seq);
+  await catchUp(reader, withSource(progress, { observed }), { known, consumer, before });
   return { consumer, problem };
 }
 
 /** Logs new warnings, and returns what the ledger keeps for `job why` and for other leaders. */
 function observe(
-  { stream, feed, reading }: StreamReader,
+  { stream, reading }: StreamReader,
   info: StreamInfo,
   consumer: ConsumerInfo,
-): Partial<StreamSource> {
+): NonNullable<StreamSource['observed']> {
   const { context, history, view } = reading;
-  const whileHeld = feed.hasIdentities ? [] : expiryWarningsOf(info.config, consumer);
-  const warnings = [...warningsOf(info.config, consumer, filterOf(consumer)), ...whileHeld].map(
+  const warnings = warningsOf(info.config, consumer, filterOf(consumer)).map(
     (text) => `JetStream stream ${stream.name} ${text}`,
   );
   for (const warning of warnings)
     if (!history.loggedWarnings.includes(warning)) context.log.warn(warning, { job: view.job.name });
   history.loggedWarnings = warnings;
-  const observed = { streamCreatedMs: Date.parse(info.created), inactiveMs: inactiveMsOf(consumer.config), warnings };
-  return feed.hasIdentities ? { observed } : {};
+  return { streamCreatedMs: Date.parse(info.created), inactiveMs: inactiveMsOf(consumer.config), warnings };
 }
 
 /** NATS refuses a filter that another one covers. */
@@ -183,7 +174,7 @@ function mayHaveExpired({ reading }: StreamReader, progress: StreamProgress, inf
   return reading.history.mayHaveExpired(recorded, reading.context.clock.now());
 }
 
-/** For a stream without a ledger. The job may have read it below feature level 13. */
+/** For a stream without a ledger. A cursor stored before level 13 has none. */
 function freshProgress(
   { stream, feed, reading }: StreamReader,
   info: StreamInfo,
@@ -238,12 +229,11 @@ function withSource({ cursor, ledger }: StreamProgress, fields: Partial<StreamSo
   return { cursor, ledger: { ...ledger, source: { ...ledger.source, ...fields } } };
 }
 
-/** Only with a ledger is the cursor known not to be from before the stream was recreated. */
-function startOf(job: Job, info: StreamInfo, given: StreamCursor | null, hasLedger: boolean): Partial<ConsumerConfig> {
-  const { sequence = 0, storedMs = 0 } = given?.stream === job.natsStream ? given : {};
+function startOf(job: Job, info: StreamInfo, given: StreamCursor): Partial<ConsumerConfig> {
+  const { sequence = 0, storedMs = 0 } = given.stream === job.natsStream ? given : {};
   const fromMs = Math.max(job.startsAtMs ?? 0, storedMs - CLOCK_SKEW_MS);
   if (fromMs <= 0 || info.config.retention === 'workqueue') return { deliver_policy: DeliverPolicy.All };
-  return hasLedger && fromMs <= storedMs && sequence <= info.state.last_seq
+  return fromMs <= storedMs && sequence <= info.state.last_seq
     ? { deliver_policy: DeliverPolicy.StartSequence, opt_start_seq: sequence + 1 }
     : { deliver_policy: DeliverPolicy.StartTime, opt_start_time: new Date(fromMs).toISOString() };
 }

@@ -6,18 +6,17 @@
  */
 
 import type { NatsConnection } from 'nats';
-import type { Timer } from '../base/clock.ts';
-import { CodedError, messageOf } from '../base/errors.ts';
-import { levelOf } from '../base/features.ts';
-import { rateLimited } from '../base/log/rate-limited.ts';
-import type { SeriesSets } from '../base/telemetry.ts';
-import { dialNats } from '../cluster/nats/nats-dial.ts';
-import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { shorten } from '../api/json.ts';
 import type { ApiContext } from '../api/request.ts';
 import type { NatsJob } from '../api/state/job-entry.ts';
 import { submit } from '../api/submit.ts';
 import { Drops } from '../api/transports/nats-buffer.ts';
+import type { Timer } from '../base/clock.ts';
+import { CodedError, messageOf } from '../base/errors.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
+import type { SeriesSets } from '../base/telemetry.ts';
+import { dialNats } from '../cluster/nats/nats-dial.ts';
+import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { ConsumerWatch, consumerKey } from './consumer-watch.ts';
 import type { NatsStream } from './nats-requests.ts';
 
@@ -57,7 +56,6 @@ export class JobStreams {
   readonly #failures = new Map<string, string | null>();
   #index = 0;
   #wasLeading = false;
-  #level = 0;
   /** The jobs whose current stream has answered a pull. */
   readonly #readable = new Set<string>();
   /** Consumers of deleted jobs and of earlier streams. */
@@ -101,10 +99,8 @@ export class JobStreams {
   async #review(): Promise<void> {
     const { backend } = this.#options.context;
     const [index, isLeading] = [backend.jobs.subjectsIndex(), backend.isLeading()];
-    const { level } = backend.cluster.facts();
-    if (index !== this.#index || isLeading !== this.#wasLeading || level !== this.#level) {
-      this.#update(index === 0 ? [] : await backend.jobs.natsJobs(), isLeading && level === this.#level);
-      this.#level = level;
+    if (index !== this.#index || isLeading !== this.#wasLeading) {
+      this.#update(index === 0 ? [] : await backend.jobs.natsJobs(), isLeading);
       this.#index = index;
       this.#wasLeading = isLeading;
     }
@@ -294,7 +290,7 @@ export class JobStreams {
       if (problem !== undefined && problem !== job.problem && changed.length < NOTED_MAX)
         changed.push({ ...job, problem });
     }
-    if (changed.length === 0 || context.backend.cluster.facts().level < levelOf('nats-streams')) return;
+    if (changed.length === 0) return;
     const jobs = changed.map(({ name, problem }) => ({ name, deliveries: [], natsProblem: problem }));
     if ((await submit(context, {}, { type: 'note-deliveries', jobs })).type === 'refused') return;
     for (const job of changed) {

@@ -13,7 +13,6 @@ import { discardUpload, isUploadLost } from '../api/runs/unused-uploads.ts';
 import { expectResult, submit } from '../api/submit.ts';
 import { pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
-import { levelOf } from '../base/features.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../jobs/run.ts';
 import {
   acceptMessage,
@@ -79,13 +78,9 @@ export class StreamFeed {
     return this.#cursor;
   }
 
-  /** Undefined until the first `write`, and so below feature level 13. */
+  /** Undefined until the first `write`. */
   get progress(): StreamProgress | undefined {
     return this.#cursor === null || this.#ledger === null ? undefined : { cursor: this.#cursor, ledger: this.#ledger };
-  }
-
-  get hasIdentities(): boolean {
-    return this.#context.backend.cluster.facts().level >= levelOf('stream-identities');
   }
 
   /** Stores a change that starts no run. */
@@ -149,14 +144,13 @@ export class StreamFeed {
   /** Removes each message from `waiting` once it is settled. */
   async #drain(waiting: StreamMessage[], origin: Origin): Promise<void> {
     const { natsStream } = this.#view.job;
-    const advance = this.hasIdentities ? acceptMessage : advanceCursor;
     let [countMax, waitMs] = [COMMAND_ITEMS_MAX, WAIT_MS_MIN];
     while (waiting.length > 0) {
       this.#signal.throwIfAborted();
       const runs = await this.#prepare(waiting, countMax, origin);
       const accepted = runs.length === 0 ? 0 : await this.#submit(runs, origin);
       for (const message of waiting.splice(0, accepted)) {
-        if (origin === 'cursor') this.#cursor = advance(this.#cursor, natsStream, message);
+        if (origin === 'cursor') this.#cursor = acceptMessage(this.#cursor, natsStream, message);
         else this.#ledger &&= advanceRanges(this.#ledger, message.sequence);
         message.acknowledge();
       }

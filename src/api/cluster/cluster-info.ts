@@ -70,12 +70,11 @@ export class ClusterInfoCache {
     await this.#reader.each('node', (row) => {
       rows += 1;
       for (const executor of selectableExecutors(row)) known.add(executor);
-      const { isServer, knownLevel = 1, node, name } = row;
+      const { isServer, node, name } = row;
       const disk = row.isDiskFull && { fullDisk: { node, name } };
       if (row.isOpen && row.slots > 0)
         nodes.push({
           isServer,
-          knownLevel,
           tags: tagsOfNode(row),
           executors: executorsOf(row),
           ...(row.types && { types: row.types }),

@@ -285,13 +285,10 @@ function readEnd(run: Document, written: () => string, field: string, wrong: Wro
   };
 }
 
-function readResult(
-  result: Json | undefined,
-  written: () => string,
-): Pick<WorkerEnd, 'result' | 'isChecked' | 'omitted'> {
+function readResult(result: Json | undefined, written: () => string): Pick<WorkerEnd, 'result' | 'omitted'> {
   if (result === undefined || result === null) return { result: null };
   const kept = keepRawResult(result instanceof JsonText ? result : (membersOf(written()).get('result') ?? 'null'));
-  return kept.result === null ? { result: null, omitted: kept } : { result: kept.result, isChecked: true };
+  return kept.result === null ? { result: null, omitted: kept } : { result: kept.result };
 }
 
 function isId(value: Json | undefined): boolean {

@@ -1,4 +1,4 @@
-/** JSON objects with a checksum as their last field. Earlier builds ignore the field, and do not write it. */
+/** JSON objects with a checksum as their last field. An object that was stored without one is accepted. */
 import { crc32Of } from '../hash.ts';
 
 export function withCrc(fields: object): object {

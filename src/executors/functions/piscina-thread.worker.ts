@@ -150,7 +150,6 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
   }
 }
 
-/** Older agents would ignore it without a word, and a job must behave alike on all nodes. */
 const NOT_EXACT = 'exact is ignored: only workers support it, so retry is the minimum delay';
 
 type Outcome = Pick<ThreadResult, 'isSuccess' | 'result' | 'reason' | 'reasonCode' | 'exitCode' | 'how' | 'retryInMs'>;

@@ -76,7 +76,7 @@ export function tailText(output: Uint8Array, bytesMax: number): string {
 
 export function logEnd(log: Log, finish: Finish, job: string, run: string): void {
   const { execution, outcome, reason, exitCode } = finish;
-  // Reported as lost only for older leaders. The leader decides whether it has failed or was cancelled.
+  // Although it is reported as lost, the leader records it as failed or cancelled.
   if (finish.reasonCode === NODE_STOPPED)
     return log.info('execution terminated: this node is stopping', { job, run, execution, reason, exitCode });
   const fields = { job, run, execution, outcome, reason, exitCode };

@@ -1,6 +1,6 @@
 /**
  * Cuts a large result into parts that each fit in a NATS message, a log entry and a row. They are sent before every
- * copy of their finish. A leader of a released build ignores them, and records that the result was too large.
+ * copy of their finish.
  */
 import { type Finish, RESULT_TOO_LARGE, type ResultPart } from '../../jobs/execution.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../result-limits.ts';

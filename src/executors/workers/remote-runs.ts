@@ -18,7 +18,7 @@ import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/func
 import { warningLines } from '../attempt-failure.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
-import { keepRawResult, NO_RESULT } from '../result-limits.ts';
+import { NO_RESULT } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
 import type { StallReport, WorkerRun, WorkerTask } from './worker-call.ts';
@@ -309,7 +309,7 @@ export class RemoteRuns {
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
       return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), reasonCode, ...retry });
     }
-    const kept = result === null ? omitted : end.isChecked ? { ...NO_RESULT, result } : keepRawResult(result);
+    const kept = result === null ? omitted : { ...NO_RESULT, result };
     if (kept.note !== '') run.tail.write(Buffer.from(`\n${kept.note}`));
     this.#end(execution, { outcome: 'succeeded', result: kept.result, reason: kept.reason });
   }

@@ -3,15 +3,15 @@
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 
-import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { Sharing } from '../../jobs/placement/queue-shares.ts';
+import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { ParentRun, Task } from '../executor.ts';
 import type { KeptResult } from '../result-limits.ts';
 
 export interface WorkerCall {
-  /** Identifies the request, in case its response is not sent. Older builds omit this. */
+  /** Identifies the request, in case its response is not sent. */
   readonly id?: string;
   /** A random ID, regenerated each time the worker starts. */
   readonly worker: string;
@@ -63,10 +63,8 @@ export interface WorkerRun {
 }
 
 export interface WorkerEnd {
-  /** The result of a successful attempt as JSON text, if any. */
+  /** The result of a successful attempt as compact JSON text within the limits, if any. */
   readonly result: string | null;
-  /** The result is compact and within the limits. Earlier versions forward results unchecked. */
-  readonly isChecked?: true;
   /** Replaces a result that is too large to keep, and so need not travel between servers. */
   readonly omitted?: KeptResult;
   /** Null on success. */
@@ -93,8 +91,6 @@ export interface WorkerAnswer {
   readonly isReleased?: true;
   /** In the reply to a heartbeat; see `StallReport`. */
   readonly stall?: string;
-  /** The worker's unchanged slots, if it has asked for another number and the cluster's feature level is too low. */
-  readonly fixedSlots?: number;
 }
 
 export interface WorkerTask
@@ -112,7 +108,7 @@ export interface WorkerTask
   readonly parents: readonly ParentRun[];
   readonly timeoutMs: number | null;
   readonly isTriedAgain: boolean;
-  /** The job's `lease`, or null if it has none. Older builds omit this. */
+  /** The job's `lease`, or null if it has none. */
   readonly leaseMs?: number | null;
   /** Only for a worker that `kills`. */
   readonly graceMs?: number;
@@ -165,7 +161,7 @@ export type WorkerRelayMessage =
       /** The worker's latest incarnation number known to the requesting server. It grows with each takeover. */
       readonly boot: number;
       readonly call: WorkerCall;
-      /** The response to the request `call.id` was not sent. Older builds take this for a request, which is harmless. */
+      /** The response to the request `call.id` was not sent. */
       readonly isAbandoned?: true;
     }
   /** The worker is attached here, and the response follows within `heldMs`. */

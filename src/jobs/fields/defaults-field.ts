@@ -26,7 +26,6 @@ export const DEFAULTS_FIELD = field({
   standard: OLD_DEFAULTS,
   standardText: DEFAULTS_SYNTAX,
   meaning: 'has no effect',
-  level: 14,
   isHidden: true,
 });
 

@@ -19,5 +19,4 @@ export const DESCRIPTION_FIELD = field({
   kind: shortText,
   standard: '',
   meaning: `what the job does, and what to do when it fails; shown on its page and in its alerts. Plain text with URLs, up to ${CHARACTERS_MAX} characters`,
-  level: 16,
 });

@@ -1,5 +1,4 @@
 /** Job fields that select webhook deliveries or a stream, and say what a run receives from its events. */
-import { levelOf } from '../../base/features.ts';
 import { choice, type FieldType, names, text } from '../values/field-types.ts';
 import { field } from './field.ts';
 
@@ -57,7 +56,6 @@ export const EVENT_FIELDS = {
     standardText: 'none',
     meaning:
       'a [JetStream stream](../nats-triggers.md#jetstream) whose messages start one run each, including those already stored. `nats_subjects` then filters the stream, and `starts_at` skips older messages',
-    level: levelOf('nats-streams'),
   }),
   natsEncoding: field({
     json: 'nats_encoding',
@@ -65,6 +63,5 @@ export const EVENT_FIELDS = {
     standard: 'text',
     meaning:
       'how a run receives the body of a NATS or JetStream message. With `base64` every body is encoded, so that [binary messages](../nats-triggers.md#binary-messages) can run',
-    level: levelOf('stream-ranges'),
   }),
 } as const;

@@ -10,7 +10,7 @@ export interface Field<Value, Default = Value, Name extends string = string, Wri
   readonly standardText?: string;
   /** The description in the manual and in `--help`. */
   readonly meaning: string;
-  /** The feature level that the field needs. Absent if every cluster in data format 2 supports it. */
+  /** The feature level that the field needs, from `levelOf`. Absent unless the field is new in this release. */
   readonly level?: number;
   /** The flag name without `--`, or null for no flag. Default: the JSON name with hyphens. */
   readonly option?: string | null;
@@ -19,14 +19,8 @@ export interface Field<Value, Default = Value, Name extends string = string, Wri
 }
 
 /** An identity function that infers the narrowest types for the definition. */
-export function field<
-  Value,
-  Default extends Value | null,
-  const Name extends string,
-  Written,
-  const Level extends number = 1,
->(
-  entry: Field<Value, Default, Name, Written> & { readonly level?: Level },
-): Field<Value, Default, Name, Written> & { readonly level?: NoInfer<Level> } {
+export function field<Value, Default extends Value | null, const Name extends string, Written>(
+  entry: Field<Value, Default, Name, Written>,
+): Field<Value, Default, Name, Written> {
   return entry;
 }

@@ -1,7 +1,16 @@
 /** The job field `notify`: which events to report and to whom, in addition to the servers' notification rules. */
 
 import { ALL_PROBLEMS, HAPPENINGS, type Happening, INCIDENT_EVENTS, INCIDENTS } from '../happening.ts';
-import { count, duration, type FieldType, names, objectOf, orNumericString, words } from '../values/field-types.ts';
+import {
+  count,
+  duration,
+  type FieldType,
+  names,
+  objectOf,
+  orNumericString,
+  splitKeywords,
+  words,
+} from '../values/field-types.ts';
 
 export interface Notify {
   /** Default: problems and recoveries. */
@@ -20,17 +29,14 @@ const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or email addresses`;
 
 const EVENT_TYPES = Object.keys(HAPPENINGS) as Happening[];
 
-/** These are expanded on input, so they are never stored or returned. */
-const ALIASES: Readonly<Record<string, readonly Happening[]>> = {
-  [ALL_PROBLEMS]: INCIDENT_EVENTS,
-  [INCIDENTS]: ['incident'],
-};
-
 const eventTypes: FieldType<readonly Happening[], readonly Happening[]> = {
   ...words(...EVENT_TYPES),
   read(value, field, errors) {
-    const given = words<string>(...EVENT_TYPES, ...Object.keys(ALIASES)).read(value, field, errors);
-    const expanded = given?.flatMap<string>((word) => ALIASES[word] ?? word);
+    const isList = typeof value === 'string' || Array.isArray(value);
+    const spelt = isList ? splitKeywords(value).map((word) => (word === INCIDENTS ? 'incident' : word)) : value;
+    const given = words<string>(...EVENT_TYPES, ALL_PROBLEMS).read(spelt, field, errors);
+    // The shorthand is expanded on input, so it is never stored or returned.
+    const expanded = given?.flatMap<string>((word) => (word === ALL_PROBLEMS ? INCIDENT_EVENTS : word));
     return expanded && EVENT_TYPES.filter((event) => expanded.includes(event));
   },
 };

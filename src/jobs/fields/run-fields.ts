@@ -1,5 +1,6 @@
 /** Carillon's own job fields that control a run: placement, retries, limits, retention and notifications. */
 
+import { levelOf } from '../../base/features.ts';
 import * as shapes from '../../base/json/shape.ts';
 import { KEEP_RUNS_MAX } from '../runs/history-limit.ts';
 import { retryPolicy } from '../runs/retry.ts';
@@ -56,7 +57,7 @@ export const KEEP_OUTPUT_MAX = 64_000_000;
 const GRACE_MS_MAX = 3_600_000;
 /**
  * The smallest `start_within`. A child run or a retry gets its node in a later log entry, and must not expire before
- * then. Smaller values stored by earlier versions are raised to this one.
+ * then. A smaller value in a stored job is raised to this one.
  */
 export const START_WITHIN_MS_MIN = 1_000;
 const FAILURES_MAX = 1_000;
@@ -193,7 +194,7 @@ export const RUN_FIELDS = {
     standard: false,
     standardText: 'true for a new script of several commands',
     meaning: 'stop a `shell` job at the first command that fails, as `sh -e` does; not for a script with a `#!` line',
-    level: 18,
+    level: levelOf('corrected-defaults'),
   }),
   processes: field({
     json: 'processes',

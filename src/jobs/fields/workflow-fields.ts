@@ -1,5 +1,4 @@
 /** The job fields that control when a step of a workflow run starts. */
-import { levelOf } from '../../base/features.ts';
 import { HOUR_MS } from '../../base/time-units.ts';
 import { choice, duration } from '../values/field-types.ts';
 import { field } from './field.ts';
@@ -36,6 +35,5 @@ export const WORKFLOW_FIELDS = {
     standardText: 'no approval is required',
     meaning:
       'once its parents have finished, the job waits this long for an [approval](../workflows.md#approvals), and is then `missed`. It cannot be started in any other way',
-    level: levelOf('approvals'),
   }),
 } as const;

@@ -28,7 +28,7 @@ export function matchPrevious({ jobs, crontab }: Imported, previous: readonly Pr
   if (crontab === undefined) return { jobs, gone: [], taken: [] };
   const isOf = (sources: readonly unknown[]) =>
     previous.filter(({ document }) => sources.includes(crontabOf(document)));
-  // Files written by older versions have no crontab label.
+  // A job in the file may have no crontab label.
   const own = new Set(isOf([undefined, crontab]));
   const kept = new Map<ImportedJob, string>();
   for (const keyOf of [lineOf, commandOf]) {

@@ -2,8 +2,6 @@
 
 export const DEFAULT_STATUS_CLASS = '2xx';
 
-const CLASSES = /(?<![^\s,;])([1-5])xx(?![^\s,;])/gi;
-
 /** Returns distinct entries in lower case. Dkron searches the text for `200,`, so some lists have a trailing comma. */
 export function parseStatusCodes(text: string): readonly string[] | undefined {
   const codes = text.toLowerCase().match(/[^\s,;]+/g) ?? [];
@@ -13,11 +11,4 @@ export function parseStatusCodes(text: string): readonly string[] | undefined {
 
 export function includesStatus(codes: readonly string[], status: number): boolean {
   return codes.includes(String(status)) || codes.includes(`${Math.floor(status / 100)}xx`);
-}
-
-/** Replaces each class with its hundred codes, for builds that know no classes. */
-export function expandStatusClasses(text: string): string {
-  return text.replace(CLASSES, (_, digit: string) =>
-    Array.from({ length: 100 }, (__, offset) => Number(digit) * 100 + offset).join(),
-  );
 }

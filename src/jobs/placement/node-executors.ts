@@ -1,15 +1,12 @@
 import type { Job } from '../job.ts';
-import type { RunOverrides } from '../run.ts';
 
 /** Each node advertises its executors, and is only assigned work for those. */
 export interface HasExecutors {
-  /** Absent for older nodes (below feature level 7), which have only the baseline executors. */
+  /** Absent in node rows stored before level 7, which have only the baseline executors. */
   readonly executors?: readonly string[];
-  /** The highest feature level of the node's build. */
-  readonly knownLevel?: number;
 }
 
-/** The executors that every version supports. */
+/** The executors that every node supports. */
 const BASELINE_EXECUTORS: readonly string[] = ['shell', 'http', 'function'];
 
 export function executorsOf({ executors = BASELINE_EXECUTORS }: HasExecutors): readonly string[] {
@@ -32,15 +29,8 @@ export function extraExecutors(executors: readonly string[]): readonly string[] 
   return executors.filter((executor) => !BASELINE_EXECUTORS.includes(executor));
 }
 
-/**
- * Whether the node can execute the job, with a run's overrides if any. A worker only executes the jobs that it has
- * registered for, and builds below feature level 10 cannot receive a stored payload.
- */
-export function hasExecutor(
-  node: HasExecutors,
-  { executor, name, storedPayload }: Pick<Job, 'executor' | 'name'> & Pick<RunOverrides, 'storedPayload'>,
-): boolean {
-  if (storedPayload !== undefined && (node.knownLevel ?? 1) < 10) return false;
+/** Whether the node can execute the job. A worker only executes the jobs that it has registered for. */
+export function hasExecutor(node: HasExecutors, { executor, name }: Pick<Job, 'executor' | 'name'>): boolean {
   return executorsOf(node).includes(executor === 'worker' ? workerExecutorName(name) : executor);
 }
 

@@ -31,7 +31,6 @@ const KINDS = {
     section: 'troubleshooting#broken-links',
     afterMs: 60_000,
     alert: 'CarillonLinkBroken',
-    feature: 'broken-links',
   },
   'agent-down': {
     title: 'lost agents',
@@ -40,7 +39,6 @@ const KINDS = {
     command: 'node list',
     section: 'troubleshooting#an-agent-is-down',
     afterMs: 20_000,
-    feature: 'stoppage-kinds',
   },
   'refusing-receiver': {
     title: 'receivers that refuse notifications',
@@ -49,7 +47,6 @@ const KINDS = {
     command: 'notification test',
     section: 'troubleshooting#a-receiver-refuses-notifications',
     afterMs: 0,
-    feature: 'stoppage-kinds',
   },
   'low-disk': {
     title: 'low disk space',
@@ -102,7 +99,6 @@ const KINDS = {
     command: 'doctor',
     section: 'reference/nodes#backup-ownership',
     afterMs: 0,
-    feature: 'backup-problems',
   },
   'archive-lag': {
     title: 'lagging continuous backup',
@@ -112,7 +108,6 @@ const KINDS = {
     command: 'doctor',
     section: 'backup#continuous-backup',
     afterMs: 0,
-    feature: 'backup-problems',
   },
   'unshared-archive': {
     title: 'servers that do not share the archive',
@@ -121,7 +116,6 @@ const KINDS = {
     command: 'doctor',
     section: 'troubleshooting#the-servers-do-not-share-the-archive',
     afterMs: 30_000,
-    feature: 'stoppage-kinds',
   },
   'archive-ahead': {
     title: 'archived writes that the cluster has lost',
@@ -130,7 +124,6 @@ const KINDS = {
     command: 'doctor',
     section: 'troubleshooting#the-archive-is-ahead-of-the-cluster',
     afterMs: 0,
-    feature: 'stoppage-kinds',
   },
   'damaged-archive': {
     title: 'damaged archive files',
@@ -139,7 +132,6 @@ const KINDS = {
     command: 'doctor',
     section: 'troubleshooting#an-archive-segment-is-damaged',
     afterMs: 0,
-    feature: 'stoppage-kinds',
   },
   'failed-backup': {
     title: 'failed or deleted backups',

@@ -1,5 +1,4 @@
 /** What every view needs to know about a kind of problem. A new kind is a table entry, plus a detector. */
-import type { Feature } from '../../base/features.ts';
 import type { Section } from '../manual-sections.ts';
 
 export interface ProblemDefinition {
@@ -14,8 +13,6 @@ export interface ProblemDefinition {
   readonly section: Section;
   /** The hold time: how long the problem must last before it is sent. A restart can cause some problems for a moment. */
   readonly afterMs: number;
-  /** Without this feature the kind is not reported: it is written to the log, and older servers do not know it. */
-  readonly feature?: Feature;
   /** The hand-written rule in `deploy/alerts.yml` that covers the kind. Otherwise, `npm run reference` generates a rule. */
   readonly alert?: string;
   /** Of the generated rule; `warning` by default. */

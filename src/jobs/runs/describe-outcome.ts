@@ -49,7 +49,7 @@ export interface AttemptEnding {
   /** Null while the attempt is active. */
   readonly outcome: string | null;
   readonly reason: string;
-  /** A format-1 server omits this. */
+  /** If absent, `reasonCodeOf` infers it from the reason. */
   readonly reason_code?: ReasonCode | undefined;
   readonly exit_code: number | null;
   readonly signal: string | null;

@@ -36,7 +36,7 @@ const CONSEQUENCE =
 
 /**
  * `lines[at]` is the last line that mentions an error. It stays unless it is a summary, or a consequence of the errors
- * just before it, because error groups from earlier levels derive from it.
+ * just before it, because stored error groups derive from it.
  */
 export function explainingLine(lines: readonly string[], at: number): string {
   const isSummaryAt = (index: number): boolean => isSummary(lines[index] ?? '') || POINTER.test(lines[index + 1] ?? '');

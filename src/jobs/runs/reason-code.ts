@@ -12,8 +12,8 @@ interface Reasoned {
 }
 
 /**
- * Returns the code of a result that may come from another build: an agent, a run host, a format-1 row or a format-1
- * server. This is the only place that infers a code from a text.
+ * Returns the code of a result that may have been stored without one: in an outbox, by a shell host, or in a row from
+ * before level 11. This is the only place that infers a code from a text.
  */
 export function reasonCodeOf({ outcome, reason, reasonCode }: Reasoned): ReasonCode | undefined {
   if (reason === '') return undefined;
@@ -25,7 +25,7 @@ export function withReasonCode<Ended extends Reasoned>(ended: Ended): Ended & { 
   return (reasonCode === ended.reasonCode ? ended : { ...ended, reasonCode }) as Ended & { reasonCode?: ReasonCode };
 }
 
-/** These texts are those of released builds, and must not follow later changes of wording. */
+/** These texts are those of stored results, and must not follow later changes of wording. */
 function codeOfText(outcome: string | null, reason: string): ReasonCode {
   if (outcome === 'succeeded') return 'other';
   if (outcome === 'refused') return REFUSAL_REASONS.find((known) => known === reason) ?? 'other';

@@ -1,4 +1,4 @@
-/** Runs that were replayed below feature level 10 have a generated key. Callers' keys must not collide with it. */
+/** Replayed runs that were stored before level 10 have a generated key. Callers' keys must not collide with it. */
 import { parseRunId } from '../ids.ts';
 
 /** Returns the deduplication key for the replay of `run`, which prevents a duplicate replay. */

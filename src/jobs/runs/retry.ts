@@ -171,7 +171,7 @@ export interface RetryPolicy {
   readonly maxDelayMs: number;
   readonly on: readonly ('failed' | 'timed-out' | 'lost')[];
   readonly node: 'same' | 'other' | 'any';
-  /** The largest fraction by which a backoff is shortened. A job omits 0. From feature level 17. */
+  /** The largest fraction by which a backoff is shortened. A job omits 0. */
   readonly jitter?: number;
 }
 

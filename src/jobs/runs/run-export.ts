@@ -91,12 +91,8 @@ export class RunExport {
   }
 
   #row(run: Readonly<Record<string, unknown>>, members: ReadonlyMap<string, string> | undefined): string {
-    const fallbacks: Readonly<Record<string, unknown>> = {
-      // A server of an earlier version has no `error_line`.
-      error_line: run['exception'] ?? run['last_line'],
-      // A run that waits to retry has the `why` and `error_line` of its last attempt here.
-      ...(run['last_error'] as object | undefined),
-    };
+    // A run that waits to retry has the `why` and `error_line` of its last attempt here.
+    const fallbacks: Readonly<Record<string, unknown>> = Object(run['last_error']);
     const texts = COLUMNS.map((column) => [run[column] ?? fallbacks[column] ?? ''].flat().join(' '));
     const values = members === undefined ? [] : JSON_COLUMNS.map((column) => members.get(column) ?? '');
     this.#hasLongCell ||= [...texts, ...values].some(({ length }) => length > SPREADSHEET_MAX.cellLength);

@@ -9,7 +9,7 @@ export interface StreamPosition {
 /** The sequence number of the last accepted message, and the latest time of any accepted message. */
 export interface StreamCursor extends StreamPosition {
   readonly stream: string;
-  /** Identifies the last message that started a run. From feature level 14. */
+  /** Identifies the last message that started a run. Absent until a message has started one. */
   readonly accepted?: StreamPosition;
 }
 

@@ -1,4 +1,4 @@
-/** What a job records about its streams in addition to the cursor, and how that changes. From feature level 13. */
+/** What a job records about its streams in addition to the cursor, and how that changes. */
 import { advanceCursor, type StreamCursor, type StreamPosition } from './stream-cursor.ts';
 import {
   boundRanges,
@@ -24,7 +24,7 @@ export interface StreamSource extends StreamFilter {
   readonly unprotected?: { readonly last: number; readonly reason: RangeReason };
   /** The cursor is older than the ledger, so its earlier filters are unknown. */
   readonly isInherited?: true;
-  /** What the latest reader found in NATS. From feature level 14. */
+  /** What the latest reader found in NATS. Absent in rows stored before level 14. */
   readonly observed?: {
     readonly streamCreatedMs: number;
     /** The consumer's `inactive_threshold`, or 0. */

@@ -1,6 +1,6 @@
 /**
  * A period is a closure from one date and time to another, such as `2027-01-09 20:00 +01:00..2027-01-11 06:00 +01:00`.
- * Without offsets it is in the job's time zone. Servers know periods since feature level 10.
+ * Without offsets it is in the job's time zone.
  */
 
 import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';

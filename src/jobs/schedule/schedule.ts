@@ -37,13 +37,13 @@ export function parseSchedule(text: string, name = ''): ParsedSchedule {
   return parsed;
 }
 
-/** Whether the text is an interval with `from`, which older servers cannot parse and would never run. */
+/** Whether the text is an interval with `from`. */
 export function isAnchored(text: string): boolean {
   const parsed = parseSchedule(text);
   return parsed.type === 'schedule' && 'firstMs' in parsed.schedule;
 }
 
-/** Whether the text has a cycle of days or weeks, which older servers cannot parse and would never run. */
+/** Whether the text has a cycle of days or weeks. */
 export function hasDayCycle(text: string): boolean {
   const parsed = parseSchedule(text);
   return parsed.type === 'schedule' && 'lines' in parsed.schedule && parsed.schedule.lines.some(({ cycle }) => cycle);

@@ -98,7 +98,7 @@ function fillOption(executor: string, name: string, value: Json, fill: SecretRes
   );
 }
 
-/** Older builds recognise only the short form of a reference in a base64 option, so that form is stored. */
+/** Returns the stored form of the options: a reference in a base64 option has no braces. */
 export function withShortReferences(executor: string, config: ExecutorConfig): ExecutorConfig {
   const short = Object.entries(config).flatMap(([name, value]) =>
     typeof value === 'string' && optionOf(executor, name)?.type === 'base64' && value.includes('{secret:')

@@ -1,7 +1,6 @@
 /**
  * Preserves the exact JSON text of a function's `input`. Parsing it in JavaScript would round 12345678901234567890,
- * turn 1.0 into 1 and reorder some keys. In those cases the text is stored next to the parsed value, which older
- * versions use instead.
+ * turn 1.0 into 1 and reorder some keys. In those cases the text is stored next to the parsed value.
  */
 import { compactJson } from '../../base/json/json-parts.ts';
 import type { Json } from './field-types.ts';
@@ -20,7 +19,7 @@ export function withInput(config: Config, input: Json, text: string): Config {
   return { ...others, input, ...(written === plain ? {} : { [WRITTEN_INPUT]: written }) };
 }
 
-/** Returns `input` as JSON. Ignores a stored text that no longer matches because an older client changed the value. */
+/** Returns `input` as JSON. Ignores a stored text that no longer matches because a client has changed the value. */
 export function inputText(input: Json, written: Json | undefined): string {
   const text = JSON.stringify(input);
   if (typeof written !== 'string' || written === '') return text;

@@ -22,7 +22,7 @@ export function readVariables(text: string): Variables | string {
   return Object.fromEntries(pairs);
 }
 
-/** Prefers the comma-separated form, which is the only one that Dkron clients and older nodes can parse. */
+/** Prefers the comma-separated form, which is the only one that Dkron clients can parse. */
 export function writeVariables(variables: Variables): string {
   const pairs = Object.entries(variables);
   const isPlain = pairs.every((pair) => isVariable(pair) && !pair[1].includes(','));

@@ -18,8 +18,6 @@ export interface Alert extends Omit<Incident, 'jobs' | 'names'> {
   readonly variant?: string;
   /** The job keeps failing with this variant. */
   readonly isSettled?: boolean;
-  /** The key under which 0.16 reported the problem, if that differs. */
-  readonly earlierKey?: string;
 }
 
 export const STRAY_FAILURES = 'stray-failures';
@@ -54,7 +52,6 @@ export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
     lastMs: _lastMs,
     variant: _variant,
     isSettled: _isSettled,
-    earlierKey: _earlierKey,
     host,
     ...first
   } = sorted[0];

@@ -4,14 +4,12 @@ import { type Circumstances, catchUp } from './catch-up.ts';
 import type { IncidentState } from './due-changes.ts';
 import { asUntold, type Members, trackMembers } from './members.ts';
 import type { IncidentChange } from './report.ts';
-import { separateCauses, withEarlierKeys } from './separate-causes.ts';
+import { separateCauses } from './separate-causes.ts';
 import { type TrackedIncident, trackIncident } from './track-incident.ts';
 import { asUnsent, introducedBy } from './undelivered.ts';
 
 export interface Knowledge extends Circumstances {
   readonly alerts: readonly Alert[];
-  /** From level 17. */
-  readonly separatesCauses: boolean;
   /** Both by key. */
   readonly known: ReadonlyMap<string, TrackedIncident>;
   readonly members: ReadonlyMap<string, Members>;
@@ -34,16 +32,14 @@ export function presentStates(
   }
   // While cluster time is ahead of the clock, a past problem would look new in every round.
   const current = situation.alerts.filter(({ lastMs = 0 }) => lastMs <= nowMs);
-  const { alerts, combined, merged } = situation.separatesCauses
-    ? separateCauses(current, { known, members: knownMembers, nowMs })
-    : withEarlierKeys(current);
+  const { alerts, combined, merged } = separateCauses(current, { known, members: knownMembers, nowMs });
   const groups = groupAlerts(alerts);
   const all = new Map<string, TrackedIncident>();
   for (const key of new Set([...known.keys(), ...groups.keys()])) {
     const next = trackIncident(known.get(key), groups.get(key) ?? [], nowMs);
     if (next === undefined || (merged.has(key) && next.toldMs === null)) continue;
     const isOpened = !next.isResolved && known.get(key)?.isResolved !== false;
-    const tracked = isOpened && situation.separatesCauses ? { ...next, openedMs: nowMs } : next;
+    const tracked = isOpened ? { ...next, openedMs: nowMs } : next;
     if (merged.has(key)) all.set(key, { ...tracked, isMerged: true, isResolved: true, unsent: 'resolved' });
     else all.set(key, combined.has(key) ? { ...tracked, isCombined: true } : tracked);
   }

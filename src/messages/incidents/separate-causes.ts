@@ -56,12 +56,6 @@ export function separateCauses(all: readonly Alert[], recipient: Recipient): Sep
   return { alerts, combined, merged };
 }
 
-/** Below level 17, a leader of 0.16 may take over, and must find the incidents under the keys that it would choose. */
-export function withEarlierKeys(alerts: readonly Alert[]): SeparatedCauses {
-  const rekeyed = alerts.map((alert) => ({ ...alert, key: alert.earlierKey ?? alert.key }));
-  return { alerts: rekeyed, combined: new Set(), merged: new Set() };
-}
-
 /** The alerts and the open incidents are those of one error. */
 function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recipient: Recipient): readonly Alert[] {
   const byVariant = new Map<string, string>();
@@ -86,7 +80,7 @@ function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recip
       own.find((key) => key === exact) ??
       own[0] ??
       exact ??
-      earlierIncidentOf(alert, recipient) ??
+      undividedIncidentOf(alert, recipient) ??
       combined ??
       variantKey(alert.key, variant);
     chosen.set(job, key);
@@ -94,14 +88,13 @@ function place(alerts: readonly Alert[], open: readonly TrackedIncident[], recip
   });
 }
 
-/** An upgrade opens no page: an incident from below level 17 keeps its jobs, even those that it has not stored by name. */
-function earlierIncidentOf(alert: Alert, { known, members }: Recipient): string | undefined {
-  const { key, earlierKey = key, job = '', sinceMs } = alert;
-  const tracked = known.get(earlierKey);
+/** An incident stored before level 17 has its error's key and no variant. It keeps even the jobs that it does not list. */
+function undividedIncidentOf({ key, job = '', sinceMs }: Alert, { known, members }: Recipient): string | undefined {
+  const tracked = known.get(key);
   if (tracked === undefined || tracked.isResolved || tracked.openedMs !== undefined) return undefined;
-  const [{ names, jobs }, own] = [tracked.incident, members.get(earlierKey)];
+  const [{ names, jobs }, own] = [tracked.incident, members.get(key)];
   const wasListed = names.includes(job) || (jobs > names.length && sinceMs <= (tracked.toldMs ?? tracked.changedMs));
-  return (own === undefined ? wasListed : own.get(job)?.isQuiet === false) ? earlierKey : undefined;
+  return (own === undefined ? wasListed : own.get(job)?.isQuiet === false) ? key : undefined;
 }
 
 /** A past problem is still reported for a while after the end of the incident that has covered it. */

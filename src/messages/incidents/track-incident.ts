@@ -13,7 +13,7 @@ export interface TrackedIncident {
   /** The unsent change. Most updates are computed in each round instead. `escalated` is one that must not wait. */
   readonly unsent: IncidentChange['change'] | 'escalated' | null;
   readonly changedMs: number;
-  /** Absent if it was opened below level 17. */
+  /** Absent in rows stored before level 17. */
   readonly openedMs?: number;
   /** Null if the recipient has never heard of it. */
   readonly toldMs: number | null;

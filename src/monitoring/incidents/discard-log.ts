@@ -12,7 +12,6 @@ import { DISCARD_KEPT_MS, type Discard } from '../../messages/incidents/discard-
 import { type Rules, recipientsOf } from '../../messages/routing.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import type { AuditRow } from '../../scheduler/state/model/audit-rows.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import { summarizeJob } from '../../scheduler/state/notifications/subscribers.ts';
@@ -38,7 +37,6 @@ export class DiscardLog {
   async read(sources: Sources): Promise<ReadonlyMap<string, readonly Discard[]>> {
     const { reader, rules, meta, nowMs } = sources;
     const byRecipient = new Map<string, Discard[]>();
-    if (!hasFeature({ meta }, 'discard-notices')) return byRecipient;
     const [next, sinceMs] = [meta.audit?.change?.next ?? 0, nowMs - DISCARD_KEPT_MS];
     const from = rules === this.#rules && next >= this.#next ? this.#next : 0;
     const added = [];

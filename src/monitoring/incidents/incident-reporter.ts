@@ -3,20 +3,20 @@
  *
  *   survey ─► alerts by recipient ─► plan, from the stored incidents ─► report-incidents ─► notification queue
  */
+
+import type { AttentionReader, Survey } from '../../api/problems/attention-reader.ts';
+import type { CurrentProblems } from '../../api/problems/current-problems.ts';
+import { type ApiContext, clusterNow } from '../../api/request.ts';
+import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { pause } from '../../base/system-clock.ts';
 import type { Members } from '../../messages/incidents/members.ts';
 import { planReports, type QueuedReport } from '../../messages/incidents/plan-reports.ts';
 import { type Rules, storedSubscriptions } from '../../messages/routing.ts';
 import { EMAIL_DEFAULTS } from '../../messages/subscriptions.ts';
 import { isRestoring } from '../../scheduler/state/cluster/restore.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { IncidentRow, ReportIncidents } from '../../scheduler/state/model/incident-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
-import type { AttentionReader, Survey } from '../../api/problems/attention-reader.ts';
-import type { CurrentProblems } from '../../api/problems/current-problems.ts';
-import { type ApiContext, clusterNow } from '../../api/request.ts';
-import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { startRounds, surveyIntervalMs } from '../rounds.ts';
 import { AlertRouter } from './alert-router.ts';
 import { DiscardLog } from './discard-log.ts';
@@ -56,7 +56,7 @@ export class IncidentReporter {
   async round(): Promise<void> {
     const { backend, reader } = this.#options;
     const meta = backend.isLeading() ? reader.get(keys.meta) : undefined;
-    if (meta === undefined || !hasFeature({ meta }, 'incident-reports') || isRestoring({ meta })) {
+    if (meta === undefined || isRestoring({ meta })) {
       this.#router = new AlertRouter();
       this.#discards = new DiscardLog();
       this.#members = new Map();
@@ -77,11 +77,8 @@ export class IncidentReporter {
   async #report(survey: Survey, rules: Rules, meta: MetaRow): Promise<void> {
     const { backend, reader, clock, archiveLocation: archive } = this.#options;
     const stored = await readIncidents(reader);
-    const separatesCauses = hasFeature({ meta }, 'incident-causes');
-    const isEarlier = ({ tracked }: IncidentRow): boolean => !tracked.isResolved && tracked.openedMs === undefined;
     const alerts = await this.#router.route(survey, rules, {
       ...{ reader, nowMs: clusterNow(this.#options), monotonicMs: clock.monotonic() },
-      needsEarlierKeys: !separatesCauses || [...stored.values()].some((rows) => [...rows.values()].some(isEarlier)),
       isEnding: (problem) => backend.clusterProblems.isEnding(problem),
       // A workflow's steps may belong to other teams than its subscribers, so none is named.
       describe: async (problem) => (await backend.attention.describe([problem], { fits: () => false }))[0],
@@ -101,7 +98,7 @@ export class IncidentReporter {
       const plan = isRemoved
         ? { tracked: new Map(), members: new Map(), reports: [], outdated: [] }
         : planReports({
-            ...{ nowMs: clock.now(), members, separatesCauses, ...jobs.of(name, clock.now()) },
+            ...{ nowMs: clock.now(), members, ...jobs.of(name, clock.now()) },
             readers: (rules.receivers.get(name) ?? EMAIL_DEFAULTS).readers,
             destination: rules.receivers.get(name)?.destination,
             restoredMs: meta.restored?.untilMs,

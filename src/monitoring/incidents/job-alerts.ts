@@ -26,7 +26,6 @@ import { SELDOM_MS } from '../../scheduler/state/notifications/failure-streak.ts
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import { holdKeyOf, holdMsOf, isEarly } from '../problems/incident-notes.ts';
 import { DropWatch } from './dropped-failures.ts';
-import { earlierKeyOf } from './earlier-keys.ts';
 import { failureAlerts, type JobAlert } from './failure-alerts.ts';
 import { type FrequentError, FrequentErrors } from './frequent-errors.ts';
 import { JobVariants } from './job-variants.ts';
@@ -37,8 +36,6 @@ export interface Round {
   /** Cluster time. */
   readonly nowMs: number;
   readonly monotonicMs: number;
-  /** The cluster is below level 17, or has open incidents from that time. */
-  readonly needsEarlierKeys: boolean;
   /** Whether a recorded problem of the cluster is gone, although it has not stayed away for long enough to end. */
   readonly isEnding: (problem: ProblemName) => boolean;
   readonly describe: (problem: JobProblem) => Promise<DescribedProblem | undefined>;
@@ -106,7 +103,6 @@ export class JobAlerts {
     );
     return this.#variants.mark(alerts, {
       isDueSoon: isQueue(entry) || (entry.nextMs ?? Number.POSITIVE_INFINITY) - round.nowMs <= SELDOM_MS,
-      earlierKeyOf: (alert) => (round.needsEarlierKeys ? earlierKeyOf(alert, entry, round.reader) : undefined),
     });
   }
 

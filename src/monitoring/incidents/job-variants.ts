@@ -8,13 +8,6 @@ interface Sighting {
   /** How often the variant has changed, and how many further runs have had the latest one. */
   readonly changes: number;
   readonly repeats: number;
-  readonly earlierKey: string | undefined;
-}
-
-interface Circumstances {
-  readonly isDueSoon: boolean;
-  /** Called once for each run. */
-  readonly earlierKeyOf: (alert: Alert) => string | undefined;
 }
 
 export class JobVariants {
@@ -22,27 +15,26 @@ export class JobVariants {
   #sightings = new Map<string, Sighting>();
 
   /** The more often a job's variant has changed, the more often the new one must repeat. A job that runs seldom needs one run fewer. */
-  mark(alerts: readonly Alert[], { isDueSoon, earlierKeyOf }: Circumstances): readonly Alert[] {
+  mark(alerts: readonly Alert[], { isDueSoon }: { readonly isDueSoon: boolean }): readonly Alert[] {
     const earlier = this.#sightings;
     this.#sightings = new Map();
     return alerts.map((alert) => {
       if (!isErrorKey(alert.key)) return alert;
       const id = `${alert.kind} ${alert.key}`;
       const before = earlier.get(id);
-      const sighting =
-        before !== undefined && before.run === alert.run ? before : sight(alert, before, earlierKeyOf(alert));
+      const sighting = before !== undefined && before.run === alert.run ? before : sight(alert, before);
       this.#sightings.set(id, sighting);
-      const { variant, changes, repeats, earlierKey } = sighting;
+      const { variant, changes, repeats } = sighting;
       // One run alone may differ from those that an earlier leader saw. An acknowledged job could open no new incident.
       const isSettled =
         alert.state !== 'acknowledged' && changes + repeats > 0 && repeats + Number(!isDueSoon) >= changes;
-      return { ...alert, variant, isSettled, ...(earlierKey && { earlierKey }) };
+      return { ...alert, variant, isSettled };
     });
   }
 }
 
-function sight({ run, cause, host }: Alert, before: Sighting | undefined, earlierKey: string | undefined): Sighting {
-  const seen = { run, earlierKey, variant: variantOf(cause, host !== undefined) };
+function sight({ run, cause, host }: Alert, before: Sighting | undefined): Sighting {
+  const seen = { run, variant: variantOf(cause, host !== undefined) };
   if (before === undefined) return { ...seen, changes: 0, repeats: 0 };
   const { changes, repeats } = before;
   return seen.variant === before.variant

@@ -3,23 +3,22 @@
  * and acknowledgements.
  */
 
-import { startRounds, surveyIntervalMs } from '../rounds.ts';
+import type { AttentionReader, Survey } from '../../api/problems/attention-reader.ts';
+import { foldSteps, type JobProblem } from '../../api/problems/select.ts';
+import type { ApiContext } from '../../api/request.ts';
+import type { DiskReader } from '../../api/state/disk-reader.ts';
+import type { JobEntry } from '../../api/state/job-entry.ts';
 import { pause } from '../../base/system-clock.ts';
 import { ATTENTION_KINDS } from '../../jobs/attention.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { AttentionNote } from '../../scheduler/state/model/notification-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import { hasSubscribers } from '../../scheduler/state/notifications/subscribers.ts';
-import type { ApiContext } from '../../api/request.ts';
-import type { DiskReader } from '../../api/state/disk-reader.ts';
-import type { JobEntry } from '../../api/state/job-entry.ts';
-import type { AttentionReader, Survey } from '../../api/problems/attention-reader.ts';
+import { startRounds, surveyIntervalMs } from '../rounds.ts';
 import { coveredByStep, endOfIncident, holdKeyOf, holdMsOf, startsIncident } from './incident-notes.ts';
 import { NewReceivers } from './new-receivers.ts';
-import { foldSteps, type JobProblem } from '../../api/problems/select.ts';
 
 interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
   readonly backend: Pick<ApiContext['backend'], 'isLeading' | 'submit'> & { readonly attention: AttentionReader };
@@ -56,14 +55,14 @@ export class AttentionWatch {
     const survey = await backend.attention.survey();
     this.#jobs = survey.jobs.length;
     const meta = reader.get(keys.meta);
-    if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications')) {
+    if (!backend.isLeading() || meta === undefined) {
       if (meta !== undefined) this.#newReceivers.update(meta.wishes ?? [], []);
       this.#foundMs.clear();
       return this.#goneMs.clear();
     }
     const all = [
       ...(await this.#newAttention(survey, meta)),
-      ...(hasFeature({ meta }, 'incidents') ? await this.#newIncidents(survey, meta) : []),
+      ...(await this.#newIncidents(survey, meta)),
       ...this.#ended(survey, meta),
       ...(await this.#forNewReceivers(survey, meta)),
     ];
@@ -103,7 +102,7 @@ export class AttentionWatch {
 
   async #forNewReceivers({ problems }: Survey, meta: MetaRow): Promise<readonly AttentionNote[]> {
     const owed = this.#newReceivers.update(meta.wishes ?? [], problems);
-    if (owed.length === 0 || !hasFeature({ meta }, 'last-word')) return [];
+    if (owed.length === 0) return [];
     return (await this.#describe(owed.slice(0, ROUND_NOTES_MAX))).map((note) => this.#newReceivers.address(note));
   }
 

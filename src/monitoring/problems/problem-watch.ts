@@ -11,7 +11,6 @@ import type { Clock } from '../../base/clock.ts';
 import type { Survey } from '../../cluster/nats/nats-survey.ts';
 import { PROBLEM_KINDS, type ProblemName, problemKey, quietMs } from '../../jobs/problems/cluster-events.ts';
 import { isRestoring } from '../../scheduler/state/cluster/restore.ts';
-import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { Episode, ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
@@ -72,7 +71,7 @@ export class ProblemWatch {
     const earlier = this.#foundMs;
     this.#foundMs = new Map();
     const meta = backend.isLeading() ? reader.get(keys.meta) : undefined;
-    if (meta === undefined || !hasFeature({ meta }, 'cluster-problems') || isRestoring({ meta })) return [];
+    if (meta === undefined || isRestoring({ meta })) return [];
     const facts = await this.#gather();
     const findings = findProblems(facts);
     const nowMs = clock.monotonic();
@@ -89,8 +88,7 @@ export class ProblemWatch {
     }
     const open = [...current.list(), ...lasting].filter((one) => one.text !== null && !hasEnded(one, findings, facts));
     current.replace([...new Map(open.map((one) => [problemKey(one), one])).values()]);
-    // An older leader fails on an episode of a kind that it does not know.
-    return lasting.filter(({ kind }) => hasFeature({ meta }, PROBLEM_KINDS[kind].feature ?? 'cluster-problems'));
+    return lasting;
   }
 
   async #submit(note: ProblemNote | null): Promise<void> {
@@ -119,8 +117,7 @@ export class ProblemWatch {
       receivers: judgeReceivers(outcomes, { nowMs: clock.now(), episodes: episodesOf(reader), hasReceiver }),
       shortage,
       loggedAheadMs: loggedMs - clock.now(),
-      // An older leader fails on an episode whose kind it does not know.
-      foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
+      foreignBackups: this.#options.foreignBackups(),
       archive: this.#options.archive(),
       backupLoss: this.#options.backupLoss(),
       backupFailure: backupFailure(),

@@ -11,17 +11,14 @@ interface WatchesOptions {
   readonly rules: () => Rules;
   /** Brings the stored receivers in `rules` up to date. */
   readonly loadReceivers: () => Promise<void>;
-  /** What keeps the cluster below the feature level that records problems. */
-  readonly levelIssues: () => readonly string[];
   readonly clock: Clock;
-  readonly log: Pick<Log, 'warn' | 'debug'>;
+  readonly log: Pick<Log, 'debug'>;
 }
 
 export const ROUND_MS = 10_000;
 
 /** Returns a function that stops them. */
-export function startWatches({ watches, rules, loadReceivers, levelIssues, clock, log }: WatchesOptions): () => void {
-  let warned = '';
+export function startWatches({ watches, rules, loadReceivers, clock, log }: WatchesOptions): () => void {
   const isWanted = (): boolean =>
     [...CLUSTER_EVENT_NAMES, 'incident' as const].some((event) => clusterRecipients(rules(), event).length > 0);
   const round = async (): Promise<void> => {
@@ -34,10 +31,6 @@ export function startWatches({ watches, rules, loadReceivers, levelIssues, clock
       return;
     }
     for (const watch of watches) await watch.round();
-    const issues = levelIssues().join('; ');
-    if (issues !== '' && issues !== warned)
-      log.warn(`a rule asks for cluster problems, but only a lost quorum is reported while ${issues}`);
-    warned = issues;
   };
   const logged = (error: unknown): void => log.debug('the cluster could not be checked', { error: messageOf(error) });
   return startRounds({ clock, round: () => round().catch(logged), intervalMs: () => ROUND_MS });

@@ -10,7 +10,6 @@
  */
 
 import type { Timer } from '../../base/clock.ts';
-import { levelOf } from '../../base/features.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import { SuspendDetector } from '../../base/suspend-detector.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -42,8 +41,6 @@ export class WorkerHost implements LeaseHost {
   readonly log: Log;
   leader: string | null = null;
   #term = -1;
-  /** False until this leader has answered a report. */
-  #isRenewing = false;
   readonly #reports = new Map<number, SentReport>();
   #lastReport = 0;
   #requestsLeft = REQUESTS_PER_TICK;
@@ -60,7 +57,7 @@ export class WorkerHost implements LeaseHost {
       ...options,
       node: options.server,
       leader: () => this.leader,
-      toLeader: (leader, message) => options.toLeader(leader, this.#packed(message)),
+      toLeader: (leader, message) => options.toLeader(leader, packed(message)),
     });
   }
 
@@ -123,11 +120,6 @@ export class WorkerHost implements LeaseHost {
     this.options.turns.schedule(() => this.#guard(() => this.#flush()));
   }
 
-  #packed(message: FromNode): FromNode {
-    if (message.type !== 'finish' || !this.#isRenewing) return message;
-    return { ...message, type: 'packed-finish', finishes: message.finishes.map(packFinish) };
-  }
-
   #flush(): void {
     const leases = this.#unanswered;
     const nowMs = this.options.clock.monotonic();
@@ -145,30 +137,21 @@ export class WorkerHost implements LeaseHost {
     const nowMs = this.options.clock.monotonic();
     this.leader = leader;
     this.#term = term;
-    // The leader may have been rolled back, so that its row is out of date.
-    const mayIgnoreReports = !isNew && !this.#isRenewing;
     for (const lease of this.leases.values()) {
       if (isNew) lease.session.onBeacon(leader, term);
-      const isUnrenewed = mayIgnoreReports && !lease.session.isFresh(nowMs);
-      if ((lease.needsHello || isUnrenewed) && this.#requestsLeft > 0) this.request(lease.hello());
+      if (lease.needsHello && this.#requestsLeft > 0) this.request(lease.hello());
     }
     if (!isNew) return;
-    this.#isRenewing = false;
     this.#report(this.leases.values());
     this.results.onNewLeader();
     this.results.send(nowMs);
   }
 
   #report(all: Iterable<WorkerLease>): void {
-    const { server: node, boot, clock, toLeader, rowOf } = this.options;
+    const { server: node, boot, clock, toLeader } = this.options;
     const registered = [...all].filter(({ session, isDropped }) => session.session !== null && !isDropped);
     this.#changed.clear();
     if (this.leader === null) return;
-    // A leader below feature level 12 understands only hellos.
-    if (!this.#isRenewing && (rowOf(this.leader)?.knownLevel ?? Infinity) < levelOf('worker-streams')) {
-      for (const lease of registered) toLeader(this.leader, lease.hello());
-      return;
-    }
     for (const leases of chunks(registered, WORKERS_PER_REPORT)) {
       const workers = leases.map((lease) => lease.status);
       this.#lastReport += 1;
@@ -181,7 +164,6 @@ export class WorkerHost implements LeaseHost {
     const sent = this.#reports.get(report);
     if (sent === undefined || boot !== this.options.boot || leader !== this.leader) return;
     this.#reports.delete(report);
-    this.#isRenewing = true;
     const refused = new Set(declined);
     const { awakeSinceMs } = this;
     const monotonicMs = this.options.clock.monotonic();
@@ -211,8 +193,7 @@ export class WorkerHost implements LeaseHost {
     let readsLeft = READS_PER_TICK;
     for (const lease of this.leases.values()) {
       lease.session.noteWakeUp(awakeSinceMs);
-      const isInDoubt = lease.needsHello || (!this.#isRenewing && !lease.session.mayStart(nowMs));
-      if (isInDoubt && readsLeft-- > 0 && lease.isReplaced) this.drop(lease);
+      if (lease.needsHello && readsLeft-- > 0 && lease.isReplaced) this.drop(lease);
       else lease.tick(nowMs);
     }
     this.#report(this.leases.values());
@@ -228,4 +209,9 @@ export class WorkerHost implements LeaseHost {
       this.options.onStopProcess(error, 'worker');
     }
   }
+}
+
+function packed(message: FromNode): FromNode {
+  if (message.type !== 'finish') return message;
+  return { ...message, type: 'packed-finish', finishes: message.finishes.map(packFinish) };
 }

@@ -7,8 +7,6 @@
  * delivered attempts are lost too. If it returns after that, it gets a new lease.
  */
 
-import { levelOf } from '../../base/features.ts';
-import { takesType } from '../../jobs/placement/worker-types.ts';
 import type { Turns } from '../../actors/system.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -26,6 +24,7 @@ import {
 } from '../../executors/workers/worker-call.ts';
 import { type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { workerExecutorName } from '../../jobs/placement/node-executors.ts';
+import { takesType } from '../../jobs/placement/worker-types.ts';
 import type { NodeRow } from '../../scheduler/state/model/rows.ts';
 import { encodeLocation, SETTLED } from './place-token.ts';
 import { type OrderHolder, type OrderServices, type StartedAttempt, WorkerOrders } from './worker-orders.ts';
@@ -45,11 +44,9 @@ export interface WorkerHostOptions
   readonly downMs: number;
   /** Reads the replicated state. A worker's `via` is its hosting server, and `boot` its incarnation number. */
   readonly rowOf: (node: string) => WorkerRow | undefined;
-  /** The cluster's feature level, as far as this server knows. */
-  readonly featureLevel: () => number;
 }
 
-export type WorkerRow = Pick<NodeRow, 'via' | 'boot' | 'knownLevel' | 'executors' | 'types'> & {
+export type WorkerRow = Pick<NodeRow, 'via' | 'boot' | 'executors' | 'types'> & {
   readonly slots?: number;
 };
 
@@ -111,8 +108,6 @@ export class WorkerLease implements OrderHolder {
   #jobs: readonly string[];
   #haveJobsChanged = false;
   #haveSlotsChanged = false;
-  /** The last number that could not be applied. */
-  #ignoredSlots: number | undefined;
   /** Attempts that are recorded as lost, but can still succeed. */
   #late: readonly string[];
   #lastSeenMs: number;
@@ -279,23 +274,13 @@ export class WorkerLease implements OrderHolder {
     this.runs.refuseUndelivered(jobs);
   }
 
-  /** Returns false if the cluster cannot change a worker's slots yet. Released workers may send any number. */
-  setSlots(slots: number): boolean {
-    if (slots === this.slots) return true;
-    if (this.#host.options.featureLevel() < levelOf('run-types')) {
-      if (slots !== this.#ignoredSlots)
-        this.#host.log.warn('a worker cannot change its slots until all servers are upgraded', {
-          worker: this.#terms.name,
-        });
-      this.#ignoredSlots = slots;
-      return false;
-    }
+  setSlots(slots: number): void {
+    if (slots === this.slots) return;
     this.slots = slots;
     this.#haveSlotsChanged = true;
     this.#host.request(this.hello());
     if (this.runs.size > slots) this.runs.refuseUndelivered();
     this.onChange();
-    return true;
   }
 
   /** Whether the request declares other types than the lease has. One that declares none keeps them. */

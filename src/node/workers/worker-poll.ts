@@ -23,13 +23,10 @@ export async function poll(lease: WorkerLease, call: WorkerCall, isAbandoned: bo
   const known = new Set(call.runs.map(({ execution }) => execution));
   lease.setJobs(call.jobs);
   lease.report(call, calledMs);
-  const fixed = call.keepsSlots || lease.setSlots(call.slots) ? undefined : { fixedSlots: lease.slots };
+  if (!call.keepsSlots) lease.setSlots(call.slots);
   lease.confirmAttempts(call.place, known, false);
   if (isAbandoned) lease.onDisconnected();
-  if (call.opens === undefined && !isAbandoned) {
-    const held = hold(lease, call, known, calledMs);
-    return fixed === undefined ? held : { ...(await held), ...fixed };
-  }
+  if (call.opens === undefined && !isAbandoned) return hold(lease, call, known, calledMs);
   const isReleased = call.opens === 'here' && lease.runs.canMove(known);
   if (isReleased) lease.pause();
   return { ...lease.answer(calledMs, calledMs), ...(isReleased && { isReleased }) };

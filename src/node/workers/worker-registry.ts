@@ -6,7 +6,6 @@
 import { pauseOn } from '../../base/clock.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { lruSet } from '../../base/lru-map.ts';
 import { fragmentsOf } from '../../cluster/transport/fragments.ts';
@@ -45,8 +44,6 @@ interface ForwardedRequest {
 const ROUND_TRIP_MS = 2_000;
 /** Time for a server that has released a worker to report its results and refusals to the leader. */
 const RELEASE_MS = 250;
-/** A stream that cannot be relayed ends after this time, so that the first lines of its successors act as polls. */
-const UNRELAYED_MS = 500;
 const SILENT_MS = 10_000;
 const SILENT_SERVERS_MAX = 16;
 const NOT_HOSTED: WorkerAnswer = { place: '', start: [], stop: [], done: [], validMs: 0 };
@@ -93,8 +90,7 @@ export class WorkerRegistry {
         await this.#takeOverOnce(node, call, place);
         continue;
       }
-      const sent = this.#canRelayTo(place.server) ? call : askingForMove(call);
-      const answer = this.#maySkip(place.server, call) ? null : await this.#forward(place, sent);
+      const answer = this.#maySkip(place.server, call) ? null : await this.#forward(place, call);
       if (answer?.isReleased === true) return this.#moveHere(node, withoutMove(withoutOutput(call)), place);
       if (answer !== null) return answer;
       // Retry, since another server may have taken the worker over in the meantime.
@@ -118,20 +114,12 @@ export class WorkerRegistry {
   /** Attaches a stream to the lease that has answered its first line. */
   readonly attach: AttachStream = (opening, reply) => {
     const { server, boot } = parseLocation(opening.lease) as WorkerLocation;
-    if (server !== this.#options.server) {
-      if (this.#canRelayTo(server)) return this.#relay.attach(server, opening, reply);
-      this.#options.clock.after(UNRELAYED_MS, () => reply({ type: 'end', isClean: true }));
-      return () => {};
-    }
+    if (server !== this.#options.server) return this.#relay.attach(server, opening, reply);
     const lease = this.#host.leases.get(workerNodeId(opening.worker));
     const stream = lease?.boot === boot ? new WorkerStream(lease, opening, reply) : undefined;
     if (stream === undefined) reply({ type: 'end', isClean: true });
     return (event) => stream?.receive(event);
   };
-
-  #canRelayTo(server: string): boolean {
-    return (this.#options.rowOf(server)?.knownLevel ?? Infinity) >= levelOf('worker-streams');
-  }
 
   /** Reports that the response to `call` is not sent, whether or not it has been returned yet. */
   abandon(call: WorkerCall): void {
@@ -305,12 +293,6 @@ export class WorkerRegistry {
 
 function shuttingDown(): CodedError {
   return new CodedError('no-leader', 'this server is shutting down; retry the request');
-}
-
-/** Asks a server below feature level 12, in its own terms, to release the worker of a stream. */
-function askingForMove(call: WorkerCall): WorkerCall & { readonly stream?: object } {
-  if (call.opens === undefined || call.isLeaving) return call;
-  return { ...call, stream: { id: call.id, ageMs: 0, awaitsDone: false, wantsMove: true } };
 }
 
 function withoutMove(call: WorkerCall): WorkerCall {

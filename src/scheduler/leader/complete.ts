@@ -101,8 +101,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'retry-workflow':
       return command({ ...intent, nowMs, request, ...retryPlaces(completing.schedules, state, intent) });
     case 'change-agents': {
-      if (intent.action === 'revoke' && hasFeature(state, 'agent-fleets'))
-        return command({ ...intent, nowMs, request, isRemembered: true });
+      if (intent.action === 'revoke') return command({ ...intent, nowMs, request, isRemembered: true });
       if (intent.action !== 'join') return command({ ...intent, nowMs, request });
       // `apply` cannot look nodes up by name. Revoked and retired nodes never block a name.
       const named = completing.roster.rows.filter(
@@ -302,11 +301,6 @@ function completeSchedules(
   intent: Extract<Intent, { type: 'put-schedules' | 'remove-schedule' }>,
 ): Completed {
   const { uid } = queue;
-  const inherits = intent.type === 'put-schedules' && intent.schedules.some(({ timing }) => timing.inherit);
-  if (!hasFeature(state, inherits ? 'schedule-inheritance' : 'queue-schedules')) {
-    const message = `queue schedules${inherits ? ' with inherit' : ''} are available once all servers are upgraded`;
-    return command({ type: 'refuse', nowMs, request, name: intent.name, uid, message });
-  }
   if (intent.type === 'remove-schedule') return command({ ...intent, nowMs, request });
   const { schedules: wanted, ...rest } = intent;
   const puts = planPuts({ state, schedules, queue, nowMs }, wanted);

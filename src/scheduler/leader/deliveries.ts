@@ -12,7 +12,6 @@ import type { DeliveryFailure, Undelivered } from '../../messages/notification.t
 import type { DeliveryRequest, NotifierAnswer, NotifierMessage } from '../../messages/notifier-actor.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
-import { hasFeature } from '../state/model/feature-level.ts';
 import type { MessageRow } from '../state/model/notification-rows.ts';
 import { isOfRuns } from '../state/notifications/incidents.ts';
 import { DUE_MAX, RETRY_WINDOW_MS } from '../state/notifications/notification-queue.ts';
@@ -289,7 +288,7 @@ export class Deliveries {
   }
 
   #takeResult(pending: Pending): DeliveryResult {
-    const { state, clock } = this.#options;
+    const { clock } = this.#options;
     // Failed receivers come first, since the first error is shown as the cause.
     const deliveries = [...pending.deliveries].sort((left, right) => Number(right.hasFailed) - Number(left.hasFailed));
     const waiting = deliveries.map(({ report, hasFailed }): Undelivered => {
@@ -297,7 +296,7 @@ export class Deliveries {
     });
     pending.isTried = false;
     const result = { key: pending.key, undelivered: [...pending.abandoned.splice(0), ...waiting] };
-    if (waiting.length === 0 || !hasFeature(state, 'ordered-delivery')) return result;
+    if (waiting.length === 0) return result;
     const dueMs = Math.min(...deliveries.map((delivery) => delivery.lane.dueMs(delivery)));
     return { ...result, retryMs: Math.max(0, Math.ceil(dueMs - clock.monotonic())) };
   }

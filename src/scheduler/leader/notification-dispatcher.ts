@@ -101,7 +101,7 @@ export class NotificationDispatcher {
         ...this.#options,
         askMessenger: (message, ...rest) => askMessenger({ ...message, ...receiversVersion(state) }, ...rest),
       });
-      // The number alone is not enough: below feature level 15, a retry got a new one.
+      // The number alone is not enough: in rows stored before level 15, a retry has a new one.
       const inOrder = [...loading].sort(
         ([left, leftMs], [right, rightMs]) => leftMs - rightMs || numberOfMessage(left) - numberOfMessage(right),
       );

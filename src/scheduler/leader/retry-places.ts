@@ -5,7 +5,6 @@ import { CAUSE } from '../../jobs/run.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import type { RetryPlaces } from '../state/model/command.ts';
-import { hasFeature } from '../state/model/feature-level.ts';
 import type { Intent } from '../state/model/intent.ts';
 import { findRun } from '../state/model/run-lookup.ts';
 import { findWorkflow } from '../state/model/workflow-views.ts';
@@ -15,7 +14,6 @@ import type { Schedules } from './planning/schedules.ts';
 type Retry = Extract<Intent, { type: 'settle-failures' | 'act-on-runs' | 'retry-workflow' }>;
 
 export function retryPlaces(schedules: Schedules, state: State, intent: Retry): RetryPlaces {
-  if (!hasFeature(state, 'owed-work')) return {};
   const [name, times] = retriedTimes(state, intent);
   const job = times.length === 0 ? undefined : jobNamed(state, name);
   if (job === undefined) return {};

@@ -21,7 +21,6 @@ import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import type { Command, SlotOffer } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
-import { hasFeature } from '../state/model/feature-level.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
@@ -395,11 +394,11 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const jumps = time.jumpsBetween(state.meta.loggedMs, command.nowMs);
     const unlogged = command.type === 'finish' ? undefined : this.#dispatcher.unlogged?.();
     const counted = unlogged === undefined ? command : { ...command, unlogged };
-    const pendingJumpMs = hasFeature(state, 'pending-jumps') ? time.pendingJumpMs(command.nowMs) : undefined;
+    const pendingJumpMs = time.pendingJumpMs(command.nowMs);
     const pending = pendingJumpMs === undefined ? counted : { ...counted, pendingJumpMs };
-    const gapMs = hasFeature(state, 'retention-gaps') ? time.gapMs(command.nowMs) : undefined;
+    const gapMs = time.gapMs(command.nowMs);
     const timed = gapMs === undefined ? pending : { ...pending, gapMs };
-    return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...timed, jumps } : timed;
+    return jumps.length > 0 ? { ...timed, jumps } : timed;
   }
 
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void {

@@ -10,7 +10,6 @@ import { jobRow, statusRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX, type SlotOffer, type Target } from '../state/model/command.ts';
-import { hasFeature } from '../state/model/feature-level.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import { fillableLane, OFFER_TYPES_MAX } from '../state/runs/fill-slots.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
@@ -61,7 +60,6 @@ export class SlotOffers {
 
   /** Returns the offers for a command that enqueues these numbers of scheduled runs, by job uid. */
   forSchedules(runs: ReadonlyMap<string, number>, nowMs: number, monotonicMs: number): readonly SlotOffer[] {
-    if (!hasFeature(this.#options.state, 'schedule-bursts')) return [];
     const round: OfferRound = { nowMs, monotonicMs, offers: [], slots: 0 };
     for (const [uid, added] of runs) this.offer(round, uid, 0, added);
     return round.offers;
@@ -74,7 +72,7 @@ export class SlotOffers {
   offer(round: OfferRound, uid: string, ends = 0, added = 0): boolean {
     const { state, cache, quarantine } = this.#options;
     const row = jobRow(state, uid);
-    if (row?.job.executor !== 'worker' || !hasFeature(state, 'slot-offers') || isDiskScarce(state)) return false;
+    if (row?.job.executor !== 'worker' || isDiskScarce(state)) return false;
     const wanted = quarantine.containUnlessSuspended(uid, 'place', () =>
       this.#wantedSlots(row, ends, added, round.nowMs),
     );

@@ -81,12 +81,12 @@ export const PROCESS_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'name',
   ),
   carillon_http_certificate_days: gauge(
-    'Days until the HTTPS certificate expires; negative once it has expired.',
-    'only with `--http-tls-cert`. Prefer `carillon_expiry_timestamp_seconds`: `promtool check metrics` rejects the unit in this name, which stays for compatibility',
+    'Deprecated. Days until the HTTPS certificate expires; negative once it has expired.',
+    'use `carillon_expiry_timestamp_seconds` instead; `promtool check metrics` rejects the unit in this name',
   ),
   carillon_cluster_certificate_days: gauge(
-    "Days until this server's certificate from the cluster's CA expires.",
-    'between 89 and 90, because it is renewed daily. Alert below 80: renewals fail, and the log says why. `promtool check metrics` rejects the unit in this name, which stays for compatibility',
+    "Deprecated. Days until this server's certificate from the cluster's CA expires.",
+    'use `carillon_expiry_timestamp_seconds` instead; `promtool check metrics` rejects the unit in this name',
   ),
   carillon_http_unauthorized_total: counter(
     'HTTP requests rejected for a missing or invalid token.',

@@ -37,7 +37,7 @@ export function targetSelector(context: JobContext): string {
   return `${TARGET}=${targetOf(context)}`;
 }
 
-/** Filters out objects of other clusters and later attempts. Jobs from older builds have no cluster label. */
+/** Filters out objects of other clusters and later attempts. A Job without a cluster label counts as this cluster's. */
 export function isOwn(labels: Labels = {}, { cluster, task }: JobContext): boolean {
   return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= task.attempt;
 }

@@ -22,7 +22,6 @@ import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
 import type { State } from '../../state/core/state.ts';
 import type { Target } from '../../state/model/command.ts';
 import { isExpectedAgent } from '../../state/model/expected-agents.ts';
-import { hasFeature } from '../../state/model/feature-level.ts';
 import type { NodeRow } from '../../state/model/rows.ts';
 import { NodePool, typesAmong } from './node-pool.ts';
 import { NodeSlots } from './node-slots.ts';
@@ -286,7 +285,7 @@ export class Roster {
   /** Adds the lost agent, if any. A frequent job misses times even before that agent's session is closed. */
   lackToRecord(state: State, job: JobOfRun): NodeShortage {
     const lack = this.lackFor(job);
-    if (job.executor === 'worker' || !hasFeature(state, 'stoppage-kinds')) return lack;
+    if (job.executor === 'worker') return lack;
     const tags = parseTags(job.tags);
     let lostNode: string | undefined;
     for (const node of this.#nodes.values()) {

@@ -146,7 +146,7 @@ function linksUntil(
     const beginsMs = fire.firstMs + delayMs(job, { ...source, cursorMs: fire.firstMs - 1 });
     const offset = utcOffsetOf(schedules, state, { uid, zone: row.zone }, fire.firstMs);
     // A run's `start_within` counts from the end of its jitter, even if that has passed.
-    const isNeeded = beginsMs > nowMs || (beginsMs > fire.firstMs && hasFeature(state, 'run-policies'));
+    const isNeeded = beginsMs > nowMs || beginsMs > fire.firstMs;
     return Object.assign(isNeeded ? { beginsMs } : {}, fire, offset);
   });
   const leftMs = nextInstant(source.schedule, source.context, links.at(-1)?.lastMs ?? source.cursorMs);
