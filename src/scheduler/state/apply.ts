@@ -44,7 +44,7 @@ import { setPayloadShortage, setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
-import { canApply, checkLevel, hasFeature, isAtLevel, migrationAt, oldLevelError } from './model/feature-level.ts';
+import { canApply, checkLevel, isAtLevel, migrationAt, oldLevelError } from './model/feature-level.ts';
 import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
@@ -94,7 +94,7 @@ export function apply(
   state.meta = { ...state.meta, ...led, appliedIndex, appliedTerm, loggedMs };
   if (command === null) return [];
 
-  const aheadMs = hasFeature(state, 'pending-jumps') ? command.pendingJumpMs : undefined;
+  const aheadMs = command.pendingJumpMs;
   const applying: ApplyContext = {
     state,
     command: command.type,
@@ -106,7 +106,7 @@ export function apply(
     cap: undefined,
     work: { children: 0, steps: 0, dropped: 0, linedUp: 0 },
   };
-  const statuses = hasFeature(state, 'queue-history') && !isRestoring(state) ? new Map<string, StatusRow>() : null;
+  const statuses = isRestoring(state) ? null : new Map<string, StatusRow>();
   state.statusesBefore = statuses;
   contain(applying, undefined, () => expireResponses(applying));
   if (!isRestoring(state)) contain(applying, undefined, () => dropOldAudit(applying));
@@ -162,7 +162,7 @@ const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job cha
 
 function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
   if (isRestoring(applying.state) && command.type !== 'restore') return refused('conflict', RESTORING_MESSAGE);
-  const guarded = commandRules(command).quarantineGuard(command, applying.state);
+  const guarded = commandRules(command).quarantineGuard(command);
   const refusal = guarded === undefined ? undefined : refusedByQuarantine(applying.state, guarded);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   switch (command.type) {

@@ -5,7 +5,6 @@
 
 import { parseRunId, uidOfExecution } from '../../../jobs/ids.ts';
 import type { ClientCommand } from '../model/command.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { DesiredJob, Intent } from '../model/intent.ts';
 import type { RecordKind } from '../model/record-rows.ts';
 import { jobNamed } from './apply-context.ts';
@@ -26,7 +25,7 @@ interface CommandRules<Write> {
   /** The uid of the one job that it changes, which is quarantined if the handler throws. */
   readonly jobUid: (command: Write, state: State) => string | undefined;
   /** The name of the job whose quarantine refuses it before its handler runs. */
-  readonly quarantineGuard: (command: Write, state: State) => string | undefined;
+  readonly quarantineGuard: (command: Write) => string | undefined;
   /** The audit list and operation name, used if `audit-records.ts` finds a change. */
   readonly audit: (command: Write) => readonly [list: 'run' | 'change', operation: string];
 }
@@ -164,8 +163,7 @@ const WRITES = {
     ...ONE_JOB,
     addedRuns: ({ slices }) => slices.reduce((sum, { times }) => sum + times.length, 0),
     needsSpace: () => true,
-    quarantineGuard: ({ name, slices }, state) =>
-      slices.length > 0 && hasFeature(state, 'quarantined-backfills') ? name : undefined,
+    quarantineGuard: ({ name, slices }) => (slices.length > 0 ? name : undefined),
     audit: () => ['run', 'queue-schedule-backfill'],
   },
 
