@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURES } from '../src/base/features.ts';
 import { DOCUMENT_FIELDS } from '../src/jobs/job-fields.ts';
-import { AUTOMATIC_FEATURES, GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from './helpers/gated-features.ts';
+import { AUTOMATIC_FEATURES, GATED_FIELDS, GATED_REQUESTS } from './helpers/gated-features.ts';
 
 const FILE = 'test/helpers/gated-features.ts';
 
 test('every feature has a case, unless no caller can ask for it', () => {
-  const tried = [...GATED_FIELDS, ...GATED_COMMANDS, ...GATED_REQUESTS].map(([feature]) => feature);
+  const tried = [...GATED_FIELDS, ...GATED_REQUESTS].map(([feature]) => feature);
   const listed: readonly string[] = [...new Set(tried), ...AUTOMATIC_FEATURES];
 
   for (const feature of Object.keys(FEATURES))

@@ -2,11 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dispatchRequest } from '../../src/api/dispatch.ts';
-import { NEXT_LEVEL } from '../scheduler/machine.ts';
-import { FakeBackend, fakeContext, jobView, runView } from './fake-backend.ts';
+import { OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
-import { operationOf } from './operation-of.ts';
 
 test('only blocked runs have blocked_by', async () => {
   const { call, backend } = setup();
@@ -24,38 +22,13 @@ test('only blocked runs have blocked_by', async () => {
   );
 });
 
-test('an operation that needs a higher feature level is refused with the reason upgrade-pending', async () => {
-  const backend = new FakeBackend();
-  const operation = { ...operationOf('delete'), level: NEXT_LEVEL };
-  const request = { query: {}, body: new Uint8Array(), name: 'a', id: '' };
-
-  const { status, body } = await dispatchRequest(fakeContext(backend), 'http', operation, request);
-
-  assert.deepEqual([status, at(body, 'reason'), backend.submissions], [409, 'upgrade-pending', []]);
-});
-
-test('a run of a bulk request that needs a higher feature level has the reason upgrade-pending', async () => {
+test('a request that needs the next feature level is refused with the reason upgrade-pending', async () => {
   const { call, backend } = setup();
-  backend.stored.set('a', jobView('a'));
-  backend.submit = async () => ({ type: 'runs', batch: 'm1', runs: [] });
-  backend.level = 16;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 16 } };
+  backend.level = OLDEST_LEVEL;
+  backend.knownServers = { ...backend.knownServers, level: { featureLevel: OLDEST_LEVEL } };
+  const job = { name: 'a', command: 'true', nats_subjects: ['orders.new'], nats_stream: 'ORDERS' };
 
-  for (const path of ['/v1/jobs/a/runs', '/v1/queues/a/runs']) {
-    const { json, text } = await call('POST', path, { runs: [{ type: 'digest' }] });
+  const { status, json, text } = await call('POST', '/v1/jobs?stream_position=42@1798000000000', job);
 
-    const [run] = at(json, 'runs') as readonly { problem: { code: string; reason?: string } }[];
-    assert.deepEqual([run?.problem.code, run?.problem.reason], ['conflict', 'upgrade-pending'], text);
-  }
-});
-
-test('a job that selects the event type `attention` is refused below feature level 12', async () => {
-  const { call, backend } = setup();
-  backend.level = 11;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 11 } };
-  const job = { name: 'a', schedule: '@manually', command: 'true', notify: { on: ['attention'] } };
-
-  const { status, json } = await call('POST', '/v1/jobs', job);
-
-  assert.deepEqual([status, at(json, 'reason')], [409, 'upgrade-pending']);
+  assert.deepEqual([status, at(json, 'reason'), backend.submissions], [409, 'upgrade-pending', []], text);
 });

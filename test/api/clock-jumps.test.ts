@@ -3,7 +3,6 @@ import { promisify } from 'node:util';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import { AUDIT_LISTS } from '../../src/scheduler/state/model/audit-rows.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import { type ClockWorld, playFalseFuture } from '../helpers/false-future.ts';
@@ -15,10 +14,8 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
 
-async function setup(level = KNOWN_LEVEL) {
+async function setup() {
   const cluster = new VirtualCluster(1);
-  cluster.server.knownLevel = level;
-  cluster.replica.startAtLevel(level);
   const started: string[] = [];
   cluster.fateOf = ({ run }) => {
     started.push(run);
@@ -254,8 +251,8 @@ test('a reset moves only the delays and backoffs of the false future, once, even
 });
 
 /** The server's clock has just jumped eight hours ahead. The run `earlier` was delayed by an hour before that. */
-async function afterJump(level?: number) {
-  const { cluster, started, put } = await setup(level);
+async function afterJump() {
+  const { cluster, started, put } = await setup();
   const world = worldOf(cluster);
   const enqueue = async (body: object, job = 'plain'): Promise<string> =>
     JSON.parse((await world.call('POST', `/v1/jobs/${job}/run?wait=false`, body)).text).run.id;
@@ -335,16 +332,6 @@ test('a pending jump moves no date, and holds up no short delay, promotion, canc
   assert.equal(runOf(dated)?.beginsMs, Math.floor(atMs));
 });
 
-test('at level 13 a pending jump is not stored, and the caller is warned', async () => {
-  const { cluster, runOf } = await afterJump(13);
-
-  const [reply] = await cluster.send([{ method: 'POST', url: '/v1/jobs/plain/run', body: { delay: '1h' } }]);
-
-  const run = runOf(JSON.parse(reply?.text ?? '').run.id);
-  assert.match(String(reply?.headers['carillon-warning']), /can shorten .* level 14/);
-  assert.deepEqual([run?.phase, run?.pendingJump], ['delayed', undefined]);
-});
-
 for (const end of ['accepted', 'corrected'] as const)
   test(`a key that is reserved after a jump stays reserved for \`key_for\` if the jump is ${end}`, async () => {
     const { cluster, world, enqueue } = await afterJump();
@@ -392,8 +379,8 @@ for (const end of ['accepted', 'corrected', 'followed by a restart'] as const)
   });
 
 /** A cluster with a kept failure, an ended batch, two workflow runs and audit records, which all expire within 100 days. */
-async function withHistory(level?: number) {
-  const { cluster } = await setup(level);
+async function withHistory() {
+  const { cluster } = await setup();
   const world = worldOf(cluster);
   cluster.fateOf = ({ job }) => ({ runMs: 0, outcome: job === 'mail' ? 'failed' : 'succeeded', outputBytes: 0 });
   const call = async (method: string, path: string, body?: object) => {
@@ -486,12 +473,4 @@ test('limits by count apply after a gap', { slow: true }, async () => {
   await cluster.runFor(10_000);
 
   assert.equal((await call('GET', 'jobs/few/runs')).length, 2);
-});
-
-test('at level 13 a gap is not stored', { slow: true }, async () => {
-  const { cluster, world, kept } = await withHistory(13);
-
-  await world.reboot(100 * DAY_MS);
-
-  assert.deepEqual([await kept(), cluster.state.meta.gaps], ['', undefined]);
 });

@@ -46,7 +46,7 @@ test('a function input that is unchanged by a JSON round trip is stored without 
   });
 });
 
-test('an input changed by an older client overrides the stale raw text', () => {
+test('a stored input that differs from its raw text overrides that text', () => {
   const config = { module: 'rows.mjs', input: { id: 7 }, [WRITTEN_INPUT]: '{"id":12345678901234567890}' };
 
   const read = readFunctionOptions(config);

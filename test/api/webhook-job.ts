@@ -32,7 +32,7 @@ export function webhookFixture(fields: Partial<Job> = {}, featureLevel = KNOWN_L
   machine.state.meta = { ...machine.state.meta, featureLevel };
   const { nowMs, clock } = machine;
   machine.apply({ type: 'genesis', nowMs, cluster: 'c', settings: DEFAULT_CLUSTER_SETTINGS });
-  const target = machine.node('n1', { knownLevel: 10 });
+  const target = machine.node('n1', { knownLevel: KNOWN_LEVEL });
   const put = (jobFields: Partial<Job>) =>
     machine.put({ name: 'deploy', targets: 1, webhookSecret: SECRET, ...jobFields });
   const uid = put(fields);

@@ -38,17 +38,13 @@ test('events and incidents have the description: whole for webhooks, and escaped
     else assert.equal(JSON.parse(body).job.description, description);
 });
 
-test('a CLI that predates descriptions keeps them when it saves a job, and the current one can remove them', async (t) => {
+test('the CLI can remove a description', async (t) => {
   const node = await startDevNode();
   t.after(() => node.stop());
   const description = async () => (await node.call('GET', '/v1/jobs/dump')).body['description'];
   await node.call('POST', '/v1/jobs', { body: { ...JOB, description: 'Ask Ann.' } });
 
-  const headers = { 'User-Agent': 'carillon-cli' };
-  const { text } = await node.call('PUT', '/v1/jobs', { body: [{ ...JOB, retries: 2 }], headers });
-
-  assert.match(text, /"changed"/);
-  assert.equal(await description(), 'Ask Ann.');
   await node.cli('job', 'update', 'dump', '--reset', 'description');
+
   assert.equal(await description(), undefined);
 });

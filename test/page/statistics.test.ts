@@ -1,7 +1,6 @@
 /** The ranking of jobs and a job's chart, in a real browser. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
-import { levelOf } from '../../src/base/features.ts';
 import { type DevNode, startDevNode } from '../helpers/dev-node.ts';
 import { accessibilityViolations } from './accessibility.ts';
 import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
@@ -124,19 +123,6 @@ test('a new job shows its first run, and when its statistics begin', async () =>
 
   await tab.getByText(/: 1\ssucceeded; mean \d/).waitFor();
   await tab.locator('.day-chart circle').waitFor();
-});
-
-test('while the feature level is held, both pages say why there are no statistics', async (t) => {
-  const held = await startDevNode({ args: ['--hold-feature-level', String(levelOf('job-statistics') - 1)] });
-  t.after(() => held.stop());
-  await saveJob(held, 'report');
-  const tab = await (await browser.newContext()).newPage();
-
-  for (const path of ['jobs/report', 'jobs?rank=change']) {
-    await tab.goto(`${held.url}/ui/${path}`);
-
-    assert.match((await tab.getByText('No statistics are recorded yet').textContent()) ?? '', /level/);
-  }
 });
 
 test('the pages fit a desktop and a phone, and have no accessibility violations', async () => {

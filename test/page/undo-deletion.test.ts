@@ -1,4 +1,4 @@
-/** What the web UI says before it restores a deleted job, and what it does itself while the feature level is held. */
+/** What the web UI says before it restores a deleted job, and afterwards. */
 import assert from 'node:assert/strict';
 import { after, afterEach, type TestContext, test } from 'node:test';
 import { type DevNode, startDevNode } from '../helpers/dev-node.ts';
@@ -8,10 +8,10 @@ const browser = await startBrowser();
 afterEach(() => closeTabs(browser));
 after(() => browser.close());
 
-async function nodeWithPausedJob(t: TestContext, level: number, fields: object): Promise<DevNode> {
-  const node = await startDevNode({ environment: { CARILLON_HOLD_FEATURE_LEVEL: `${level}` } });
+async function nodeWithPausedJob(t: TestContext): Promise<DevNode> {
+  const node = await startDevNode();
   t.after(() => node.stop());
-  await node.call('POST', '/v1/jobs', { body: { name: 'bill', command: 'true', ...fields } });
+  await node.call('POST', '/v1/jobs', { body: { name: 'bill', command: 'true', schedule: '@yearly' } });
   await node.call('POST', '/v1/jobs/bill/pause?reason=outage&hold=true');
   return node;
 }
@@ -22,30 +22,21 @@ async function open(node: DevNode, path: string): Promise<Tab> {
   return tab;
 }
 
-test('below level 17, Undo warns that a stream runs again, and renews the pause of a disabled copy', async (t) => {
-  const node = await nodeWithPausedJob(t, 16, { nats_stream: 'ORDERS' });
-  const read = async () => (await node.call('GET', '/v1/jobs/bill')).body;
+test('Undo restores a job with its pause', async (t) => {
+  const node = await nodeWithPausedJob(t);
   const tab = await open(node, 'jobs');
   await tab.locator('tbody input').first().click();
   await tab.getByRole('button', { name: 'Delete …', exact: true }).click();
   await tab.getByRole('button', { name: 'Delete', exact: true }).click();
-  await tab.getByText(/bill would run the messages in stream ORDERS again/).waitFor();
-  let beforePause: Record<string, unknown> = {};
-  await tab.route(/bill\/pause/, async (route) => {
-    beforePause = await read();
-    await route.continue();
-  });
 
   await tab.getByRole('button', { name: 'Undo', exact: true }).click();
 
   await tab.getByText('bill was restored.').waitFor();
-  const { paused, disabled, on_pause: onPause = 'run' } = await read();
-  assert.match(JSON.stringify(paused), /outage/);
-  assert.deepEqual([beforePause['disabled'], beforePause['on_pause'], disabled, onPause], [true, 'hold', false, 'run']);
+  assert.match((await node.call('GET', '/v1/jobs/bill')).text, /"reason":"outage"/);
 });
 
 test('a recently deleted job returns with its pause', async (t) => {
-  const node = await nodeWithPausedJob(t, 17, { schedule: '@yearly' });
+  const node = await nodeWithPausedJob(t);
   await node.call('DELETE', '/v1/jobs/bill');
   const tab = await open(node, 'deleted');
   await tab.getByRole('button', { name: 'Restore bill', exact: true }).click();
@@ -58,7 +49,7 @@ test('a recently deleted job returns with its pause', async (t) => {
 });
 
 test('after Undo or a restore, nothing says that the job was deleted', async (t) => {
-  const node = await nodeWithPausedJob(t, 17, { schedule: '@yearly' });
+  const node = await nodeWithPausedJob(t);
   await node.call('POST', '/v1/jobs/bill/resume');
   const tab = await open(node, 'jobs');
   const click = (name: string): Promise<void> => tab.getByRole('button', { name, exact: true }).click();

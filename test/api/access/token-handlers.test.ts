@@ -62,15 +62,12 @@ test('a token reports its permissions, and only its hash is stored', async () =>
   assert.ok(!(await call('GET', '/v1/tokens')).text.includes(secret));
 });
 
-for (const [role, level, user] of [
-  ['viewer', 12, 'shop'],
-  ['viewer', 11, undefined],
-  ['metrics', 12, undefined],
+for (const [role, user] of [
+  ['viewer', 'shop'],
+  ['metrics', undefined],
 ] as const) {
-  test(`a ${role} token created at feature level ${level} has ${user === undefined ? 'no' : 'a'} NATS login`, async () => {
+  test(`a ${role} token has ${user === undefined ? 'no' : 'a'} NATS login`, async () => {
     const { call, backend } = setupWithClock();
-    backend.level = level;
-    backend.knownServers = { ...backend.knownServers, level: { featureLevel: level } };
 
     const reply = await call('POST', '/v1/tokens/shop', { role });
 
@@ -78,18 +75,6 @@ for (const [role, level, user] of [
     assert.equal(JSON.stringify(backend.submissions).includes('natsHash'), user !== undefined);
   });
 }
-
-test('a metrics token is refused below feature level 12', async () => {
-  const { call, backend } = setupWithClock();
-  backend.level = 11;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 11 } };
-
-  const reply = await call('POST', '/v1/tokens/prometheus', { role: 'metrics' });
-
-  assert.equal(reply.status, 409);
-  assert.match(reply.text, /cannot use the role metrics until the cluster reaches feature level 12/);
-  assert.deepEqual(backend.submissions, []);
-});
 
 for (const [fields, expectsWarning] of [
   [{ role: 'operator', labels: { team: 'db' } }, true],

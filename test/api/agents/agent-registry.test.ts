@@ -220,7 +220,7 @@ test('an ephemeral agent identity expires after `max_offline`, not counting peri
   assert.deepEqual((await list('/v1/audit', 'operation', 'about'))[0], ['node-expire', 'web2']);
 });
 
-test('a join token created by an older version cannot be used to rejoin, and expires when the CA is rotated', async () => {
+test('a stored join token without `allowsRejoin` and `pin` cannot be used to rejoin, and expires when the CA is rotated', async () => {
   const { cluster, registry, join, list } = await start();
   const token = { id: 'b'.repeat(12), hash: 'h', tags: {} };
   const intent = { type: 'change-agents', action: 'create-token', token } as const;

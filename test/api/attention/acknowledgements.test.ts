@@ -7,8 +7,8 @@ import { workflowFixture } from '../workflow-fixture.ts';
 const TAKE_KEPT = '/v1/jobs/mail/take?kind=unretried-failures';
 
 /** The queue `mail` starts with one kept failure. */
-async function setup(jobs: Record<string, object> = { backup: {} }, level?: number) {
-  const fixture = await workflowFixture(jobs, level);
+async function setup(jobs: Record<string, object> = { backup: {} }) {
+  const fixture = await workflowFixture(jobs);
   const { ok, cluster, failing } = fixture;
   const finish = async (job: string, outcome: 'failed' | 'succeeded') => {
     failing[outcome === 'failed' ? 'add' : 'delete'](job);
@@ -139,17 +139,5 @@ test('a maintenance period covers later problems until its end, despite successe
   const during = await states('job=backup');
   cluster.jump(7_200_000);
 
-  assert.deepEqual([during, await states('job=backup')], [['acknowledged failed-run'], ['failed-run']]);
-});
-
-test('at level 13 a maintenance period ends at a success, and warns of that', async () => {
-  const { call, finish, states } = await setup(undefined, 13);
-
-  const { headers } = await call('POST', MAINTENANCE);
-  await finish('backup', 'failed');
-  const during = await states('job=backup');
-  for (const outcome of ['succeeded', 'failed'] as const) await finish('backup', outcome);
-
-  assert.match(String(headers['carillon-warning']), /next success.* level 14/);
   assert.deepEqual([during, await states('job=backup')], [['acknowledged failed-run'], ['failed-run']]);
 });

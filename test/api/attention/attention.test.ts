@@ -1,14 +1,13 @@
 /** `GET /v1/attention` lists the job problems that need an operator. A job's `take` route acknowledges its problem. */
 import assert from 'node:assert/strict';
+import type { RetryingRuns } from '../../../src/api/failures/schemas.ts';
 import { problemsOf } from '../../../src/api/problems/rule.ts';
 import type { Attention } from '../../../src/api/problems/schemas.ts';
-import type { RetryingRuns } from '../../../src/api/failures/schemas.ts';
 import { figuresOf, QueueHistory, SAMPLE_MS } from '../../../src/api/queues/queue-history.ts';
 import type { ServerBackend } from '../../../src/api/server-backend.ts';
+import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { refreshAttentionMetrics } from '../../../src/monitoring/telemetry/attention-metrics.ts';
 import { refreshQueueMetrics } from '../../../src/monitoring/telemetry/queue-metrics.ts';
-import { levelOf } from '../../../src/base/features.ts';
-import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { hasUnresolvedFailure, NEW_STATUS } from '../../../src/scheduler/state/model/status-row.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
@@ -356,16 +355,4 @@ test('a failed scheduled run needs no attention once it is discarded', { slow: t
   await ok('POST', '/v1/runs/discard?job=report&phase=owed');
 
   assert.deepEqual([before, await lines()], [['report failed-run 1'], []]);
-});
-
-test("'problem' and 'resolved' in notify.on are refused below their feature level", async () => {
-  const { call } = await workflowFixture({ idle: {} }, levelOf('incidents') - 1);
-
-  for (const event of ['problem', 'resolved']) {
-    const job = { name: 'report', schedule: '@manually', command: 'true', notify: { on: [event] } };
-    const { status, text } = await call('POST', '/v1/jobs', job);
-
-    assert.ok(status >= 400, text);
-    assert.match(text, /'problem' or 'resolved' in notify\.on/);
-  }
 });

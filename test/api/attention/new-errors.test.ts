@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import type { Attention } from '../../../src/api/problems/schemas.ts';
 import type { AttentionKind } from '../../../src/jobs/attention.ts';
-import { groupsOf } from '../../../src/scheduler/state/failures/error-groups.ts';
 import { RECENT_GROUPS_MAX } from '../../../src/scheduler/state/failures/new-errors.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
@@ -16,8 +15,8 @@ const FIELDS = {
 } as const satisfies Partial<Record<AttentionKind, object>>;
 
 /** The problem has been notified, and is acknowledged. Each run fails with its payload as the error. */
-async function acknowledged(kind: keyof typeof FIELDS, errors: readonly string[], level?: number) {
-  const { cluster, ok } = await workflowFixture({ other: {} }, level);
+async function acknowledged(kind: keyof typeof FIELDS, errors: readonly string[]) {
+  const { cluster, ok } = await workflowFixture({ other: {} });
   cluster.fateOf = ({ config }) => {
     const output = Buffer.from(String(config['payload']), 'base64').toString();
     return { runMs: 0, outcome: 'failed', output, outputBytes: output.length };
@@ -70,23 +69,22 @@ for (const [kind, action] of [
   ['failing-attempts', 'cancel'],
   ['unretried-failures', 'discard'],
 ] as const)
-  for (const level of [13, 14])
-    test(`at level ${level}, a returning error ${level === 13 ? 'stays covered by' : 'reopens'} ${kind}`, {
-      slow: true,
-    }, async () => {
-      const { cluster, post, fail, isOpen } = await acknowledged(kind, [...BAD, 'refused'], level);
-      await fail('refused');
-      await post(`/v1/runs/${action}?job=sms&header=error=refused`);
-      cluster.crash(cluster.server);
-      cluster.jump(600_000);
-      await cluster.start();
-      await post('/v1/runs/now?job=sms');
-      const before = await isOpen();
+  test(`a returning error reopens ${kind}`, {
+    slow: true,
+  }, async () => {
+    const { cluster, post, fail, isOpen } = await acknowledged(kind, [...BAD, 'refused']);
+    await fail('refused');
+    await post(`/v1/runs/${action}?job=sms&header=error=refused`);
+    cluster.crash(cluster.server);
+    cluster.jump(600_000);
+    await cluster.start();
+    await post('/v1/runs/now?job=sms');
+    const before = await isOpen();
 
-      await fail('refused');
+    await fail('refused');
 
-      assert.deepEqual([before, await isOpen()], [false, level === 14]);
-    });
+    assert.deepEqual([before, await isOpen()], [false, true]);
+  });
 
 test('attempts whose errors all differ can be acknowledged, with a bounded row', { slow: true }, async () => {
   const errors = Array.from({ length: RECENT_GROUPS_MAX + 10 }, (_, index) => `status ${400 + index}`);
@@ -97,47 +95,16 @@ test('attempts whose errors all differ can be acknowledged, with a bounded row',
   assert.deepEqual([await isOpen(), status()?.trend?.groups?.length], [false, RECENT_GROUPS_MAX]);
 });
 
-for (const [kind, level] of [
-  ['failing-attempts', 14],
-  ['failed-run', 14],
-  ['unretried-failures', 14],
-  ['unretried-failures', 13],
-] as const)
-  test(`at level ${level}, ${level === 14 ? 'a status, but no date or temporary name,' : 'a date, but no status,'} reopens ${kind}`, {
+for (const kind of ['failing-attempts', 'failed-run', 'unretried-failures'] as const)
+  test(`a status, but no date or temporary name, reopens ${kind}`, {
     slow: true,
   }, async () => {
     const first = 'Thu Dec 31 03:00:01 tmp.aXbQzk: server replied 404';
     const [dated, status] = ['Fri Jan 1 03:00:02 tmp.Pq3ErtUv1x: server replied 404', first.replace('404', '503')];
-    const { fail, isOpen } = await acknowledged(kind, Array<string>(5).fill(first), level);
+    const { fail, isOpen } = await acknowledged(kind, Array<string>(5).fill(first));
 
-    await fail(level === 14 ? dated : status);
+    await fail(dated);
     assert.equal(await isOpen(), false);
-    await fail(level === 14 ? status : dated);
+    await fail(status);
     assert.equal(await isOpen(), true);
-  });
-
-for (const kind of ['failing-attempts', 'unretried-failures', 'failed-run'] as const)
-  test(`after the rise to level 15, acknowledged ${kind} still covers its JSON error, but no other`, {
-    slow: true,
-  }, async () => {
-    const line = (msg: string): string => JSON.stringify({ level: 'error', msg });
-    const { cluster, post, fail, isOpen, status } = await acknowledged(kind, BAD.map(line), 14);
-    await fail(line('refused'));
-    await fail(line('bad address'));
-    assert.equal(await isOpen(), false);
-    const [stored] = groupsOf(cluster.state, cluster.state.get(keys.name('sms'))?.uid ?? '');
-    cluster.crash(cluster.server);
-    cluster.server.knownLevel = 15;
-    await cluster.start();
-    await cluster.runFor(10_000);
-    assert.equal(cluster.state.meta.featureLevel, 15);
-
-    await fail(line('bad address'));
-    assert.equal(await isOpen(), false);
-    await fail(line('the database is down'));
-    assert.equal(await isOpen(), true);
-
-    if (kind !== 'unretried-failures') return;
-    await post(`/v1/runs/discard?job=sms&group=${stored?.id}`);
-    assert.deepEqual([stored?.count, status()?.failedRuns], [7, 2]);
   });

@@ -19,8 +19,8 @@ function setupCluster() {
       { node: B, name: 's2' },
       { node: C, name: 's3' },
     ],
-    waiting: [{ node: D, name: 's4', knownLevel: 2 }],
-    level: { featureLevel: 2, featureVersion: '0.2.0' },
+    waiting: [{ node: D, name: 's4', knownLevel: 18 }],
+    level: { featureLevel: 18, featureVersion: '0.18.0' },
   };
   const status = statusOf([B, C], { node: C, isActive: false, matchIndex: 12 });
   const configuration = {
@@ -41,7 +41,7 @@ test("the status shows each server's role and progress, and the servers waiting 
   assert.equal(status, 200);
   assert.equal(at(json, 'leader'), 's1');
   assert.equal(at(json, 'settled'), false);
-  assert.equal(at(json, 'feature_level'), 2);
+  assert.equal(at(json, 'feature_level'), 18);
   assert.deepEqual(at(json, 'servers.0'), {
     name: 's1',
     node: A,
@@ -212,7 +212,7 @@ test('without a leader, a consistent read fails instead of returning stale data'
 
 test('adding an existing server name is rejected, with advice to replace a lost server', async () => {
   const { call, backend } = setupCluster();
-  backend.knownServers = { ...backend.knownServers, waiting: [{ node: D, name: 's2', knownLevel: 2 }] };
+  backend.knownServers = { ...backend.knownServers, waiting: [{ node: D, name: 's2', knownLevel: 18 }] };
 
   const lostServerReply = await call('POST', '/v1/cluster/servers/s2');
   const existing = await call('POST', '/v1/cluster/servers/s1');
@@ -225,12 +225,12 @@ test('adding an existing server name is rejected, with advice to replace a lost 
 
 test('a server that is too old for the cluster is rejected with the required version', async () => {
   const { call, backend } = setupCluster();
-  backend.knownServers = { ...backend.knownServers, waiting: [{ node: D, name: 's4', knownLevel: 1 }] };
+  backend.knownServers = { ...backend.knownServers, waiting: [{ node: D, name: 's4', knownLevel: 17 }] };
 
   const added = await call('POST', '/v1/cluster/servers/s4');
   const replacing = await call('POST', '/v1/cluster/servers/s3/replace?with=s4');
 
   assert.deepEqual([added.status, replacing.status], [409, 409]);
-  assert.match(String(at(added.json, 'detail')), /'s4' .* too old: .* feature level 2, which takes version 0\.2\.0/);
+  assert.match(String(at(added.json, 'detail')), /'s4' .* too old: .* feature level 18, which takes version 0\.18\.0/);
   assert.deepEqual(backend.membershipRequests, []);
 });

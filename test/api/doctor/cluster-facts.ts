@@ -35,8 +35,8 @@ export function factsOf(
       ...change.voter,
     }));
   return {
-    cluster: { leader: 's1', settled: true, feature_level: 10, servers, links: LINKS, ...cluster },
-    knownLevel: 10,
+    cluster: { leader: 's1', settled: true, feature_level: 18, servers, links: LINKS, ...cluster },
+    knownLevel: 18,
     serverLevels: [],
     nodes: presentNodes.map(({ name, change }) => nodeOf(name, change)),
     jobs: [jobOf('report')],

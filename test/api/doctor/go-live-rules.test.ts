@@ -184,8 +184,8 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
   [
     'versions',
     'fails if the feature level is outdated',
-    factsOf({}, { cluster: { feature_level: 9 } }),
-    /^failed: .* level 9/,
+    factsOf({}, { cluster: { feature_level: 17 } }),
+    /^failed: .* level 17/,
   ],
   [
     'versions',

@@ -9,23 +9,23 @@ function check(level: number, ...servers: readonly [offeredLevel: number | null,
     offeredLevel,
     heldLevel,
   }));
-  const facts = factsOf({}, { cluster: { feature_level: level }, knownLevel: 13, serverLevels });
+  const facts = factsOf({}, { cluster: { feature_level: level }, knownLevel: 18, serverLevels });
   return levelProblems(facts).map(({ status, detail }) => `${status}: ${detail}`);
 }
 
 test('a hold causes only warnings, which list the servers with and without it', () => {
-  assert.deepEqual(check(12, [12, 12], [12, 12], [13]), [
-    'ok: the cluster is at feature level 12, and this version supports 13; hold-feature-level is set on s1, s2',
+  assert.deepEqual(check(17, [17, 17], [17, 17], [18]), [
+    'ok: the cluster is at feature level 17, and this version supports 18; hold-feature-level is set on s1, s2',
     'ok: the feature level is not held on s3',
   ]);
 });
 
 test('a hold that came too late causes a warning, and a hold for the next upgrade does not', () => {
-  assert.deepEqual(check(13, [13, 12], [13, 13]), [
-    "ok: hold-feature-level on s1 is below the cluster's feature level, which is already 13",
+  assert.deepEqual(check(18, [18, 17], [18, 18]), [
+    "ok: hold-feature-level on s1 is below the cluster's feature level, which is already 18",
   ]);
 });
 
 test('a level that is not held fails with the absent and the old servers', () => {
-  assert.match(check(12, [13, 13], [null], [12]).join(), /^failed: .* older version runs on s3 .* no contact with s2 /);
+  assert.match(check(17, [18, 18], [null], [17]).join(), /^failed: .* older version runs on s3 .* no contact with s2 /);
 });

@@ -18,7 +18,7 @@ test('what expires on any node is listed once, as a warning', () => {
   assert.ok(results.every(({ advice }) => advice !== null));
 });
 
-test('older, silent and malformed reports do not change the exit status', () => {
+test('incomplete, silent and malformed reports do not change the exit status', () => {
   const expiring = [null, { ...TOKEN, kind: 'constructor' }, { ...TOKEN, expiresMs: 1e99 }] as never;
   const facts = factsOf({ s2: { isSilent: true }, s3: null, a1: { report: { expiring } }, a2: null });
 

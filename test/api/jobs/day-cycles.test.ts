@@ -9,13 +9,9 @@ const SCHEDULES = '/v1/queues/mail/schedules';
 const TIMING = { schedule: 'every other Monday at 9:00', timezone: 'Europe/Berlin' };
 const JOB = { name: 'pay', command: 'true', ...TIMING };
 
-async function setup(level?: number) {
+async function setup() {
   const cluster = new VirtualCluster(1);
   cluster.fateOf = () => ({ runMs: 10, outcome: 'succeeded', outputBytes: 0 });
-  if (level !== undefined) {
-    cluster.server.knownLevel = level;
-    cluster.replica.startAtLevel(level);
-  }
   await cluster.start();
   const send = async (method: string, url: string, body?: unknown): Promise<Reply> =>
     (await cluster.send([{ method, url, body }]))[0] ?? assert.fail();
@@ -158,27 +154,6 @@ test('the advice for a weekly interval that starts in the future keeps its first
   const advised = await send('POST', '/v1/jobs', { ...JOB, schedule, starts_at: start });
 
   for (const { json } of [fixed, advised]) assert.equal(at(json, 'next'), '2030-01-08T11:00:00Z');
-});
-
-test('at feature level 16, a cycle is refused for jobs and queue schedules, and nothing is saved', async () => {
-  const { send } = await setup(16);
-  const schedule = '0 8 * * *\n0 7 * * * every 3 days';
-
-  const replies = [
-    await send('POST', '/v1/jobs', JOB),
-    await send('POST', '/v1/plan', [JOB]),
-    await send('PUT', '/v1/queues/mail', { schedule }),
-    await send('PUT', SCHEDULES, {
-      schedules: [
-        { key: 'a', schedule: '@daily' },
-        { key: 'b', ...TIMING },
-      ],
-    }),
-  ];
-
-  for (const { text } of replies) assert.match(text, /several days or weeks .* reaches feature level 17/);
-  assert.doesNotMatch((await send('GET', '/v1/jobs?queue_schedules=true')).text, /pay|every|queue_schedules/);
-  assert.equal((await send('POST', '/v1/jobs', { ...JOB, schedule: 'every 1 day at 7am' })).status, 201);
 });
 
 test('a job and a queue schedule keep a postponed run when their cycle is replaced', async () => {

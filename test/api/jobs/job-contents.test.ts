@@ -16,7 +16,7 @@ test('a deletion and its preview count the runs, kept failures and schedules tha
   assert.deepEqual(preview.json, { active_runs: 4, finished_runs: 3, kept_failures: 2, schedules: 1 });
   for (const { json, headers } of replies) {
     assert.match(JSON.stringify(headers), /cancelled 4 .*discarded 2 failed runs, and removed 1 schedule/);
-    // A released CLI could not save the deleted job again if it had a new field.
+    // The CLI of 0.17 could not save the deleted job again if it had a new field.
     assert.equal(at(json, 'contents'), undefined);
   }
   assert.equal((await call('GET', '/v1/jobs/mail/contents')).status, 404);

@@ -82,11 +82,10 @@ test('the times of a queue schedule are not explained as paused during a hold un
   assert.doesNotMatch(String(at(await ok('GET', '/v1/queues/sync/schedules/why?key=ada'), 'answer')), /pause/);
 });
 
-test('at level 13 `hold` is refused, and a plan or edit that releases held runs warns', async () => {
-  const { ok, call, put } = await setup(13);
-  assert.match((await call('POST', '/v1/jobs/sync/pause?hold=true')).text, /cannot use hold until .* level 14/);
+test('during a pause without `hold`, a plan or edit that releases held runs warns', async () => {
+  const { ok, put } = await setup();
   assert.deepEqual(await put({ sync: {} }, 'POST /v1/plan'), {});
-  await ok('POST', '/v1/jobs/sync/pause');
+  await ok('POST', '/v1/jobs/sync/pause?hold=false');
 
   assert.deepEqual(await put({ sync: { on_pause: 'hold', retries: 1 } }), {});
   for (const route of ['POST /v1/plan', 'PUT /v1/jobs'])

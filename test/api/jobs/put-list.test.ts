@@ -47,20 +47,19 @@ test('a bulk save returns warnings separately for each job', async () => {
   );
 });
 
-test('a field that an older server does not support is reported as not stored', async () => {
+test('a field that the feature level does not support is reported as not stored', async () => {
   const { call, backend } = setup();
-  const document = job('a', { nats_subjects: ['orders.new'], nats_stream: 'ORDERS', nats_encoding: 'base64' });
-  const notStored = (level: number) =>
-    `is not stored until the cluster reaches feature level ${level}: try again in a few seconds; save the job again after the upgrade`;
 
   const warnings: (string | undefined)[] = [];
-  for (backend.level of [11, 12, 13]) {
-    const { headers } = await call('POST', '/v1/jobs', document);
+  for (backend.level of [17, 18]) {
+    const { headers } = await call('POST', '/v1/jobs', job('a', { errexit: true }));
     warnings.push(headers['carillon-warning'] as string | undefined);
   }
 
-  const [stream, encoding] = [`nats_stream ${notStored(12)}`, `nats_encoding ${notStored(13)}`];
-  assert.deepEqual(warnings, [`${stream}; ${encoding}`, encoding, undefined]);
+  assert.deepEqual(warnings, [
+    'errexit is not stored until the cluster reaches feature level 18: try again in a few seconds; save the job again after the upgrade',
+    undefined,
+  ]);
 });
 
 test('a bulk save falls back to saving concurrently changed jobs individually, parents first', async () => {

@@ -11,11 +11,8 @@ import { VirtualCluster } from '../virtual-cluster.ts';
 const PATH = '/v1/queues/mail/schedules';
 const HOURLY = { key: 'a', schedule: '30 * * * *', catch_up: 'none', payload: { customer: 7 } };
 
-async function afterOutage(schedules: readonly object[], hours: number, queue: object = {}, level?: number) {
+async function afterOutage(schedules: readonly object[], hours: number, queue: object = {}) {
   const cluster = new VirtualCluster(1);
-  const newestLevel = cluster.server.knownLevel;
-  cluster.server.knownLevel = level ?? newestLevel;
-  cluster.replica.startAtLevel(cluster.server.knownLevel);
   await startWithPast(cluster);
   const send = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) => {
     const [reply = assert.fail()] = await cluster.send([{ method, url, body, headers }]);
@@ -32,7 +29,6 @@ async function afterOutage(schedules: readonly object[], hours: number, queue: o
   await send('PUT', '/v1/queues/mail', { timezone: 'UTC', ...queue });
   await send('PUT', PATH, { schedules });
   await outage(hours * HOUR_MS);
-  cluster.server.knownLevel = newestLevel;
   const page = async (query = '') => (await send('GET', `${PATH}/missed?${query}`)) as MissedSchedules;
   return {
     ...{ cluster, send, outage, page },
@@ -99,14 +95,8 @@ test('times that do not fit the backlog stay missed, and a mistyped key changes 
   assert.deepEqual([await missed(), await attention()], [['a 14:30 3'], 3]);
 });
 
-test('misses from feature level 12 are listed in pages, and can be backfilled or removed', { slow: true }, async () => {
-  const { send, outage, page, missed, backfill, attention } = await afterOutage(
-    [HOURLY, { ...HOURLY, key: 'b/ü' }],
-    2,
-    {},
-    12,
-  );
-  await outage(0);
+test('misses are listed in pages, and can be backfilled or removed', { slow: true }, async () => {
+  const { send, page, missed, backfill, attention } = await afterOutage([HOURLY, { ...HOURLY, key: 'b/ü' }], 2);
 
   const { next } = await page('limit=1');
   assert.deepEqual(await missed(`cursor=${encodeURIComponent(String(next))}`), ['b/ü 12:30 2']);

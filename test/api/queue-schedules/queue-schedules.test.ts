@@ -124,27 +124,6 @@ test('an interval with from starts at that time in jobs and in copied schedules,
     assert.equal((await put([{ key: 'a', schedule: `@every 1h ${end}` }])).status, 400, end);
 });
 
-test('at feature level 12, an interval with from and inherit are refused, and nothing is saved', async () => {
-  const cluster = new VirtualCluster(1);
-  cluster.server.knownLevel = 12;
-  cluster.replica.startAtLevel(12);
-  await cluster.start();
-  await cluster.send([{ method: 'PUT', url: '/v1/queues/mail', body: {} }]);
-  const [url, schedule] = ['/v1/queues/mail/schedules', '@every 14d from 2040-01-04 09:00'];
-
-  const replies = await cluster.send([
-    { method: 'POST', url: '/v1/jobs', body: { name: 'pay', command: 'true', schedule } },
-    { method: 'PUT', url: '/v1/queues/mail', body: { schedule } },
-    { method: 'PUT', url, body: { schedules: [DAILY, { key: 'b', schedule }] } },
-    { method: 'PUT', url, body: { schedules: [{ ...DAILY, inherit: true }] } },
-  ]);
-
-  for (const { status, text } of replies) assert.match(`${status} ${text}`, /^409 .*reaches feature level 13/);
-  const [jobs = assert.fail()] = await cluster.send([{ method: 'GET', url: '/v1/jobs?queue_schedules=true' }]);
-  assert.deepEqual(pluck(jobs.json, 'name'), ['mail']);
-  assert.doesNotMatch(jobs.text, /@every|queue_schedules/);
-});
-
 test('a job that is not a queue shows its queue schedules, and doctor reports them', async () => {
   const { send, put } = await setup();
   await send('POST', '/v1/jobs', { name: 'pay', command: 'true', schedule: '@monthly' });

@@ -74,13 +74,11 @@ test('queue activity matches the enqueued runs at every time resolution, and use
   assert.deepEqual(activityKeys(machine), []);
 });
 
-test('no activity is stored for an idle queue, for a scheduled job, or below feature level 12', () => {
-  const [machine, level11Machine] = [new Machine(), new Machine()];
-  level11Machine.state.meta = { ...level11Machine.state.meta, featureLevel: 11 };
+test('no activity is stored for an idle queue or a scheduled job', () => {
+  const machine = new Machine();
 
   machine.put({ ...QUEUE, name: 'idle' });
   machine.put({ schedule: '@daily' }, true);
-  level11Machine.put(QUEUE, true);
 
-  assert.deepEqual([activityKeys(machine), activityKeys(level11Machine)], [[], []]);
+  assert.deepEqual(activityKeys(machine), []);
 });

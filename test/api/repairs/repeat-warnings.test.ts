@@ -10,11 +10,10 @@ const [RUN, BACKFILL] = ['/v1/jobs/bill/run?wait=false', '/v1/jobs/bill/backfill
 const warningOf = (reply: Reply | undefined) => String(reply?.headers['carillon-warning'] ?? '');
 
 /** The job has run for `TIME`. */
-async function setup(outcome: 'failed' | 'succeeded', keptRuns = 1, level?: number) {
-  const fixture = await workflowFixture(
-    { bill: { schedule: '30 * * * *', keep_runs: keptRuns, keep_results_for: '0s' } },
-    level,
-  );
+async function setup(outcome: 'failed' | 'succeeded', keptRuns = 1) {
+  const fixture = await workflowFixture({
+    bill: { schedule: '30 * * * *', keep_runs: keptRuns, keep_results_for: '0s' },
+  });
   const { cluster, failing, call } = fixture;
   if (outcome === 'failed') failing.add('bill');
   cluster.crash(cluster.server);
@@ -92,18 +91,6 @@ test('a workflow retry warns of a step that succeeded while it was being cancell
   await cluster.runFor(1_000);
 
   assert.match(warningOf(await call('POST', `/v1/workflows/${id}/retry`)), /runs twice/);
-});
-
-test('at level 13, a backfilled failure shows as done, and its retry warns', { slow: true }, async () => {
-  const { failing, post, ok } = await setup('failed', 10, 13);
-  failing.clear();
-  await post(BACKFILL, { times: [TIME] });
-
-  const state = at(await ok('GET', '/v1/runs?state=failed'), 'items.0.repair.state');
-  assert.equal(at((await post('/v1/runs/retry?phase=owed')).json, 'matched'), 0);
-  const warning = warningOf(await post('/v1/runs/retry?job=bill'));
-
-  assert.deepEqual([state, /runs twice.*feature level 14/.test(warning)], ['done', true]);
 });
 
 test('the start of a backfill examines its times once, in several turns', { slow: true }, async (context) => {

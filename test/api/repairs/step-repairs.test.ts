@@ -9,9 +9,9 @@ const TIME = '2026-01-01T12:30:00Z';
 const BULK = 'jobs/a/workflows/retry?date=2026-01-01';
 const warningOf = (reply: Reply) => String(reply.headers['carillon-warning'] ?? '');
 
-async function setup({ a: root, ...jobs }: Record<string, object>, level?: number) {
+async function setup({ a: root, ...jobs }: Record<string, object>) {
   const a = { schedule: '30 * * * *', catch_up: 'none', ...root };
-  const fixture = await workflowFixture({ a, ...jobs }, level);
+  const fixture = await workflowFixture({ a, ...jobs });
   const { cluster, call, ok, failing, list } = fixture;
   const post = async (path: string, body?: object, headers?: Record<string, string>) => {
     const reply = await call('POST', `/v1/${path}`, body, headers);
@@ -178,14 +178,6 @@ test('a time that was backfilled with other inputs is still listed as missed', S
   assert.equal(await missed('a'), undefined);
 });
 
-test('level 13 refuses the repair options that it cannot apply', SLOW, async () => {
-  const { fire, post } = await setup({ b: { after: 'a' } }, 13);
-  const id = await fire(['b']);
-
-  for (const path of [`workflows/${id}/retry?as_scheduled=true`, 'runs/discard?phase=owed'])
-    assert.match((await post(path)).text, /level 14/);
-});
-
 test('a bulk workflow retry says how to continue after a root that succeeded while being cancelled', SLOW, async () => {
   const { cluster, missing, post, runsOf } = await setup({ b: { after: 'a' } });
   cluster.fateOf = () => ({ runMs: 900, outcome: 'succeeded', outputBytes: 0 });
@@ -261,14 +253,11 @@ test('a workflow retry warns of a discarded step, unless the step is marked', SL
   assert.deepEqual(runsOf('b', 'c'), [1, 2]);
 });
 
-for (const [as, level] of [
-  ['succeeded', undefined],
-  ['skipped', 13],
-] as const)
+for (const as of ['succeeded', 'skipped'] as const)
   test(`the retry of a step marked as ${as} warns that it repeats descendants, which --only spares`, SLOW, async () => {
     const steps = { b: { after: 'a' }, only: { after: 'a' }, leaf: { after: 'a' }, plain: { after: 'a' } };
     const children = { c: { after: 'b' }, d: { after: 'only' }, e: { after: 'plain' } };
-    const { fire, get, post, runsOf } = await setup({ ...steps, ...children }, level);
+    const { fire, get, post, runsOf } = await setup({ ...steps, ...children });
     const failed = await get(String(await fire(Object.keys(steps))));
     const retry = async (name: string): Promise<string> =>
       warningOf(await post(`runs/${failed.steps.find(({ job }) => job === name)?.run}/retry`));

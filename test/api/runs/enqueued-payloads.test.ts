@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { PAYLOAD_BYTES_MAX } from '../../../src/jobs/run.ts';
-import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
@@ -101,29 +100,6 @@ test('a follow-up that only_if skips frees its large payload', async () => {
   assert.deepEqual(fixture.payloadRows(), []);
 });
 
-test('below level 17, a full payload quota rejects only new large payloads, and evicts those of failed runs last', {
-  slow: true,
-}, async () => {
-  const fixture = webhookFixture({ gatherPayloads: 'all' }, 16);
-  const largeRun = { payload: noise(300_000), delay };
-  const failed = idOf(await fixture.call('POST', RUN_URL, largeRun, IDEMPOTENT));
-  let succeeded = '';
-  for (let count = 1; count < PAYLOAD_QUOTA.count; count += 1) succeeded = (await fixture.deliver('x')).run;
-
-  const smallReply = await fixture.call('POST', RUN_URL, { payload: '"'.repeat(65_536), delay });
-  const [repeated, refused] = [
-    await fixture.call('POST', RUN_URL, largeRun, IDEMPOTENT),
-    await fixture.call('POST', RUN_URL, largeRun),
-  ];
-  for (const run of [succeeded, failed]) fixture.start(run);
-  fixture.end(failed, 'failed');
-  fixture.end(succeeded, 'succeeded');
-  const afterEviction = await fixture.call('POST', RUN_URL, largeRun);
-
-  assert.deepEqual([smallReply.status, idOf(repeated), at(refused.json, 'code')], [202, failed, 'overloaded']);
-  assert.deepEqual([afterEviction.status, fixture.retry(failed).type], [202, 'retried']);
-});
-
 test("the fields of a function's payload are inputs of its workflow run, at any size and by any route", {
   slow: true,
 }, async () => {
@@ -210,7 +186,7 @@ test('a repeated bulk enqueue that spans several log entries is deduplicated aft
   }
 });
 
-test('repeating a bulk enqueue that an earlier release stored only partly adds the remaining runs without duplicates', async () => {
+test('repeating a bulk enqueue whose stored responses have the old hashes and cover only a part adds the remaining runs without duplicates', async () => {
   const fixture = webhookFixture();
   // Release 5c8facfa stores this many of these runs per log entry.
   const firstChunk = MANY_RUNS.slice(0, 108);

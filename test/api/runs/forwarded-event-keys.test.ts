@@ -5,7 +5,6 @@ import { headers as createHeaders } from 'nats';
 import { type EventOutcome, startByEvents } from '../../../src/api/runs/start-by-event.ts';
 import { jobMessageOf } from '../../../src/api/transports/nats-message.ts';
 import type { CodedError } from '../../../src/base/errors.ts';
-import { Machine } from '../../scheduler/machine.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 import { noise } from '../webhook-job.ts';
 
@@ -94,32 +93,6 @@ test('a single message is audited with its subject and run, and its duplicate is
     runs,
   );
   assert.match(String(hooks[0]?.['by']), /created/);
-});
-
-test('below feature level 13 the subject and the origin of a key change no row, because older servers ignore them', () => {
-  const hashOf = (featureLevel: number, hasSubjects: boolean): number => {
-    const machine = new Machine();
-    machine.state.meta = { ...machine.state.meta, featureLevel };
-    const uid = machine.put({ name: 'orders' });
-    for (const bodyHash of ['a', 'b']) {
-      const events = [{ requestId: 'key', bodyHash, ...(hasSubjects && { subjectHash: bodyHash, isCallerKey: true }) }];
-      const request = { scope: bodyHash, bodyHash, callId: bodyHash };
-      machine.apply({
-        type: 'run-jobs',
-        name: 'orders',
-        uid,
-        request,
-        nowMs: machine.nowMs,
-        runs: [],
-        isLast: true,
-        events,
-      });
-    }
-    return machine.state.rowHash();
-  };
-
-  assert.equal(hashOf(12, true), hashOf(12, false));
-  assert.notEqual(hashOf(13, true), hashOf(13, false));
 });
 
 async function startQueue(fields: object = {}) {

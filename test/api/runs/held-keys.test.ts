@@ -1,6 +1,5 @@
 /** How long a caller's idempotency key holds, from the HTTP routes to the state machine. */
 import assert from 'node:assert/strict';
-import { levelOf } from '../../../src/base/features.ts';
 import { writeSequencedKey } from '../../../src/jobs/runs/sequenced-key.ts';
 import { test } from '../../helpers/slow.ts';
 import { checkState } from '../../scheduler/invariants.ts';
@@ -126,13 +125,11 @@ test('deleting a job frees the keys that its runs and backfills held', async () 
   assert.equal(responses(), 0);
 });
 
-test('a list with a numbered key, without a key, or during a rolling upgrade adds nothing to its runs', async () => {
+test('a list with a numbered key or without a key adds nothing to its runs', async () => {
   const { machine, send, wait, responses } = setup();
   const numbered = writeSequencedKey({ producer: 'a'.repeat(36), sequence: 1 });
 
   const runs = [...(await send(ENQUEUE, LONG, numbered)), ...(await send(ENQUEUE, 2, ''))];
-  machine.state.meta = { ...machine.state.meta, featureLevel: levelOf('held-responses') - 1 };
-  runs.push(...(await send(ENQUEUE, 2)));
   wait(RETENTION_MS);
 
   assert.deepEqual([runs.filter((run) => 'request' in machine.storedRun(run)), responses()], [[], 0]);

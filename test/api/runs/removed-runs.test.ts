@@ -225,14 +225,3 @@ test('a repeated request is refused if its ephemeral job was deleted before it h
 
   assert.match(JSON.stringify(at(await send(), 'runs.0')), /not-found.*its job has been deleted since/);
 });
-
-test('an ephemeral job leaves no record of its deletion below feature level 17', async () => {
-  const hook = webhookFixture({ ephemeral: true }, 16);
-  const { run } = await hook.deliver('a');
-  hook.start(run);
-  const before = hook.machine.state.meta.requests;
-
-  hook.end(run, 'succeeded');
-
-  assert.deepEqual([hook.machine.uid('deploy'), hook.machine.state.meta.requests], [undefined, before]);
-});

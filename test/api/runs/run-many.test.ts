@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CodedError } from '../../../src/base/errors.ts';
 import { type Labels, noMetrics } from '../../../src/base/telemetry.ts';
 import { payloadOptions } from '../../../src/jobs/runs/payload-options.ts';
 import type { Submission } from '../../../src/scheduler/state/model/intent.ts';
@@ -88,21 +87,4 @@ test('refused runs are counted in the response, a warning and a metric', async (
   const warning = String(reply.headers['carillon-warning']);
   assert.match(warning, /^3 of 4 runs were refused: 2 overloaded \(the backlog is full\), 1 invalid \(.*soon/);
   assert.deepEqual(countsByReason, { overloaded: 3, invalid: 1 });
-});
-
-test('a list fails as a whole, so that clients retry it, if no leader confirms the feature level', async () => {
-  const { call, backend } = setup();
-  backend.stored.set('a', jobView('a'));
-  backend.level = 16;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 16 } };
-  const { servers } = backend.cluster;
-  backend.cluster.servers = () => {
-    backend.catchUpFailure = new CodedError('no-leader', 'no leader confirms it');
-    return servers();
-  };
-  backend.submit = async () => ({ type: 'runs', batch: 'm1', runs: [] });
-
-  const reply = await call('POST', '/v1/jobs/a/runs', [{ start_within: '1m' }]);
-
-  assert.deepEqual([reply.status, at(reply.json, 'code')], [503, 'no-leader']);
 });

@@ -1,11 +1,9 @@
-/** Uploads that create no run, and the evictions of those that do below feature level 17. */
+/** Uploads that create no run. */
 import assert from 'node:assert/strict';
 import { MessageBuffer } from '../../../src/api/transports/nats-buffer.ts';
-import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
 import { HeldAttempts } from '../held-attempts.ts';
-import { at } from '../http-transport.ts';
 import { rewordRefusals } from '../reworded-refusals.ts';
 import { noise, webhookFixture } from '../webhook-job.ts';
 
@@ -15,104 +13,33 @@ const IDEMPOTENT = { 'idempotency-key': 'once' };
 const LARGE = { payload: noise(300_000), delay: '1m' };
 const KEYED = { ...LARGE, key: 'k' };
 
-/** A failed run and a delayed run have payloads. An entry without rows stands for the rest of a full quota. */
-async function fullQuota(limit: 'bytes' | 'count') {
-  const fixture = webhookFixture({ maxBacklog: 1 }, 16);
-  const { machine, uid, call } = fixture;
-  const failed = String(at((await call('POST', RUN_URL, LARGE)).json, 'run.id'));
-  fixture.start(failed);
-  fixture.end(failed, 'failed');
+test('an upload that creates no run is freed', { slow: true }, async () => {
+  const { machine, uid, call, deliver, put, payloadRows } = webhookFixture({ maxBacklog: 1 });
   await call('POST', RUN_URL, KEYED, IDEMPOTENT);
   const payloads = () => machine.state.get(keys.payloads(uid))?.payloads ?? [];
-  const active = payloads()[1] ?? assert.fail();
-  const storedBytes = limit === 'bytes' ? 128 * 1024 * 1024 - 2 * active.storedBytes : 0;
-  const length = limit === 'bytes' ? 1 : PAYLOAD_QUOTA.count - 2;
-  const rest = Array.from({ length }, (_, id) => ({ ...active, id: String(id), parts: 0, storedBytes }));
-  machine.state.put(keys.payloads(uid), { type: 'payloads', payloads: [...payloads(), ...rest] });
-  return { ...fixture, failed, payloads };
-}
+  const before = [payloads(), payloadRows()];
+  const requests = {
+    refused: () => call('POST', RUN_URL, LARGE),
+    'refused with one part': () => call('POST', RUN_URL, { ...LARGE, payload: noise(70_000) }),
+    deduplicated: () => call('POST', RUN_URL, KEYED),
+    repeated: () => call('POST', RUN_URL, KEYED, IDEMPOTENT),
+    'reused key': () => call('POST', RUN_URL, LARGE, IDEMPOTENT),
+    'invalid query': () => call('POST', `${RUN_URL}?timeout=soon`, LARGE),
+    list: () => call('POST', BULK_URL, { runs: [LARGE, KEYED] }),
+    'follow-up': () =>
+      call('POST', '/v1/jobs/typo/runs', `{"runs":[{}],"then":{"job":"deploy","payload":"${LARGE.payload}"}}`),
+    webhook: () => {
+      put({ disabled: true });
+      return deliver(LARGE.payload);
+    },
+  };
 
-for (const limit of ['bytes', 'count'] as const) {
-  test(`at the quota's limit on ${limit}, an upload that creates no run evicts nothing and is freed`, {
-    slow: true,
-  }, async () => {
-    const { call, deliver, put, payloads, payloadRows } = await fullQuota(limit);
-    const before = [payloads(), payloadRows()];
-    const requests = {
-      refused: () => call('POST', RUN_URL, LARGE),
-      'refused with one part': () => call('POST', RUN_URL, { ...LARGE, payload: noise(70_000) }),
-      deduplicated: () => call('POST', RUN_URL, KEYED),
-      repeated: () => call('POST', RUN_URL, KEYED, IDEMPOTENT),
-      'reused key': () => call('POST', RUN_URL, LARGE, IDEMPOTENT),
-      'invalid query': () => call('POST', `${RUN_URL}?timeout=soon`, LARGE),
-      list: () => call('POST', BULK_URL, { runs: [LARGE, KEYED] }),
-      'follow-up': () =>
-        call('POST', '/v1/jobs/typo/runs', `{"runs":[{}],"then":{"job":"deploy","payload":"${LARGE.payload}"}}`),
-      webhook: () => {
-        put({ disabled: true });
-        return deliver(LARGE.payload);
-      },
-    };
+  for (const [name, send] of Object.entries(requests)) {
+    await send();
+    await new Promise(setImmediate);
 
-    for (const [name, send] of Object.entries(requests)) {
-      await send();
-      await new Promise(setImmediate);
-
-      assert.deepEqual([payloads(), payloadRows()], before, name);
-    }
-  });
-
-  test(`at the quota's limit on ${limit}, an update evicts nothing, and a new run's eviction is reported`, {
-    slow: true,
-  }, async ({ mock }) => {
-    const { machine, uid, call, put, failed, retry } = await fullQuota(limit);
-    put({});
-    const applied = mock.method(machine, 'apply');
-
-    const updated = await call('POST', RUN_URL, { ...KEYED, on_same_key: 'update' });
-    assert.deepEqual([updated.status, machine.status(uid).evictedFailedPayloads], [202, 0]);
-    const added = await call('POST', RUN_URL, LARGE);
-
-    const events = applied.mock.calls.flatMap(({ result }) => result ?? []);
-    const evictions = events.filter(({ type }) => type === 'payload-evicted');
-    assert.deepEqual(evictions, [{ type: 'payload-evicted', job: 'deploy', run: failed }]);
-    assert.deepEqual(
-      [added.status, machine.status(uid).evictedFailedPayloads, retry(failed).type],
-      [202, 1, 'refused'],
-    );
-  });
-}
-
-test('the payload of a run that a restore has interrupted is not evicted until the run is discarded', {
-  slow: true,
-}, async () => {
-  const { machine, call, put, start, payloads } = await fullQuota('count');
-  put({});
-  const run = String(at((await call('POST', RUN_URL, LARGE)).json, 'run.id'));
-  start(run);
-  const { state, nowMs } = machine;
-  state.meta = { ...state.meta, restoring: { backup: 'b', after: '', rows: 0, isComplete: true } };
-  machine.finish(`${run}-0-1`, 'lost', { reason: 'restored', reasonCode: 'restored' });
-  machine.apply({ type: 'end-restore', nowMs });
-  const before = payloads();
-
-  const refused = await call('POST', RUN_URL, LARGE);
-
-  assert.equal(refused.status, 429);
-  assert.match(refused.text, /retry or discard the runs that a restore has interrupted/);
-  assert.deepEqual(payloads(), before);
-  machine.submit({ type: 'settle-failures', name: 'deploy', action: 'discard', runs: [run] });
-  assert.equal((await call('POST', RUN_URL, LARGE)).status, 202);
-});
-
-test('the list of failures counts the evicted payloads', async () => {
-  const { machine, uid, backend, call, put } = await fullQuota('count');
-  put({});
-  backend.failures.kept = async () => ({ groups: [], items: [], next: null, index: 1, status: machine.status(uid) });
-
-  await call('POST', RUN_URL, LARGE);
-
-  assert.equal(at((await call('GET', '/v1/queues/deploy/failures')).json, 'evicted_payloads'), 1);
+    assert.deepEqual([payloads(), payloadRows()], before, name);
+  }
 });
 
 test('the upload of a NATS message is freed when the message is dropped or is a duplicate', {

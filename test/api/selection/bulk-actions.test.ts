@@ -188,7 +188,7 @@ test("another team's idempotency key is refused, and a team's own outlasts its t
   assert.equal((await act('cancel?all=true', { ...blue, 'idempotency-key': 'new' })).changed, 1);
 });
 
-test('a bulk action whose key was stored by 0.13.0 still spares later runs', async () => {
+test('a bulk action whose stored key has no claim still spares later runs', async () => {
   const { cluster, act, enqueue, token } = await setupActions();
   const intent = { type: 'act-on-runs', action: 'cancel', selector: 'all=true', name: '', runs: [] } as const;
   const stored = { requestId: sha256Hex('["cleanup","cancel",[]]'), bodyHash: sha256Hex('all=true'), intent };

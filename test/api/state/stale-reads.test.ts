@@ -43,7 +43,7 @@ test('every NATS read from a stale server is marked as stale, and a stream carri
   }
 });
 
-test('a stale read also sets Carillon-Warning, the only warning header that older clients know', async () => {
+test('a stale read also sets Carillon-Warning', async () => {
   const { backend, call } = setup();
   backend.stale = STALE;
 

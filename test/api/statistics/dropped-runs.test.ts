@@ -9,12 +9,8 @@ const SLOW = { slow: true } as const;
 const ROUTES = ['/v1/runs?', '/v1/runs/find?', '/v1/runs/count?', '/v1/search?text=a&'];
 
 /** `sync` has run 9, 6, 3 and 0 days ago, and keeps the last two runs. `report` keeps its only run. */
-async function setup(level?: number) {
+async function setup() {
   const cluster = new VirtualCluster(1);
-  if (level !== undefined) {
-    cluster.server.knownLevel = level;
-    cluster.replica.startAtLevel(level);
-  }
   await cluster.start();
   const past = pastOf(cluster);
   await past.put('sync', { metadata: { team: 'db' } });
@@ -118,27 +114,6 @@ test("deleting a job's runs also makes a period incomplete", SLOW, async () => {
 
   assert.deepEqual((await dropped('job=report&since=30d&phase=succeeded'))?.job, 'report');
   assert.equal(await dropped('job=report&since=5d'), undefined);
-});
-
-test('below feature level 17, the oldest retained run limits which runs may have been dropped', SLOW, async () => {
-  const { ok, dropped } = await setup(16);
-
-  const { headers } = await ok('GET', '/v1/runs/count?since=7d');
-
-  assert.match(String(headers['carillon-warning']), /retention may have dropped runs of job sync/);
-  assert.doesNotMatch(String(headers['carillon-warning']), /job stats/);
-  assert.equal(await dropped('since=2d'), undefined);
-});
-
-test('the CLI of 0.16.0, which cuts from the first [ to the last ], finds exactly the items', SLOW, async () => {
-  const { ok } = await setup();
-
-  for (const route of ['/v1/runs?', '/v1/runs/find?']) {
-    const { text, json } = await ok('GET', `${route}since=30d`);
-
-    assert.notEqual(at(json, 'dropped_runs'), undefined);
-    assert.deepEqual(JSON.parse(text.slice(text.indexOf('['), text.lastIndexOf(']') + 1)), at(json, 'items'));
-  }
 });
 
 test('the runs that were deleted with a job are reported after the job is restored', SLOW, async () => {

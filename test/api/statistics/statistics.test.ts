@@ -3,16 +3,12 @@ import type { JobRanking, JobStatistics } from '../../../src/api/statistics/sche
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
-import { pastOf, twoWeeks } from './two-weeks.ts';
+import { twoWeeks } from './two-weeks.ts';
 
 const SLOW = { slow: true } as const;
 
-async function startedCluster(level?: number): Promise<VirtualCluster> {
+async function startedCluster(): Promise<VirtualCluster> {
   const cluster = new VirtualCluster(1);
-  if (level !== undefined) {
-    cluster.server.knownLevel = level;
-    cluster.replica.startAtLevel(level);
-  }
   await cluster.start();
   return cluster;
 }
@@ -128,16 +124,4 @@ test('a period ends today at the latest, and one that cannot be read or is rever
   for (const query of ['since=1d&until=5d', 'since=9999-01-01', 'since=lately', '_sort=speed'])
     assert.equal((await send('GET', `/v1/stats/jobs?${query}`)).status, 400, query);
   assert.equal((await send('GET', '/v1/jobs/none/stats')).status, 404);
-});
-
-test('below feature level 17, the refusal says why there are no statistics', SLOW, async () => {
-  const { put, send } = pastOf(await startedCluster(16));
-  await put('rollup');
-
-  for (const url of ['/v1/stats/jobs', '/v1/jobs/rollup/stats']) {
-    const { status, json } = await send('GET', url);
-
-    assert.deepEqual([status, at(json, 'reason')], [409, 'upgrade-pending']);
-    assert.match(String(at(json, 'detail')), /until the cluster reaches feature level 17/);
-  }
 });

@@ -234,14 +234,11 @@ test('reserved and malformed subjects are rejected with the allowed format', () 
   assert.deepEqual(validationErrors, []);
 });
 
-test('a job with overlapping subjects is rejected below feature level 12, where one message would start two runs', async () => {
-  const { backend, request } = await setup();
+test('a job with overlapping subjects is accepted', async () => {
+  const { request } = await setup();
 
   for (const subjects of ['orders.*, orders.created', 'orders.>, orders.a.b']) {
     const job = { name: 'both', command: 'true', nats_subjects: subjects };
-    backend.level = 11;
-    assert.match((await request('job.put', job)).string(), /two runs/);
-    backend.level = 12;
     assert.equal((await request('job.put', job)).json<{ name: string }>().name, 'both');
   }
 });

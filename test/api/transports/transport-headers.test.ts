@@ -40,21 +40,3 @@ test('both transports pass on precondition and deadline headers, case-insensitiv
     assert.deepEqual([ifMatch, ifNoneMatch, until], ['"17"', '*', '7']);
   }
 });
-
-test("a request is treated as coming from an old CLI version only if it has the headers of Node's plain HTTP client", () => {
-  const accept = 'application/json';
-  const table = [
-    // The headers that the CLI of the first release sends.
-    [{ accept, host: 'a', connection: 'keep-alive' }, true],
-    // Python's `http.client`, PHP's libcurl, and `fetch`.
-    [{ accept, host: 'a', 'accept-encoding': 'identity' }, false],
-    [{ accept, host: 'a' }, false],
-    [{ accept, host: 'a', connection: 'keep-alive', 'user-agent': 'node' }, false],
-  ] as const;
-
-  for (const [headers, isOldCli] of table) {
-    const request = { headers, params: {}, query: {} } as unknown as FastifyRequest;
-
-    assert.equal(readHttpRequest(operationOf('get'), request).isCommandLine, isOldCli, JSON.stringify(headers));
-  }
-});

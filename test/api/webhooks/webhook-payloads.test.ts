@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { type EventOutcome, startByEvents } from '../../../src/api/runs/start-by-event.ts';
 import { taskOfItem } from '../../../src/executors/task-of-item.ts';
 import { EVENT_BYTES_MAX } from '../../../src/jobs/runs/stored-payload.ts';
-import { PAYLOAD_QUOTA } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { BEARER, FUNCTION, githubHeaders, INPUTS, inputOf, noise, REFERENCE, webhookFixture } from '../webhook-job.ts';
 
@@ -89,17 +88,6 @@ test('a webhook body above the size limit is rejected, and the rejection is reco
   );
 });
 
-test('an older node that does not support stored payloads cannot run an attempt without its payload', async () => {
-  const hook = webhookFixture();
-
-  hook.order((await hook.deliver('x'.repeat(70_000))).run, hook.machine.node('old', { knownLevel: 9 }));
-
-  assert.deepEqual(
-    hook.items.map(({ executor, payload }) => [executor, payload]),
-    [['shell with a stored payload', undefined]],
-  );
-});
-
 test('a burst of assignments with large payloads is sent to the node over several heartbeats', async () => {
   const hook = webhookFixture();
   for (const seed of ['a', 'b', 'c', 'd']) hook.order((await hook.deliver(noise(3_000_000, seed))).run);
@@ -131,22 +119,6 @@ test("a retry shares the original run's stored payload, which is deleted with th
   hook.end(retry.run, 'succeeded');
   await finishOther();
   assert.deepEqual(hook.payloadRows(), []);
-});
-
-test('below level 17, a full payload quota evicts the payload of the oldest finished run, or else rejects the delivery', async () => {
-  const hook = webhookFixture({ gatherPayloads: 'all' }, 16);
-  const runs: string[] = [];
-  for (let count = 0; count < PAYLOAD_QUOTA.count; count += 1) runs.push((await hook.deliver('x')).run);
-  const finishedRun = runs[5] as string;
-
-  const refused = await hook.deliver('y');
-  hook.start(finishedRun);
-  hook.end(finishedRun, 'failed');
-  const accepted = await hook.deliver('z');
-
-  assert.match(String(refused.detail), /use all its room for large payloads/);
-  assert.deepEqual([hook.stdin(accepted.run), hook.stdin(runs[0] as string)], ['["z"]', '["x"]']);
-  assert.match(JSON.stringify(hook.retry(finishedRun)), /the payload of the run was deleted to make room/);
 });
 
 test('the stored chunks of an abandoned upload are cleaned up later, and deleting a job deletes all its payloads', async () => {

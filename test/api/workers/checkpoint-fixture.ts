@@ -60,8 +60,8 @@ export class DirectWorker {
   }
 }
 
-export async function checkpointFixture(queue: object = {}, level?: number) {
-  const fixture = await workflowFixture({ other: {} }, level);
+export async function checkpointFixture(queue: object = {}) {
+  const fixture = await workflowFixture({ other: {} });
   const { cluster, call, ok } = fixture;
   await ok('PUT', '/v1/queues/imports', { retries: 0, ...queue });
   const { take, end, save } = new DirectWorker(call, 'imports');

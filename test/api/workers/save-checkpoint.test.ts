@@ -84,12 +84,3 @@ test('a checkpoint may have 16,384 bytes, and an invalid request changes nothing
   await end(task, { error: 'down' });
   assert.equal((await take()).checkpoint, largest);
 });
-
-test('below its feature level a save is refused as pending an upgrade', async () => {
-  const { enqueue, take, save, rows } = await checkpointFixture({}, 16);
-  await enqueue();
-
-  const { json } = await save(await take(), 1, '1');
-
-  assert.deepEqual([at(json, 'code'), at(json, 'reason'), rows()], ['conflict', 'upgrade-pending', []]);
-});

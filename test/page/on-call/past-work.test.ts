@@ -65,7 +65,7 @@ test('a search shows its progress, and can be stopped and continued', async () =
   await tab.route(/v1\/search.*cursor/, async (route) => {
     if (!isResponseBlocked) await route.fulfill({ json: await (await route.fetch()).json() });
   });
-  await tab.goto(`${node.url}/ui/search?text=ann&job=emails`);
+  await tab.goto(`${node.url}/ui/runs?text=ann&job=emails`);
   await tab.getByText('Stopped: 50 matches').waitFor();
   isResponseBlocked = true;
   await tab.getByRole('button', { name: 'Continue' }).click();
@@ -77,13 +77,4 @@ test('a search shows its progress, and can be stopped and continued', async () =
   await tab.getByRole('button', { name: 'Continue' }).click();
 
   await tab.getByText('100 matches in 100 runs').waitFor();
-});
-
-test('if the server has no history route, the queue page offers only periods of up to three hours and shows no error', async () => {
-  await tab.route(/\/history\?/, (route) => route.fulfill({ status: 404, json: { detail: 'no such route' } }));
-
-  await tab.goto(`${node.url}/ui/queues/emails?span=7d`);
-
-  await tab.getByRole('group', { name: 'Period' }).filter({ hasText: /3 h$/ }).waitFor();
-  assert.equal(await tab.getByText('no such route').isVisible(), false);
 });

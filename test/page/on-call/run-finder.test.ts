@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from '../../../src/client/connect.ts';
 import { startDevNode, until } from '../../helpers/dev-node.ts';
-import { failingQueue, REJECTED, TIMEOUT } from '../../helpers/failing-queue.ts';
 import { accessibilityViolations } from '../accessibility.ts';
 import { type Locator, startBrowser } from '../browser.ts';
 
@@ -143,36 +142,6 @@ test('runs that wait for their key are listed under Waiting, not Delayed', async
     .locator('.queue-runs li:nth-child(3)')
     .filter({ hasText: /^waiting/ })
     .waitFor();
-});
-
-test('bulk actions work while an upgrade is incomplete', async (context) => {
-  const held = await startDevNode({ args: ['--hold-feature-level', '12'] });
-  context.after(() => held.stop());
-  const runs = [
-    { payload: TIMEOUT },
-    { payload: REJECTED },
-    { payload: 1, delay: '3d', key: 'soon' },
-    { payload: 2, delay: '3d' },
-  ];
-  await context.test('each action changes only the selected run', async (inner) => {
-    const { handled, untilCounts } = await failingQueue(inner, held, { name: 'mail', runs });
-    assert.equal((await held.call('POST', '/v1/runs/cancel?job=mail&preview=true')).status, 409);
-
-    for (const [filter, action] of [
-      ['text=504', 'Retry'],
-      ['', 'Discard'],
-      ['key=soon', 'Run now'],
-      ['phase=delayed', 'Cancel runs'],
-    ] as const) {
-      await tab.goto(`${held.url}/ui/runs?job=mail&${filter}`);
-      await button(`${action} …`).click();
-      await button(action).click();
-      await tab.locator('.notice').filter({ hasText: ' 1 run' }).waitFor();
-    }
-
-    await untilCounts({ failed: 0, delayed: 0 });
-    assert.deepEqual(handled, [TIMEOUT, 1]);
-  });
 });
 
 test('a list or search over a period says that retention has dropped runs of it, and links to the statistics', async () => {

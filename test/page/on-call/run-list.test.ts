@@ -78,7 +78,7 @@ test('the keyboard adds a suggested filter and removes its chip, and bulk action
 });
 
 test("a link's filters are shown as chips, and the period menu replaces its period", async () => {
-  await tab.goto(`${node.url}/ui/runs?state=pending&from=1700000000000&metadata[team]=shop`);
+  await tab.goto(`${node.url}/ui/runs?phase=waiting&since=1700000000000&metadata[team]=shop`);
   await tab.getByRole('button', { name: 'Remove the filter state: waiting' }).waitFor();
   await tab.getByRole('button', { name: /^Remove the filter from: Tue,? 14 Nov 2023, 22:13:20/ }).waitFor();
   await tab.getByRole('button', { name: 'Remove the filter label team: shop' }).click();

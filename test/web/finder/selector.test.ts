@@ -1,13 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  filterOf,
-  ignoredFilter,
-  narrowed,
-  replacesFilter,
-  selectorOf,
-  upgradedFields,
-} from '../../../web/finder/selector.ts';
+import { filterOf, ignoredFilter, narrowed, replacesFilter, selectorOf } from '../../../web/finder/selector.ts';
 
 test('a row of a count narrows the selector, and never widens its period', () => {
   const hour = filterOf('hour', '1970-01-01T02:00:00+01:00');
@@ -22,15 +15,6 @@ test('the selector omits empty fields and view settings', () => {
     job: 'a',
     'metadata[team]': 'shop',
   });
-});
-
-test('links of earlier releases keep their state and period', () => {
-  assert.deepEqual(upgradedFields(new URLSearchParams('job=a&state=pending,running&from=5')), {
-    job: 'a',
-    phase: 'waiting,running,retrying',
-    since: '5',
-  });
-  assert.equal(upgradedFields(new URLSearchParams('phase=failed&group=3f')), undefined);
 });
 
 test('a misspelt, empty, repeated or replaced filter is noticed', () => {
