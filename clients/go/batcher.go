@@ -130,12 +130,10 @@ type batcher struct {
 }
 
 type enqueueCall struct {
-	ctx context.Context
-	run []byte
-	// An option of the run that older clusters would ignore, or empty.
-	newerOption string
-	queuedAt    time.Time
-	element     *list.Element
+	ctx      context.Context
+	run      []byte
+	queuedAt time.Time
+	element  *list.Element
 	// The last refusal, if the call is being retried.
 	refusal error
 	// Set while the call is part of a request. It cancels the request if no other caller is waiting for it.
@@ -145,11 +143,11 @@ type enqueueCall struct {
 	err     error
 }
 
-func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte, newerOption string) (runOutcome, error) {
+func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte) (runOutcome, error) {
 	if err := ctx.Err(); err != nil {
 		return runOutcome{}, err
 	}
-	call := &enqueueCall{ctx: ctx, run: run, newerOption: newerOption, queuedAt: time.Now(), done: make(chan struct{})}
+	call := &enqueueCall{ctx: ctx, run: run, queuedAt: time.Now(), done: make(chan struct{})}
 	c.mu.Lock()
 	b := c.batchers[queue]
 	if b == nil {
@@ -198,10 +196,6 @@ func (c *Client) sendBatches(queue string, b *batcher) {
 			cancel()
 		})
 		c.mu.Unlock()
-		if calls, runs = c.refuseUnsupported(ctx, calls, runs); len(calls) == 0 {
-			cancel()
-			continue
-		}
 
 		// Time spent behind a failing request counts towards the retry period; time behind successful ones does not.
 		since := calls[len(calls)-1].queuedAt
@@ -235,24 +229,6 @@ func (c *Client) sendBatches(queue string, b *batcher) {
 			time.Sleep(c.backoff(refusals, overloadedPauseMax))
 		}
 	}
-}
-
-// refuseUnsupported fails the calls whose options the cluster does not support, and returns the others. Later calls
-// wait while it reads the cluster's level, so they keep their order.
-func (c *Client) refuseUnsupported(ctx context.Context, calls []*enqueueCall, runs [][]byte) ([]*enqueueCall, [][]byte) {
-	if c.level.reached.Load() || !slices.ContainsFunc(calls, func(call *enqueueCall) bool { return call.newerOption != "" }) {
-		return calls, runs
-	}
-	readErr, kept := c.readLevel(ctx), 0
-	for _, call := range calls {
-		if call.err = c.levelError(call.newerOption, readErr); call.err != nil {
-			close(call.done)
-			continue
-		}
-		calls[kept], runs[kept] = call, call.run
-		kept++
-	}
-	return calls[:kept], runs[:kept]
 }
 
 // putBack queues refused calls ahead of all later ones, unless their callers have given up.

@@ -46,13 +46,8 @@ type savedCheckpoint struct {
 	Checkpoint json.RawMessage `json:"checkpoint"`
 }
 
-func (c *checkpoints) isSupported() bool { return c.task.EnqueuedMs != 0 }
-
 // set makes a value the latest checkpoint.
 func (c *checkpoints) set(value any) (savedCheckpoint, error) {
-	if !c.isSupported() {
-		return savedCheckpoint{}, olderClusterError("saving a checkpoint")
-	}
 	encoded, err := attempt.EncodeCheckpoint(value)
 	if err != nil {
 		return savedCheckpoint{}, fmt.Errorf("%w: %w", ErrInvalid, err)

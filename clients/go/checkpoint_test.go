@@ -221,17 +221,3 @@ func TestASaveThatIsTooLargeFailsAtOnce(t *testing.T) {
 		r.finish(nil)
 	})
 }
-
-func TestAnOlderClusterGetsNeitherACheckpointNorAnExactDelay(t *testing.T) {
-	scenario(t, "a", func(t *testing.T, n *network) {
-		r := startRemote(n, object{"enqueued_ms": nil})
-
-		saveErr := r.task.Save(1)
-		end := r.finish(RetryExactly(time.Second, errors.New("busy")))
-
-		is(t, saveErr, ErrConflict)
-		equal(t, r.task.EnqueuedAt.IsZero(), true)
-		equal(t, end.Exact, false)
-		equal(t, end.Error, "an exact retry delay needs feature level 17: upgrade the cluster to 0.17; busy")
-	})
-}

@@ -62,7 +62,6 @@ type Client struct {
 	sequences sequences
 	// When a request last started or ended, in Unix milliseconds.
 	usedAt atomic.Int64
-	level  clusterLevel
 	// The kinds of warning that have been logged.
 	warned sync.Map
 

@@ -44,7 +44,7 @@ func (x *executor) start(task assignment, e *execution) {
 		defer cancel(nil)
 		end, output := x.execute(ctx, task, e)
 		close(e.returned)
-		if end.Error != "" && !errors.Is(context.Cause(ctx), ErrShutdown) {
+		if (end.Error != "" || end.HandBack != "") && !errors.Is(context.Cause(ctx), ErrShutdown) {
 			e.checkpoints.flushWithin(flushTimeout)
 		}
 		x.session.update(e, func() {
@@ -80,11 +80,6 @@ func (x *executor) execute(ctx context.Context, task assignment, e *execution) (
 	warn := x.warner(task.Run, e)
 	fail := func(err error) {
 		end, output = failure(err, errors.Is(context.Cause(ctx), ErrLeaseExpired), warn)
-		if end.Exact && task.EnqueuedMs == 0 {
-			refusal := olderClusterError("an exact retry delay").Detail
-			end.Exact, end.Error = false, truncate(refusal+"; "+end.Error, reasonCharactersMax)
-			warn("exact", refusal+"; until then, the delay is only a minimum")
-		}
 		if errors.As(err, new(*PanicError)) {
 			x.logger.ErrorContext(ctx, "carillon: the handler panicked", "run", task.Run, "error", output)
 			return
@@ -112,10 +107,6 @@ func (x *executor) execute(ctx context.Context, task assignment, e *execution) (
 }
 
 func (x *executor) newTask(task assignment, e *execution, warn func(kind, message string)) *Task[json.RawMessage] {
-	var enqueuedAt time.Time
-	if task.EnqueuedMs != 0 {
-		enqueuedAt = time.UnixMilli(task.EnqueuedMs)
-	}
 	return &Task[json.RawMessage]{
 		Payload:       task.Input,
 		Queue:         task.Job,
@@ -136,7 +127,7 @@ func (x *executor) newTask(task assignment, e *execution, warn func(kind, messag
 		Event:         task.Event,
 		Type:          task.Type,
 		RetriesUsed:   task.RetriesUsed,
-		EnqueuedAt:    enqueuedAt,
+		EnqueuedAt:    time.UnixMilli(task.EnqueuedMs),
 		Checkpoint:    task.Checkpoint,
 		Save:          e.checkpoints.save,
 		SaveAndWait:   e.checkpoints.saveAndWait,

@@ -33,16 +33,6 @@ func (f FollowUp) IfSucceeded() FollowUp {
 	return f
 }
 
-func (f FollowUp) newerOption() string {
-	switch {
-	case f.Type != "" || f.defaults != nil:
-		return "then.type"
-	case f.OnlyIf != "":
-		return "then.only_if"
-	}
-	return ""
-}
-
 // withTerms returns the follow-up as it is sent, with the defaults of its type.
 func (f FollowUp) withTerms() any {
 	d := cmp.Or(f.defaults, &EnqueueRequest{})
@@ -84,7 +74,7 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 	if err != nil {
 		return nil, err
 	}
-	runs, err := encodeMany[json.RawMessage](ctx, q.client, requests)
+	runs, err := encodeMany[json.RawMessage](requests)
 	if err != nil {
 		return nil, err
 	}
@@ -92,9 +82,6 @@ func (q *Queue[P, R]) sendThen(ctx context.Context, requests []*EnqueueRequest, 
 		if then.Payload, err = attempt.MarshalLossless(then.Payload); err != nil {
 			return nil, fmt.Errorf("carillon: encoding the payload of the follow-up: %w", err)
 		}
-	}
-	if err := q.client.requireLevel(ctx, then.newerOption()); err != nil {
-		return nil, err
 	}
 	if then.defaults != nil {
 		q.client.warnOfDropped(ctx, "a follow-up", then.defaults, slices.Concat(runTerms, []string{"Inputs"})...)

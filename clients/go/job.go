@@ -94,13 +94,6 @@ func (c *Client) saveJob(ctx context.Context, method, path string, fields map[st
 	if err != nil {
 		return fmt.Errorf("carillon: encoding the request: %w", err)
 	}
-	// Fields can set the jitter too, in a value of any type. The server reports a policy that does not decode.
-	var job struct{ Retry struct{ Jitter any } }
-	if json.Unmarshal(body, &job) == nil && job.Retry.Jitter != nil {
-		if err := c.requireLevel(ctx, "retry.jitter"); err != nil {
-			return err
-		}
-	}
 	return c.Do(ctx, method, path, json.RawMessage(body), nil)
 }
 

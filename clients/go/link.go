@@ -25,14 +25,11 @@ const (
 	// How many idle workers of a client reconnect at a time.
 	reconnectionsMax = 2
 	fallbackNote     = "carillon: the worker polls, because it cannot open a WebSocket: " +
-		"the server is older, or a proxy does not forward the Upgrade and Connection headers"
+		"a proxy does not forward the Upgrade and Connection headers"
 )
 
-// errNeverConnected means that a worker is leaving before any server has heard of it.
-var errNeverConnected = errors.New("the worker has never connected")
-
-// link connects a session to the cluster: through a stream, or by polling where a proxy or an older server cannot
-// carry one. It has one request open at a time.
+// link connects a session to the cluster: through a stream, or by polling where a proxy cannot carry one.
+// It has one request open at a time.
 type link struct {
 	client  *Client
 	session *session
@@ -63,9 +60,6 @@ func (l *link) run(ctx context.Context) error {
 		err := l.exchange(ctx)
 		if err == nil && ctx.Err() == nil {
 			continue
-		}
-		if errors.Is(err, errNeverConnected) {
-			return nil
 		}
 		if isRejection(err) {
 			return err
@@ -121,9 +115,6 @@ func isMissingJob(err error) bool {
 
 // exchange runs one stream or one poll.
 func (l *link) exchange(ctx context.Context) error {
-	if err := l.checkTypes(); err != nil {
-		return err
-	}
 	if time.Now().Before(l.pollUntil) {
 		err := l.poll(ctx)
 		if l.polled = err == nil; err != nil && !l.fellBack {
@@ -137,20 +128,6 @@ func (l *link) exchange(ctx context.Context) error {
 		// If a server has rejected the worker, the poll gets the same error.
 		l.refusal, l.pollUntil, l.polled, l.silentStreams = err, time.Now().Add(fallbackPeriod), false, 0
 		return nil
-	}
-	return err
-}
-
-// checkTypes keeps a worker with types away from an older cluster, which would give it all runs.
-func (l *link) checkTypes() error {
-	if len(l.session.identity.Types) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(l.leaving, requestTimeout)
-	defer cancel()
-	err := l.client.requireLevel(ctx, "a worker with types")
-	if err != nil && l.leaving.Err() != nil {
-		return errNeverConnected
 	}
 	return err
 }

@@ -145,10 +145,6 @@ func Repeated(flag *bool) Option {
 	return func(run *EnqueueRequest) { run.Repeated = flag }
 }
 
-func (r *EnqueueRequest) newerOption() string {
-	return newerRunOption(r.Type, r.Retry, r.StartWithin != nil)
-}
-
 func encodeRun(r *EnqueueRequest) ([]byte, error) {
 	payload, err := attempt.MarshalLossless(r.Payload)
 	if err != nil {

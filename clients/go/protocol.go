@@ -92,27 +92,20 @@ type assignment struct {
 	Type        string            `json:"type"`
 	RetriesUsed int               `json:"retries_used"`
 	Checkpoint  json.RawMessage   `json:"checkpoint"`
-	// EnqueuedMs is 0 exactly if the cluster is below typesLevel.
-	EnqueuedMs int64 `json:"enqueued_ms"`
+	EnqueuedMs  int64             `json:"enqueued_ms"`
 	// The attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires.
 	Again bool `json:"again"`
-	// A number or null. It is absent if the server is too old to take attempts back.
-	LeaseMs json.RawMessage `json:"lease_ms"`
-	// MaxResultBytes is 0 if the server is too old to announce it.
-	MaxResultBytes int `json:"max_result_bytes"`
+	// Zero if the job has no lease.
+	LeaseMs        int64 `json:"lease_ms"`
+	MaxResultBytes int   `json:"max_result_bytes"`
 }
 
 func (a assignment) lease() time.Duration {
-	var milliseconds int64
-	if json.Unmarshal(a.LeaseMs, &milliseconds) != nil {
-		return 0
-	}
-	return time.Duration(milliseconds) * time.Millisecond
+	return time.Duration(a.LeaseMs) * time.Millisecond
 }
 
-// handBack also sets an error, because older servers ignore hand_back.
 func handBack(why string) *ending {
-	return &ending{HandBack: why, Error: "its worker handed it back: " + why}
+	return &ending{HandBack: why}
 }
 
 // failure converts a handler's error, and returns the text to append to the attempt's output.

@@ -86,8 +86,8 @@ func (q *Queue[P, R]) sendOne(ctx context.Context, request *EnqueueRequest) (str
 	}
 	var outcome runOutcome
 	if request.RequestID == "" {
-		outcome, err = q.client.enqueueBatched(ctx, q.name, run, request.newerOption())
-	} else if err = q.client.requireLevel(ctx, request.newerOption()); err == nil {
+		outcome, err = q.client.enqueueBatched(ctx, q.name, run)
+	} else {
 		outcome, err = q.client.enqueueAlone(ctx, q.name, run, request.RequestID)
 	}
 	if err != nil {
@@ -106,7 +106,7 @@ type Item[P any] struct {
 //
 // Each run is accepted or refused independently. If any is not enqueued, its ID is empty and the error is an
 // [*EnqueueManyError]. If a whole request fails or the queue is full, the remaining runs are not sent and get that error
-// too. If a payload cannot be encoded, or the cluster is too old for an option, nothing is sent.
+// too. If a payload cannot be encoded, nothing is sent.
 func (q *Queue[P, R]) EnqueueMany(ctx context.Context, items []Item[P]) ([]string, error) {
 	if len(items) == 0 {
 		return []string{}, nil
@@ -122,9 +122,8 @@ func (q *Queue[P, R]) requestsOf(items []Item[P]) []*EnqueueRequest {
 	return requests
 }
 
-// encodeMany also fails if the cluster does not support an option of any run.
-func encodeMany[Encoded ~[]byte](ctx context.Context, client *Client, requests []*EnqueueRequest) ([]Encoded, error) {
-	runs, newerOption := make([]Encoded, len(requests)), ""
+func encodeMany[Encoded ~[]byte](requests []*EnqueueRequest) ([]Encoded, error) {
+	runs := make([]Encoded, len(requests))
 	for index, request := range requests {
 		run, err := encodeRun(request)
 		if request.RequestID != "" {
@@ -133,13 +132,13 @@ func encodeMany[Encoded ~[]byte](ctx context.Context, client *Client, requests [
 		if err != nil {
 			return nil, fmt.Errorf("%w (item %d)", err, index)
 		}
-		runs[index], newerOption = run, cmp.Or(newerOption, request.newerOption())
+		runs[index] = run
 	}
-	return runs, client.requireLevel(ctx, newerOption)
+	return runs, nil
 }
 
 func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) ([]string, error) {
-	runs, err := encodeMany[[]byte](ctx, q.client, requests)
+	runs, err := encodeMany[[]byte](requests)
 	if err != nil {
 		return nil, err
 	}

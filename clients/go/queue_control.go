@@ -126,8 +126,5 @@ func (q *Queue[P, R]) do(ctx context.Context, method, collection, action string,
 	if err != nil {
 		return err
 	}
-	if err := q.client.requireLevel(ctx, newerParameter(query)); err != nil {
-		return err
-	}
 	return q.client.Do(ctx, method, path+action+"?"+query.Encode(), nil, result)
 }

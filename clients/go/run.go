@@ -34,7 +34,7 @@ type Run struct {
 	ID    string `json:"id"`
 	Job   string `json:"job"`
 	State State  `json:"state"`
-	// Phase is "delayed", "waiting", "running", "retrying" or the final state. Older servers leave it empty.
+	// Phase is "delayed", "waiting", "running", "retrying" or the final state.
 	Phase string `json:"phase"`
 	// Reason says why the run is waiting or how it ended. It may be empty.
 	Reason    string            `json:"reason"`
@@ -56,7 +56,7 @@ type Attempt struct {
 	// Outcome is "succeeded", "failed", "timed-out", "lost" and so on, or empty while the attempt is running.
 	Outcome string `json:"outcome"`
 	Reason  string `json:"reason"`
-	// ReasonCode classifies Reason, such as "time-limit". Older servers leave it empty.
+	// ReasonCode classifies Reason, such as "time-limit".
 	ReasonCode string `json:"reason_code"`
 	// ExitCode is the exit code of a process or the status of an HTTP response, if there is one.
 	ExitCode   int             `json:"exit_code"`

@@ -94,7 +94,7 @@ func (q *Queue[P, R]) Schedule(ctx context.Context, schedule Schedule[P]) (Sched
 // ScheduleMany saves any number of schedules in order, in as many requests as necessary. After an error it returns the
 // outcomes of those that were saved before it, and the call can safely be repeated.
 func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P]) ([]ScheduleOutcome, error) {
-	encoded, newerOption := make([][]byte, len(schedules)), ""
+	encoded := make([][]byte, len(schedules))
 	for index, schedule := range schedules {
 		if q.runType != nil {
 			defaults := q.runType.request(schedule.Payload, nil)
@@ -105,10 +105,6 @@ func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P])
 		if encoded[index], err = encodeSchedule(schedule); err != nil {
 			return nil, fmt.Errorf("carillon: encoding schedule %q: %w", schedule.Key, err)
 		}
-		newerOption = cmp.Or(newerOption, newerRunOption(schedule.Type, schedule.Retry, schedule.StartWithin != 0))
-	}
-	if err := q.client.requireLevel(ctx, newerOption); err != nil {
-		return nil, err
 	}
 	var outcomes []ScheduleOutcome
 	for len(outcomes) < len(encoded) {

@@ -202,21 +202,10 @@ type scanStep struct {
 	Next   string
 }
 
-// newerParameter is like newerRunOption, for a query.
-func newerParameter(query url.Values) string {
-	if query.Has("type") || query.Get("by") == "type" {
-		return "type"
-	}
-	return ""
-}
-
 // scan follows the cursor to the end, or until visit returns false.
 func (s *Selection) scan(ctx context.Context, method, verb string, query url.Values, visit func(scanStep) bool) error {
 	for field, value := range s.selector {
 		query.Add(field, value)
-	}
-	if err := s.client.requireLevel(ctx, newerParameter(query)); err != nil {
-		return err
 	}
 	for {
 		var step scanStep

@@ -280,7 +280,7 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 	for _, task := range answer.Start {
 		switch {
 		case s.started[task.Execution] || s.executions[task.Execution] != nil:
-		case s.leaving && task.LeaseMs != nil:
+		case s.leaving:
 			e := s.add(task)
 			e.end = handBack("unstarted")
 			s.markUpdated(e)
@@ -381,7 +381,7 @@ func (s *session) interrupt() (interrupted []*execution) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.executions {
-		if e.end == nil && e.checkpoints.isSupported() {
+		if e.end == nil {
 			e.interrupted, interrupted = true, append(interrupted, e)
 			e.cancel(ErrShutdown)
 		}

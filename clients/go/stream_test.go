@@ -130,11 +130,11 @@ func TestOnlyABusyWorkerMovesToTheLeader(t *testing.T) {
 func TestAWorkerPollsWhereStreamsDoNotWorkAndTriesAgainLater(t *testing.T) {
 	const upgrade = "GET a/v1/work/stream"
 	for name, block := range map[string]func(*network){
-		"unanswered":   func(n *network) { n.expect(upgrade); n.expect(upgrade); n.expect(upgrade) },
-		"stripped":     func(n *network) { n.expect(upgrade).refuse(426, "invalid") },
-		"older server": func(n *network) { n.expect(upgrade).refuse(404, "not-found") },
-		"unsupported":  func(n *network) { n.expect(upgrade).reply(501, nil) },
-		"a page":       func(n *network) { n.expect(upgrade).reply(200, "a proxy's page") },
+		"unanswered":  func(n *network) { n.expect(upgrade); n.expect(upgrade); n.expect(upgrade) },
+		"stripped":    func(n *network) { n.expect(upgrade).refuse(426, "invalid") },
+		"no route":    func(n *network) { n.expect(upgrade).refuse(404, "not-found") },
+		"unsupported": func(n *network) { n.expect(upgrade).reply(501, nil) },
+		"a page":      func(n *network) { n.expect(upgrade).reply(200, "a proxy's page") },
 		"wrapped body": func(n *network) {
 			n.expect(upgrade).response <- &http.Response{StatusCode: 101, Body: io.NopCloser(strings.NewReader(""))}
 		},

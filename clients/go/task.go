@@ -39,14 +39,13 @@ type Task[P any] struct {
 	ExecutionID string
 	// Attempt is the number of this attempt, from 1.
 	Attempt int
-	// IsLastAttempt reports that no retry follows if this attempt fails. Older servers leave it false.
+	// IsLastAttempt reports that no retry follows if this attempt fails.
 	IsLastAttempt bool
-	// Retries is the run's own setting, or else the job's. Older servers leave it zero.
+	// Retries is the run's own setting, or else the job's.
 	Retries int
 	// RetriesUsed is how many retries the run has used. Unlike Attempt, it does not count snoozes and deployments.
-	// Servers before 0.17 leave it zero.
 	RetriesUsed int
-	// EnqueuedAt is when the run was created. Servers before 0.17 leave it zero.
+	// EnqueuedAt is when the run was created.
 	EnqueuedAt time.Time
 	// Timeout is the time limit of this attempt, or zero if it has none.
 	Timeout time.Duration
@@ -77,7 +76,7 @@ type Task[P any] struct {
 	Progress func(percent int, text string)
 	// Save buffers a checkpoint for the run's next attempt: up to 16 KiB of JSON, or nil to delete it. The latest
 	// value is written at most every five seconds, and before a failure, a snooze or a hand-back is reported. Save fails
-	// with [ErrInvalid] if the value is too large, and with [ErrConflict] if the cluster is too old or the attempt is known
+	// with [ErrInvalid] if the value is too large, and with [ErrConflict] if the attempt is known
 	// to have lost its run. A write that fails later is a warning in the run's output.
 	Save func(value any) error
 	// SaveAndWait is like Save, but writes at once, and returns when this checkpoint or a newer one is durable.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,11 +12,6 @@ import (
 
 var resize = NewType[int, string]("q", "resize",
 	Retries(2), Delay(time.Minute), Headers(map[string]string{"a": "1", "b": "1"}), Retry(RetryPolicy{Delay: time.Second, Jitter: 0.5}))
-
-func (n *network) replyLevel(level int) {
-	n.t.Helper()
-	n.expect("GET a/v1/cluster").reply(200, object{"feature_level": level})
-}
 
 func (n *network) expectNothing() {
 	n.t.Helper()
@@ -51,7 +45,6 @@ func TestAScheduleGetsTheDefaultsOfItsType(t *testing.T) {
 		schedule := Schedule[int]{Key: "k", Schedule: "@daily", Retry: &RetryPolicy{Delay: -1}, StartWithin: time.Second}
 
 		done := background(func() (ScheduleOutcome, error) { return resize.Schedule(t.Context(), n.client, schedule) })
-		n.replyLevel(17)
 		put := n.expect("PUT" + schedulesPath)
 		sent := decode[struct{ Schedules []wireSchedule[int] }](t, put.body())
 		put.reply(200, object{"schedules": make([]object, 1)})
@@ -68,7 +61,6 @@ func TestAScheduleGetsTheDefaultsOfItsType(t *testing.T) {
 
 func TestAFollowUpHasTheOptionsOfItsTypeAndWarnsOfThoseThatItCannotHave(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
-		n.client.level.reached.Store(true)
 
 		for _, then := range []*Type[int, string]{NewType[int, string]("q", "plain"), resize} {
 			go resize.EnqueueManyThen(t.Context(), n.client, nil, then.FollowUp(0).IfSucceeded())
@@ -88,89 +80,11 @@ func TestAFollowUpHasTheOptionsOfItsTypeAndWarnsOfThoseThatItCannotHave(t *testi
 	})
 }
 
-func TestAnOlderClusterGetsNoNewOption(t *testing.T) {
-	scenario(t, "a", func(t *testing.T, n *network) {
-		ctx, queue := t.Context(), NewQueue[int, any](n.client, "q")
-		second := func(_ any, err error) error { return err }
-		worker, err := n.client.NewWorker([]Route{resize.Route(returning(""))}, nil)
-		must(t, err)
-
-		for _, c := range []struct {
-			option string
-			call   func() error
-		}{
-			{"type", func() error { return second(resize.Enqueue(ctx, n.client, 1)) }},
-			{"retry", func() error { return second(queue.Enqueue(ctx, 1, Retry(RetryPolicy{Factor: 2}), RequestID("r"))) }},
-			{"start_within", func() error {
-				return second(queue.EnqueueMany(ctx, []Item[int]{{}, {Options: []Option{StartWithin(time.Second)}}}))
-			}},
-			{"start_within", func() error { return second(queue.Schedule(ctx, Schedule[int]{StartWithin: time.Second})) }},
-			{"then.type", func() error { return second(queue.EnqueueManyThen(ctx, nil, resize.FollowUp(1))) }},
-			{"then.only_if", func() error { return second(queue.EnqueueManyThen(ctx, nil, FollowUp{}.IfSucceeded())) }},
-			{"retry.jitter", func() error { return n.client.PutJob(ctx, Job{Backoff: Backoff{Jitter: 0.5}}) }},
-			{"retry.jitter", func() error {
-				return second(OpenQueue[int, int](ctx, n.client, "q", &QueueOptions{Fields: object{"retry": map[string]float64{"jitter": 1}}}))
-			}},
-			{"type", func() error { return second(resize.Runs(n.client, nil).Cancel(ctx, BulkOptions{})) }},
-			{"type", func() error { return second(queue.Runs(nil).Count(ctx, CountOptions{By: "type"})) }},
-			{"type", func() error { return second(queue.Failures(ctx, url.Values{"type": {"resize"}})) }},
-			{"changing slots", func() error { return worker.SetSlots(ctx, 2) }},
-		} {
-			done := background(func() (any, error) { return nil, c.call() })
-			n.replyLevel(16)
-			n.expectNothing()
-
-			err := (<-done).err
-			is(t, err, ErrConflict)
-			equal(t, err.Error(), "carillon: "+c.option+" needs feature level 17: upgrade the cluster to 0.17")
-		}
-	})
-}
-
-func TestTheLevelIsReadOnceAndEnqueuesKeepTheirOrder(t *testing.T) {
-	scenario(t, "a", func(t *testing.T, n *network) {
-		queue := NewQueue[string, any](n.client, "q")
-		impatient, giveUp := context.WithCancel(t.Context())
-		background(func() (string, error) { return queue.Enqueue(impatient, "gone", OfType("t"), RequestID("r")) })
-		n.expect("GET a/v1/cluster")
-		background(func() (string, error) { return queue.Enqueue(t.Context(), "typed", OfType("t")) })
-		background(func() (string, error) { return queue.Enqueue(t.Context(), "plain") })
-		n.expectNothing()
-
-		giveUp()
-		n.replyLevel(17)
-
-		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"typed"})
-		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"plain"})
-		background(func() (string, error) { return queue.Enqueue(t.Context(), "later", OfType("t")) })
-		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"later"})
-	})
-}
-
-func TestOnAnOlderClusterAPlainRunIsEnqueuedFromASharedRequest(t *testing.T) {
-	scenario(t, "a", func(t *testing.T, n *network) {
-		queue := NewQueue[string, any](n.client, "q")
-		background(func() (string, error) { return queue.Enqueue(t.Context(), "first") })
-		typed := background(func() (string, error) { return queue.Enqueue(t.Context(), "typed", OfType("t")) })
-		plain := background(func() (string, error) { return queue.Enqueue(t.Context(), "plain") })
-
-		n.expect("POST a/v1/queues/q/runs").accept()
-		n.replyLevel(16)
-
-		equal(t, n.expect("POST a/v1/queues/q/runs").accept(), []string{"plain"})
-		is(t, (<-typed).err, ErrConflict)
-		must(t, (<-plain).err)
-	})
-}
-
-func TestAWorkerDeclaresItsTypesOnceTheClusterSupportsThem(t *testing.T) {
+func TestAWorkerDeclaresItsTypes(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		plain := NewQueue[int, string](n.client, "q").Route(returning("plain")).ForTypes(Untyped, "crop")
 		p := startPool(n, &WorkOptions{Slots: 3}, resize.Route(returning("own")), plain)
 
-		n.replyLevel(16)
-		contains(t, n.logged(), "a worker with types needs feature level 17")
-		n.replyLevel(17)
 		first := p.connect("a")
 		p.admit()
 		answer := tasks(1, 2, 3)
@@ -180,21 +94,6 @@ func TestAWorkerDeclaresItsTypesOnceTheClusterSupportsThem(t *testing.T) {
 		equal(t, first.Types, map[string][]string{"q": {"resize", "", "crop"}})
 		ends := p.ends(3)
 		equal(t, string(ends["e0"].Result)+string(ends["e1"].Result)+string(ends["e2"].Result), `"own resize""plain crop""plain "`)
-	})
-}
-
-func TestAWorkerWithTypesStopsWithoutContactingAnOlderCluster(t *testing.T) {
-	scenario(t, "a", func(t *testing.T, n *network) {
-		p := startPool(n, nil, resize.Route(returning("")))
-		n.replyLevel(16)
-		synctest.Wait()
-
-		p.shutDown()
-
-		must(t, (<-p.ended).err)
-		for len(n.requests) > 0 {
-			n.expect("GET a/v1/cluster")
-		}
 	})
 }
 
@@ -224,7 +123,6 @@ func TestAmbiguousRoutesAreRefused(t *testing.T) {
 }
 
 func resizableWorker(n *network) (*Worker, *peer) {
-	n.client.level.reached.Store(true)
 	worker, err := n.client.NewWorker([]Route{NewQueue[any, any](n.client, "q").Route(echo)}, &WorkOptions{Slots: 2})
 	must(n.t, err)
 	return worker, startPeer(n, worker.Work)

@@ -19,7 +19,7 @@ const (
 	retryAfterMax  = time.Minute
 )
 
-// errNoUpgrade means that plain requests may work, but an older server, a proxy or the transport carries no WebSocket.
+// errNoUpgrade means that plain requests may work, but a proxy or the transport carries no WebSocket.
 var errNoUpgrade = errors.New("no WebSocket")
 
 // delayedError is a temporary failure whose response had a Retry-After header.

@@ -56,7 +56,6 @@ func (q *Queue[P, R]) Work(ctx context.Context, handler Handler[P, R], options *
 
 // Work is like [Queue.Work] for up to 100 queues, which share the worker's slots. A free slot goes to the first queue
 // that has a run to start. If any route has a weight, the queues get attempts in the ratio of their weights instead.
-// On older servers they take equal turns.
 //
 // A queue can have several routes for different types. The worker then receives only those types, and takes no work
 // until the cluster is new enough to support that.
@@ -105,17 +104,12 @@ func (c *Client) NewWorker(routes []Route, options *WorkOptions) (*Worker, error
 }
 
 // SetSlots changes the maximum number of concurrent attempts, to between 1 and 1,000. After a decrease, running attempts
-// finish, and the cluster sends no other until a slot is free. The context limits only the check of the cluster's version.
+// finish, and the cluster sends no other until a slot is free. It sends no request, and so does not use the context.
 func (w *Worker) SetSlots(ctx context.Context, slots int) error {
 	if slots < 1 || slots > slotsMax {
 		return fmt.Errorf("%w: a worker needs 1 to %d slots, not %d", ErrInvalid, slotsMax, slots)
 	}
-	if slots != w.executor.session.status().slots {
-		if err := w.executor.client.requireLevel(ctx, "changing slots"); err != nil {
-			return err
-		}
-		w.executor.session.setSlots(slots)
-	}
+	w.executor.session.setSlots(slots)
 	return nil
 }
 

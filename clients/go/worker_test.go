@@ -512,7 +512,7 @@ func TestOnlyTheResultThatExceedsTheBodyLimitOfAProxyIsOmitted(t *testing.T) {
 	})
 }
 
-func TestShutdownInterruptsALongPollToAnOlderServer(t *testing.T) {
+func TestShutdownInterruptsALongPoll(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		p := startWorker(n, echo, nil)
 		n.expect("GET a/v1/work/stream").refuse(404, "not-found")
@@ -521,9 +521,8 @@ func TestShutdownInterruptsALongPollToAnOlderServer(t *testing.T) {
 
 		p.shutDown()
 
-		// It cannot take an attempt back, so the worker still runs it.
 		equal(t, p.poll("a", object{"start": []object{{"job": "q", "execution": "e0", "input": 7}}}).Leaving, true)
-		equal(t, string(p.poll("a", object{"done": []string{"e0"}}).Runs[0].Result), "7")
+		equal(t, p.poll("a", object{"done": []string{"e0"}}).Runs[0].HandBack, "unstarted")
 		must(t, (<-p.ended).err)
 	})
 }

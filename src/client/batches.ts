@@ -3,7 +3,6 @@
 import type { BATCH_RUN_PARAMS } from '../api/operation-definition.ts';
 import { CodedError } from '../base/errors.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
-import { ignoredFollowUp } from '../jobs/runs/ended-batch.ts';
 import { type CallOptions, type RunOptions, serializeRun } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { checkedParts, REQUEST_BYTES_MAX, requestParts } from './request-parts.ts';
@@ -54,7 +53,6 @@ export async function startBatch(
     signal,
     body: { runs, ...(hasFollowUp ? { ...options, then } : {}) },
   });
-  if (hasFollowUp && answer.follow_up === undefined) throw new CodedError('conflict', ignoredFollowUp(answer.batch));
   const ids = answer.runs.flatMap(({ id }) => id ?? []);
   if (ids.length < runs.length) throw new RefusedRunsError(answer);
   return { batch: answer.batch, ids };

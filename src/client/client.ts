@@ -60,8 +60,6 @@ export interface ClientCall {
   readonly ifNoneMatch?: '*';
   /** Idempotency key: a retry with the same id has no further effect. Default: a random id. */
   readonly requestId?: string;
-  /** An option in the request that a cluster before 0.17 would ignore; see `level-check.ts`. */
-  readonly newOption?: string;
   /** Default: 30 s. */
   readonly timeoutMs?: number;
   /** Once it is aborted, nothing more is sent. The transport may take a while to reject. */

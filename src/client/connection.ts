@@ -6,11 +6,11 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import type { Job } from '../api/job-schemas.ts';
 import { BATCH_RUN_PARAMS, type OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
-import { SCHEDULES_MAX } from '../api/queue-schedules/schemas.ts';
 import type { BatchResult } from '../api/runs/batch-schemas.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
 import { CodedError } from '../base/errors.ts';
+import { losslessJson } from '../base/json/lossless-json.ts';
 import { isFinished } from '../jobs/run.ts';
 import { catchRemovedRun } from '../jobs/runs/removed-run.ts';
 import { UNUSED_RETRY_WARNING } from '../jobs/runs/retry.ts';
@@ -32,8 +32,6 @@ import { type EndedRun, hasEnded } from './ended-run.ts';
 import { EnqueueChain } from './enqueue-chain.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
-import { hasLevel, newOptionOfRun, newOptionOfRuns, requireLevel } from './level-check.ts';
-import { losslessJson } from '../base/json/lossless-json.ts';
 import { type Middleware, wrapHandler } from './middleware.ts';
 import {
   type CallOptions,
@@ -44,8 +42,7 @@ import {
   serializeJob,
 } from './options.ts';
 import { everyItem, fetchList } from './pagination.ts';
-import { Queue, type SendList } from './queue.ts';
-import { requestParts } from './request-parts.ts';
+import { Queue } from './queue.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import { RunSelection, type RunSelector } from './run-selection.ts';
 import {
@@ -115,7 +112,6 @@ export class Connection {
           this.#warnOnce({ kind: 'unused retry', text: `enqueue: ${UNUSED_RETRY_WARNING}` });
         return reply;
       },
-      requireLevel: (option) => this.#requireLevel(option),
       retryPolicy: () => this.#retryPolicy(),
       startAlone: (job, run, signal) => this.#startAlone(job, JSON.parse(run) as BodyOf<'run'>, { signal }),
       onRefusal: this.#deadlines.noteFailure,
@@ -161,7 +157,7 @@ export class Connection {
 
   /** Returns a handle to an existing queue or any other job, without a request. */
   getQueue<Payload = unknown, Result = unknown>(name: string): Queue<Payload, Result> {
-    return new Queue(this, name, this.#enqueueChain, this.#warnOnce, this.#sendList);
+    return new Queue(this, name, this.#enqueueChain, this.#warnOnce);
   }
 
   /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */
@@ -203,10 +199,7 @@ export class Connection {
     return this.#enqueueChain.one(job, given ?? {}, (body) => {
       if (requestId !== undefined || !isBatchRun(body)) return this.#startAlone(job, body, { requestId, signal });
       const run = losslessJson(body);
-      const newOption = hasLevel(this.#client) ? undefined : newOptionOfRun(body);
-      return this.#deadlines.within({ signal, timeoutMs: this.#timeoutMs }, (own) =>
-        this.#gatherer.add(job, run, own, newOption),
-      );
+      return this.#deadlines.within({ signal, timeoutMs: this.#timeoutMs }, (own) => this.#gatherer.add(job, run, own));
     });
   }
 
@@ -315,10 +308,7 @@ export class Connection {
   }
 
   #startWorker(queues: PoolQueues, work: Handler, options: WorkOptions): Worker {
-    const port = {
-      ...workerPort(this.#client, this.#note, this.#warn),
-      requireLevel: (option: string) => this.#requireLevel(option),
-    };
+    const port = workerPort(this.#client, this.#note, this.#warn);
     const worker = new Worker(port, queues, wrapHandler(this.#middleware, work), options);
     this.#workers.add(worker);
     return worker;
@@ -345,28 +335,8 @@ export class Connection {
     await this.#client.close();
   }
 
-  readonly #sendList: SendList = (list, { signal }, send) => {
-    const option = hasLevel(this.#client) ? undefined : newOptionOfRuns(list);
-    if (option === undefined) return send();
-    // A single request makes the check itself, after its payloads have been copied.
-    const [, second] = requestParts(list, SCHEDULES_MAX);
-    return second === undefined ? send() : this.#requireLevel(option, signal).then(send);
-  };
-
-  async #requireLevel(option: string, given?: AbortSignal): Promise<void> {
-    const retryPolicy = this.#retryPolicy();
-    await this.#deadlines.within({ signal: given, timeoutMs: this.#timeoutMs }, async (signal) => {
-      while (!hasLevel(this.#client))
-        await requireLevel(this.#client, option).catch((error: unknown) => retryPolicy.wait(error, signal));
-    });
-  }
-
   readonly #ask: SendRequest = (call) => {
     const ask: SendRequest = async (asked) => {
-      if (asked.newOption !== undefined && !hasLevel(this.#client)) {
-        await requireLevel(this.#client, asked.newOption);
-        asked.signal?.throwIfAborted();
-      }
       const reply = await this.#client.call(asked);
       // An unhealthy server returns its health report with status 503.
       const isHealth = asked.operation === 'health' && reply.text.startsWith('{"status":');

@@ -87,7 +87,7 @@ async function afterRefusal(
   return Promise.all(ids);
 }
 
-/** Omits empty headers, which older servers would refuse. */
+/** Omits `headers` if no middleware has added any. */
 function runOf({ payload, options: { headers, ...options } }: EnqueueRequest): Run {
   return serializeRun({ ...options, ...(Object.keys(headers ?? {}).length > 0 ? { headers } : {}), payload });
 }

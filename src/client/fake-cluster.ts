@@ -2,7 +2,6 @@
 
 import type { ScheduleDocument } from '../api/queue-schedules/schemas.ts';
 import { CodedError, noSuch } from '../base/errors.ts';
-import { levelOf } from '../base/features.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
@@ -161,8 +160,6 @@ export class FakeCluster {
   }: ClientCall): Promise<unknown> {
     const fields = JSON.parse(body) as Fields;
     switch (operation) {
-      case 'cluster':
-        return { feature_level: levelOf('run-types') };
       case 'put':
         this.#check('job', name, fields);
         return fields;

@@ -9,14 +9,7 @@ import { CodedError, type ErrorCode, messageOf } from '../base/errors.ts';
 import { lruSet } from '../base/lru-map.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import { type SequencedKey, writeSequencedKey } from '../jobs/runs/sequenced-key.ts';
-import {
-  ForeignResponseError,
-  failureOf,
-  isNoResponders,
-  type Problem,
-  parseReply,
-  type SendRequest,
-} from './client.ts';
+import { ForeignResponseError, failureOf, type Problem, parseReply, type SendRequest } from './client.ts';
 import { allAborted } from './deadlines.ts';
 import { isPermanent, OUTAGE_MS_MAX, RETRY_MS, type RetryPolicy } from './retry.ts';
 
@@ -24,9 +17,7 @@ export interface GathererPort {
   /** Sends a request once, and throws on an error response. */
   readonly send: SendRequest;
   readonly retryPolicy: () => Pick<RetryPolicy, 'wait'>;
-  /** Throws if the cluster is too old for the option. Retries by itself. */
-  readonly requireLevel: (option: string) => Promise<void>;
-  /** Enqueues one run by the operation `run`, which every server has. */
+  /** Enqueues one run by the operation `run`. */
   readonly startAlone: (job: string, run: string, signal?: AbortSignal) => Promise<string>;
   /** Once it is aborted, refused runs are not retried. */
   readonly signal: AbortSignal;
@@ -42,8 +33,6 @@ interface Call {
   readonly run: string;
   readonly sinceMs: number;
   readonly signal: AbortSignal | undefined;
-  /** An option of the run that the cluster is not yet known to support. */
-  readonly newOption: string | undefined;
   readonly resolve: (id: string | Promise<string>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -58,7 +47,7 @@ const RUNS_MAX = 500;
 const BYTES_MAX = 300_000;
 const ENVELOPE_BYTES = '{"runs":[]}'.length;
 const UNSENT_MAX = 1_000_000;
-/** How long to use `run` before trying `enqueue` again, since the cluster may have been upgraded. */
+/** How long to use `run` before trying `enqueue` again, which a proxy or a NATS permission may allow by then. */
 const FALLBACK_MS = 60_000;
 const NOTE_AFTER_MS = 3_000;
 const CLOSE_MS = 5_000;
@@ -76,7 +65,7 @@ export class Gatherer {
   /** By job: the key of its last request, if that has succeeded. */
   readonly #confirmed = new Map<string, { readonly key: SequencedKey; readonly atMs: number }>();
   readonly #onIdle: (() => void)[] = [];
-  /** An `enqueue` request has succeeded. Feature levels never fall. */
+  /** An `enqueue` request has succeeded. */
   #isSupported = false;
   #fallbackUntilMs = Number.NEGATIVE_INFINITY;
   #nextNoteMs = Number.NEGATIVE_INFINITY;
@@ -87,11 +76,11 @@ export class Gatherer {
   }
 
   /** `run` is the JSON text of one item of the request. Returns the run's ID. `signal` withdraws an unsent run. */
-  add(job: string, run: string, signal?: AbortSignal, newOption?: string): Promise<string> {
+  add(job: string, run: string, signal?: AbortSignal): Promise<string> {
     const sinceMs = this.#clock.monotonic();
     if (sinceMs < this.#fallbackUntilMs) return this.#port.startAlone(job, run, signal);
     return new Promise((resolve, reject) => {
-      const call = { run, sinceMs, signal, newOption, resolve, reject };
+      const call = { run, sinceMs, signal, resolve, reject };
       const unsent = this.#unsent.get(job);
       if (unsent === undefined) {
         const first = [call];
@@ -119,7 +108,6 @@ export class Gatherer {
     const calls = unsent.splice(0, countThatFits(unsent));
     withdrawAborted(calls);
     try {
-      if (calls.some(({ newOption }) => newOption !== undefined)) await this.#withdrawUnsupported(calls);
       if (calls.length > 0) await this.#enqueue(job, calls, unsent);
     } catch (error) {
       for (const { reject } of calls) reject(error);
@@ -132,24 +120,6 @@ export class Gatherer {
     if (unsent.length === 0) this.#unsent.delete(job);
     else setImmediate(() => void this.#drain(job, unsent));
     if (this.#unsent.size === 0) for (const notify of this.#onIdle.splice(0)) notify();
-  }
-
-  /** The other calls wait for the check too, which keeps the order. */
-  async #withdrawUnsupported(calls: Call[]): Promise<void> {
-    const checks = new Map<string, Promise<void>>();
-    for (const { newOption } of calls)
-      if (newOption !== undefined && !checks.has(newOption)) checks.set(newOption, this.#port.requireLevel(newOption));
-    const refused = new Set<Call>();
-    await Promise.all(
-      calls.map((call) =>
-        checks.get(call.newOption ?? '')?.catch((error: unknown) => {
-          refused.add(call);
-          call.reject(error);
-        }),
-      ),
-    );
-    calls.splice(0, calls.length, ...calls.filter((call) => !refused.has(call)));
-    withdrawAborted(calls);
   }
 
   async #enqueue(job: string, calls: Call[], unsent: Call[]): Promise<void> {
@@ -222,9 +192,8 @@ export class Gatherer {
     if (error instanceof ForeignResponseError && error.isLostRoute) return isFirstTry && !this.#isSupported;
     // One invalid call may have caused the whole request to be rejected.
     if (this.#isSupported) return error.code === 'invalid' || error.code === 'too-large';
-    // An older cluster, a proxy or a NATS permission may refuse only this operation. Over NATS, an older cluster looks
-    // like a stopped one, which may have applied an earlier try.
-    return isPermanent(error) || (isFirstTry && isNoResponders(error.cause));
+    // A proxy or a NATS permission may refuse only this operation.
+    return isPermanent(error);
   }
 
   async #startEach(job: string, calls: readonly Call[]): Promise<void> {

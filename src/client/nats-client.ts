@@ -79,8 +79,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   const ask: SendOnce = async (call, timeoutMs, requestId) => {
     const timeout = await wire.untilConnected(timeoutMs, call.signal);
     const headers = authHeaders();
-    // Reads need no request id, but servers recognise older CLIs by one, or by a caller without a user agent.
-    if (options.userAgent === undefined || !isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
+    if (!isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
     if (options.userAgent !== undefined && options.caller !== undefined) headers.set('User-Agent', options.userAgent);
     headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCK_SKEW_MS));
     if (call.ifMatch) headers.set('If-Match', call.ifMatch);

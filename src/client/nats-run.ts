@@ -43,7 +43,7 @@ export async function runAndWait(
   if (run === undefined || run.executions !== undefined || isLater) return started;
   let lastStatusMs = elapsedMs();
   let hasNotified = false;
-  // An ephemeral job's run is deleted with the job, and older servers report its result only to the run request.
+  // An ephemeral job's run is deleted with the job, so its result is awaited by repeating the run request.
   while (isEphemeral(started) && elapsedMs() < Math.min(waitMs, REQUEST_ID_REUSE_MS)) {
     call.signal?.throwIfAborted();
     const again = await ask(withShortWait(call, waitMs - elapsedMs()), FIRST_WAIT_MS + RESPONSE_MS, requestId).catch(

@@ -44,13 +44,6 @@ interface QueueConnection extends OperationCaller {
   discardFailures(job: string, filter: FailureFilter, options?: OrIndex<CallOptions>): Promise<DiscardedFailures>;
 }
 
-/** Calls `send` if the cluster supports all runs or schedules of a list, which can take several requests. */
-export type SendList = <Sent>(
-  list: readonly object[],
-  options: CallOptions,
-  send: () => Promise<Sent>,
-) => Promise<Sent>;
-
 const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId', 'signal'];
 
 /** The types of payloads and results are not checked at run time, and both travel as JSON. */
@@ -59,11 +52,9 @@ export class Queue<Payload = unknown, Result = unknown> {
   readonly #connection: QueueConnection;
   readonly #enqueueChain: EnqueueChain;
   readonly #warn: Warn;
-  readonly #sendList: SendList;
 
-  constructor(connection: QueueConnection, name: string, enqueueChain: EnqueueChain, warn: Warn, sendList: SendList) {
+  constructor(connection: QueueConnection, name: string, enqueueChain: EnqueueChain, warn: Warn) {
     this.#warn = warn;
-    this.#sendList = sendList;
     this.#enqueueChain = enqueueChain;
     this.#connection = connection;
     this.name = name;
@@ -89,7 +80,7 @@ export class Queue<Payload = unknown, Result = unknown> {
   async enqueueMany(runs: readonly QueueRun<Payload>[], options: BatchOptions = {}): Promise<readonly string[]> {
     checkOptions('enqueueMany(runs, options)', options, ['then', 'signal']);
     return this.#enqueueChain.many(this.name, runs, (changed) =>
-      this.#sendList(changed, options, () => startBatches(this.#connection, this.name, changed, options)),
+      startBatches(this.#connection, this.name, changed, options),
     );
   }
 
@@ -129,8 +120,7 @@ export class Queue<Payload = unknown, Result = unknown> {
     schedules: readonly KeyedSchedule<Payload>[],
     options: CallOptions = {},
   ): Promise<readonly ScheduleOutcome[]> {
-    const list = [...schedules];
-    return this.#sendList(list, options, () => saveSchedules(this.#connection, this.name, list, options));
+    return saveSchedules(this.#connection, this.name, schedules, options);
   }
 
   /** Iterates over the schedules in key order, optionally only those whose key starts with `prefix`. */

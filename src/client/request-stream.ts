@@ -33,7 +33,7 @@ const REPEATS = 3;
 const REPEAT_MS = 5_000;
 const HANDSHAKE_MS = 5_000;
 const IDLE_MS = 10_000;
-/** Delays before the next handshake. An old server or a proxy will refuse it again. */
+/** Delays before the next handshake. A proxy that has refused one will refuse it again. */
 const REOPEN_MS: Readonly<Record<SocketEnd['how'], number>> = { clean: 0, unavailable: 5_000, refused: 300_000 };
 /** A server that owes a response is pinged after this much silence, and then has `PONG_MS` to react. */
 const PING_MS = 500;

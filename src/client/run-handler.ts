@@ -1,8 +1,8 @@
+import { losslessJson } from '../base/json/lossless-json.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import { isAttemptFailure } from '../executors/attempt-failure.ts';
 import { RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
-import { losslessJson } from '../base/json/lossless-json.ts';
 import { Attempt } from './work/attempt.ts';
 import { CheckpointWriter, type OpenCheckpoints } from './work/checkpoints.ts';
 import type { Handler, WorkContext } from './work/handler.ts';
@@ -42,7 +42,7 @@ export async function runHandler<Payload, Result>(
   options: AttemptOptions = {},
 ): Promise<HandlerOutcome<Result>> {
   const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...others } = options;
-  const { retriesUsed, enqueuedAt = new Date(), checkpoint = null, ...facts } = others;
+  const { retriesUsed, enqueuedAt, checkpoint = null, ...facts } = others;
   let saved: unknown = JSON.parse(losslessJson(checkpoint, 'checkpoint'));
   const task: Task = {
     job: 'test',
@@ -57,7 +57,7 @@ export async function runHandler<Payload, Result>(
     timeout_ms: timeout,
     last_attempt: isLastAttempt,
     retries_used: retriesUsed ?? 0,
-    ...(enqueuedAt !== null && { enqueued_ms: enqueuedAt.getTime() }),
+    enqueued_ms: (enqueuedAt ?? new Date()).getTime(),
     ...facts,
     ...(saved !== null && { checkpoint: JSON.parse(JSON.stringify(saved)) }),
     input: JSON.parse(losslessJson(payload, 'payload') ?? 'null'),

@@ -4,11 +4,10 @@ import type { MapParam, ObjectParam, OperationDefinition } from '../api/operatio
 import { COMMON_QUERY, OPERATIONS, type OperationName } from '../api/operation-table.ts';
 import { rejectEmptySelectors, SELECTORS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
+import { losslessJson } from '../base/json/lossless-json.ts';
 import type { ValueOf } from '../base/json/shape.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import type { ClientCall } from './client.ts';
-import { newOptionOfCall } from './level-check.ts';
-import { losslessJson } from '../base/json/lossless-json.ts';
 
 type Rows = typeof OPERATIONS;
 
@@ -108,9 +107,7 @@ export function serializeCall<Name extends OperationName>(operation: Name, call:
   const fullQuery = { ...pick(others, known), ...query };
   if (operation in SELECTORS) rejectEmptySelectors(operation, { ...fullQuery, ...Object(fullBody) });
   const json = losslessJson(fullBody);
-  const newOption = newOptionOfCall(operation, fullQuery, fullBody);
   return {
-    ...(newOption === undefined ? {} : { newOption }),
     ...(name === undefined ? {} : { name }),
     ...(id === undefined ? {} : { id }),
     ...(ifMatch === undefined ? {} : { ifMatch }),

@@ -76,8 +76,6 @@ export class Worker {
   readonly #attempts: Attempts;
   readonly #closeTimers: Timer[] = [];
   readonly #warnedStatuses = new Set<number>();
-  /** Counts the calls of `setSlots`, so that the last one wins. */
-  #slotCalls = 0;
   #giveUp = (): void => {};
   /** Resolves after `close`; rejects if a server permanently rejects the worker. It need not be handled. */
   readonly ended: Promise<void>;
@@ -114,16 +112,10 @@ export class Worker {
       ...{ attempts, clock, onFailure, call: port.call },
       mayStream: () => streaming?.isDue === true,
       onPolled: (isAnswered) => streaming?.onPolled(isAnswered),
-      onMissingJob: (error) =>
-        this.#report(
-          error,
-          `the worker for ${job} is waiting for ${error.reason === 'upgrade-pending' ? 'an upgrade' : 'its job'}`,
-        ),
+      onMissingJob: (error) => this.#report(error, `the worker for ${job} is waiting for its job`),
     });
     const run = async (): Promise<void> => {
       if (streaming === undefined) return void (await polling.run(false));
-      // An older server would ignore the types of a stream. A poll checks the feature level first.
-      if (attempts.identity.types !== undefined && (await polling.run(true)) === 'left') return;
       while ((await streaming.run()) === 'must-poll') if ((await polling.run(true)) === 'left') return;
     };
     const givenUp = new Promise<void>((resolve) => {
@@ -151,13 +143,11 @@ export class Worker {
 
   /**
    * Changes the maximum number of concurrent attempts. After a decrease, the running attempts finish, and the cluster
-   * sends no other until there is room. Rejects with `conflict`, and changes nothing, if the cluster is older than 0.17.
+   * sends no other until there is room.
    */
   async setSlots(slots: number): Promise<void> {
     checkSlots(slots);
-    const turn = ++this.#slotCalls;
-    if (slots !== this.#attempts.identity.slots) await this.#port.requireLevel?.('setSlots');
-    if (turn === this.#slotCalls) this.#attempts.setSlots(slots);
+    this.#attempts.setSlots(slots);
   }
 
   #handBackRunning(): void {

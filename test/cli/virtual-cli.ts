@@ -8,7 +8,7 @@ import { after } from 'node:test';
 import { setup } from '../api/repairs/failing-queue.ts';
 import { carillon } from './cli.ts';
 
-/** `rewrite` changes the URL of each request, as for a route that an older server lacks. */
+/** `rewrite` changes the URL of each request, for example to shorten pages. */
 export async function virtualCli(fields: object = {}, rewrite = (url: string) => url) {
   const queue = await setup(fields);
   const server = createServer(async (request, response) => {

@@ -134,9 +134,11 @@ test('when an enqueue request fails because of an outage, the calls buffered beh
   assert.equal(new Set(requests).size, 1);
 });
 
-test('if the cluster is too old for batched enqueues, runs are sent individually, and batching is tried again after a minute', async () => {
-  const upgrade = new CodedError('conflict', '', { reason: 'upgrade-pending' });
-  for (const refusal of [new CodedError('not-found', 'not an operation of this API'), upgrade, NO_RESPONDERS]) {
+test('if a proxy or a permission refuses batched enqueues, runs are sent individually, and batching is tried again after a minute', async () => {
+  for (const refusal of [
+    new CodedError('not-found', 'not an operation of this API'),
+    new CodedError('forbidden', ''),
+  ]) {
     const { add, addAll, clock } = setup((runs, requestNumber) =>
       requestNumber === 1 ? Promise.reject(refusal) : accept(runs),
     );

@@ -152,9 +152,3 @@ test('`enqueueMany` with the `then` option sends nothing if the runs do not fit 
 
   assert.deepEqual(bodies, []);
 });
-
-test('`enqueueMany` throws if an older server ignores the `then` option', async () => {
-  const { queue } = await setup();
-
-  await assert.rejects(queue.enqueueMany([{ payload: 1 }], THEN_REPORT), /no job will follow them/);
-});

@@ -208,10 +208,10 @@ async function closeWith(task: WrittenWorkerAnswer['start'][number]): Promise<re
   return reports;
 }
 
-test('a worker that is shutting down returns a new attempt to the server, or executes it if the server does not support that', async () => {
-  const [[handedBack], [completed]] = [await closeWith({ ...TASK, lease_ms: null }), await closeWith(TASK)];
+test('a worker that is shutting down returns a new attempt to the server', async () => {
+  const [handedBack] = await closeWith(TASK);
 
-  assert.deepEqual([handedBack?.hand_back, completed?.result], ['unstarted', 'done']);
+  assert.deepEqual([handedBack?.hand_back, handedBack?.result], ['unstarted', undefined]);
 });
 
 test('an attempt is not started from a response that expired while another handler blocked the event loop', async () => {
@@ -275,7 +275,7 @@ test('a worker that the server rejects logs a warning instead of leaving an unha
   assert.deepEqual(warnings, ['the worker for a has stopped: not this job', 'onError failed: broken hook']);
 });
 
-test('a result that an older server refuses is omitted, and the other results arrive', async () => {
+test('a result that gets its request refused is omitted, and the other results arrive', async () => {
   const start = ['e', 'bad', 'f'].map((execution) => ({ ...TASK, execution }));
   const reports = new Map<string, Report>();
   const call = async ({ runs = [] }: WrittenWorkerCall): Promise<WrittenWorkerAnswer> => {

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"carillon.invalid/carillon"
-	"carillon.invalid/carillon/internal/attempt"
 )
 
 // Cluster is an in-memory stand-in for a cluster. It records queues, jobs and enqueued runs, and supports waiting,
@@ -99,7 +98,6 @@ func NewClusterWith(middleware ...carillon.Middleware) *Cluster {
 		"POST /v1/jobs/{name}/run":           c.enqueueAlone,
 		"POST /v1/jobs/{name}/runs":          c.enqueueBatch,
 		"GET /v1/batches/{batch}/results":    c.batchResults,
-		"GET /v1/cluster":                    func(*http.Request) any { return map[string]int{"feature_level": attempt.FeatureLevel} },
 		"GET /v1/runs/{id}":                  c.withRun(func(run *storedRun) any { return run.Run }),
 		"GET /v1/runs/{id}/logs":             c.withRun(func(run *storedRun) any { return run.output }),
 		"POST /v1/runs/{id}/stop":            c.withRun(c.cancel),

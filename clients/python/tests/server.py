@@ -23,7 +23,8 @@ logging.getLogger("carillon").addHandler(logging.NullHandler())
 
 def task(execution, payload=None, **fields):
     identity = {"execution": execution, "run": f"run-{execution}", "job": "mail", "attempt": 1, "fence": 7}
-    return {**identity, "input": payload, "again": True, "lease_ms": 30_000, **fields}
+    limits = {"lease_ms": 30_000, "grace_ms": 1000, "max_result_bytes": 64 * 1024}
+    return {**identity, **limits, "input": payload, "again": True, "enqueued_ms": 1, **fields}
 
 
 def answer(**fields):
@@ -144,11 +145,6 @@ class Server(ThreadingHTTPServer):
     def take(self):
         self._taken.append(self.requests.get(timeout=PATIENCE))
         return self._taken[-1]
-
-    def tell_level(self, level):
-        request = self.take()
-        assert request.path == "/v1/cluster", request.path
-        request.respond({"feature_level": level})
 
     def take_stream(self):
         stream = self.take()

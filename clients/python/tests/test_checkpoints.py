@@ -19,7 +19,7 @@ class WorkerTest(ServerTest):
         self.worker = self.mail.work(handler)
         self.addCleanup(self.worker.stop, 0)
         self.stream = self.server.take_stream()
-        self.stream.write_line(start=[task("a", enqueued_ms=1, checkpoint={"page": 1})])
+        self.stream.write_line(start=[task("a", checkpoint={"page": 1})])
 
     def take_save(self, seq, checkpoint):
         request = self.server.take()
@@ -145,7 +145,7 @@ class WorkerTest(ServerTest):
 
         def serve():
             stream = self.server.take_stream()
-            stream.write_line(start=[task("a", enqueued_ms=1)])
+            stream.write_line(start=[task("a")])
             self.take_save(1, 1).respond({})
             self.take_save(3, 3).respond({})
             return stream.read_end()

@@ -89,9 +89,8 @@ class CommandTest(ServerTest):
 
     def test_a_child_serves_declared_types_and_its_last_checkpoint_survives_a_crash(self):
         self.spawn(target="command_app:imports")
-        self.server.tell_level(17)
         self.stream = self.server.take_stream()
-        first, fields = self.stream.line, {"job": "imports", "type": "load", "enqueued_ms": 1, "checkpoint": 10}
+        first, fields = self.stream.line, {"job": "imports", "type": "load", "checkpoint": 10}
 
         self.stream.write_line(start=[task("a", {"crash": True}, **fields)])
         saved = []
@@ -111,8 +110,6 @@ class CommandTest(ServerTest):
     def test_signals_change_the_number_of_processes(self):
         def change(number, slots):
             self.parent.send_signal(number)
-            if slots == 2 and number == signal.SIGTTIN:
-                self.server.tell_level(17)
             self.stream.read_until(lambda line: line.get("slots") == slots)
 
         self.work()

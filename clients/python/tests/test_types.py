@@ -359,7 +359,6 @@ class ProtocolTest(ServerTest):
 
         handlers = [self.mail.handler(untyped=print), self.client.get_queue("sms").handler(print)]
         self.addCleanup(self.client.work(handlers).stop, 0)
-        self.server.tell_level(17)
         stream = self.server.take_stream()
         first = stream.line
 

@@ -6,7 +6,6 @@ import { readClosures } from '../formats/calendar-file.ts';
 import { EVENT_CHOICES, type EventChoices, endWarnings } from '../formats/icalendar.ts';
 import { addSuggestions } from './common/command-group.ts';
 import { table } from './common/output.ts';
-import { putCalendar, withEnd } from './common/put-calendar.ts';
 import {
   answerOf,
   type ClientFlags,
@@ -17,6 +16,7 @@ import {
   sessionAction,
 } from './common/session.ts';
 import type { Reply } from './common/typed-calls.ts';
+import { withEnd } from './common/with-end.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
@@ -57,7 +57,7 @@ export function calendarCommands(): Command {
       for (const warning of warnings) warn(warning);
       const closed = ends === undefined ? read : withEnd(read, ends);
       if (ends !== undefined) for (const warning of endWarnings(cutAfter, ends)) warn(warning);
-      const reply = await putCalendar(ask, name, closed);
+      const reply = await ask({ operation: 'calendar-put', name, body: JSON.stringify({ closed }) });
       const until = calendarEnd(closed);
       const count = closed.filter((line) => /^\s*[^\s#]/.test(line)).length;
       const extent = until === null ? '' : `, with ${pluralize(count, 'closure')} until ${until}`;

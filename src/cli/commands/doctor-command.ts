@@ -1,8 +1,7 @@
 /** `carillon doctor`: asks a server whether the cluster would survive the loss of a machine, and prints the findings. */
 import type { Command } from 'commander';
 import { checkList } from '../../api/doctor/definitions.ts';
-import { diagnosisOf, unknown } from '../../api/doctor/findings.ts';
-import { CHECK_NAMES, type CheckName, type Diagnosis, type Finding } from '../../api/doctor/schemas.ts';
+import { CHECK_NAMES, type Diagnosis, type Finding } from '../../api/doctor/schemas.ts';
 import { CodedError } from '../../base/errors.ts';
 import { answerOf, type ClientFlags, clientGroup, collect, type Session, sessionAction } from './common/session.ts';
 
@@ -28,26 +27,15 @@ export function doctorCommand(): Command {
   });
 }
 
-function readSkip(text: string | undefined): readonly CheckName[] {
-  const skip = text === undefined ? [] : checkList.read(text);
-  if (skip === undefined) throw new CodedError('invalid', `--skip ${text}: allowed: ${checkList.allowed}`);
-  return skip;
+function checkSkip(text: string | undefined): void {
+  if (text !== undefined && checkList.read(text) === undefined)
+    throw new CodedError('invalid', `--skip ${text}: allowed: ${checkList.allowed}`);
 }
 
 async function fetchDiagnosis({ ask }: Session, names: string | undefined): Promise<Diagnosis> {
-  const skip = readSkip(names);
-  try {
-    // The server expands groups itself, since an older one rejects the names of newer checks.
-    const query = names === undefined ? {} : { skip: names };
-    return answerOf(await ask({ operation: 'doctor', query, timeoutMs: TIMEOUT_MS }));
-  } catch (error) {
-    // An older server has no such route or subject, but it does report its cluster.
-    const isMissing = error instanceof CodedError && (error.code === 'not-found' || error.code === 'no-leader');
-    if (!isMissing) throw error;
-    await ask({ operation: 'cluster' });
-    const result = unknown('the server is too old for carillon doctor', 'Upgrade it, or ask an upgraded server.');
-    return diagnosisOf(() => [result], skip);
-  }
+  checkSkip(names);
+  const query = names === undefined ? {} : { skip: names };
+  return answerOf(await ask({ operation: 'doctor', query, timeoutMs: TIMEOUT_MS }));
 }
 
 type Severity = Finding['status'] | 'warning';

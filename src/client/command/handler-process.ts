@@ -36,7 +36,7 @@ interface Running {
 
 const LOAD_MS = 120_000;
 const EXIT_MS = 5_000;
-/** Applies at shutdown, and if the server is too old to send the job's `grace`. */
+/** Applies at shutdown, instead of the job's `grace`. */
 const SHORT_GRACE_MS = 1_000;
 const BLOCKED_MS = 3 * PULSE_MS;
 const clock = new SystemClock();

@@ -2,18 +2,12 @@
 
 import { format } from 'node:util';
 import type { HandBack } from '../../api/workers/definitions.ts';
-import { CodedError, messageOf } from '../../base/errors.ts';
-import {
-  type AttemptFailure,
-  type FailOptions,
-  failWork,
-  isAttemptFailure,
-  snoozeWork,
-} from '../../executors/attempt-failure.ts';
+import { messageOf } from '../../base/errors.ts';
+import { losslessJson } from '../../base/json/lossless-json.ts';
+import { type AttemptFailure, failWork, isAttemptFailure, snoozeWork } from '../../executors/attempt-failure.ts';
 import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { losslessJson } from '../../base/json/lossless-json.ts';
 import { oncePerKind, type Warn, type Warning, warnOfProgress } from '../warnings.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { describeError } from './describe-error.ts';
@@ -72,19 +66,17 @@ export class Attempt {
   #lastSaveMs = LAST_SAVE_MS;
   /** The end that it gets whatever its handler does, while that may still save a checkpoint. */
   #handBack: string | undefined;
-  readonly #canSave: boolean;
   readonly #onWarning: Warn | undefined;
   #printWarning: Warn | undefined;
   /** Created on first use, since it costs more than the rest of an attempt. */
   #controller: AbortController | undefined;
 
   constructor(
-    { execution, job, fence, again, lease_ms: leaseMs, enqueued_ms: enqueuedMs }: Task,
+    { execution, job, fence, again, lease_ms: leaseMs }: Task,
     onChange: (attempt: Attempt) => void,
     onWarning?: Warn,
     openCheckpoints?: OpenCheckpoints,
   ) {
-    this.#canSave = enqueuedMs !== undefined;
     this.#job = job;
     this.#fence = fence;
     this.#openCheckpoints = openCheckpoints;
@@ -158,7 +150,7 @@ export class Attempt {
 
   /** Starts a shutdown's hand-back. If the handler watches its signal, waits for its end or for `endInterruption`. */
   interrupt(): void {
-    const mayReact = this.#canSave && this.#controller !== undefined && this.onStop === undefined && !this.#isOver;
+    const mayReact = this.#controller !== undefined && this.onStop === undefined && !this.#isOver;
     if (!mayReact) return this.handBack('shutdown');
     this.#lastSaveMs = HAND_BACK_SAVE_MS;
     this.#handBack = handBack('shutdown');
@@ -215,7 +207,6 @@ export class Attempt {
 
   #contextOf(task: Task): HandlerContext {
     const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = task;
-    const enqueuedMs = task.enqueued_ms;
     const context: { -readonly [Name in keyof HandlerContext]?: HandlerContext[Name] } = {
       execution,
       run,
@@ -226,8 +217,8 @@ export class Attempt {
       parents,
       timeout: task.timeout_ms,
       isLastAttempt: task.last_attempt === true,
-      retriesUsed: enqueuedMs === undefined ? null : (task.retries_used ?? 0),
-      enqueuedAt: enqueuedMs === undefined ? null : new Date(enqueuedMs),
+      retriesUsed: task.retries_used ?? 0,
+      enqueuedAt: task.enqueued_ms === undefined ? null : new Date(task.enqueued_ms),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);
@@ -237,8 +228,8 @@ export class Attempt {
         this.progress = progressOf(percent, text);
         this.#onChange(this);
       },
-      save: (value) => saveCheckpoint(task, value, () => this.checkpoints),
-      fail: enqueuedMs === undefined ? failOnOlderCluster : failWork,
+      save: (value) => saveCheckpoint(value, () => this.checkpoints),
+      fail: failWork,
       snooze: snoozeWork,
     };
     if (task.type !== undefined) context.type = task.type;
@@ -301,14 +292,6 @@ function isSuccess(end: string): boolean {
   return end === SUCCEEDED || end === RESULT_OMITTED || end.startsWith(WITH_RESULT);
 }
 
-/** A cluster that does not send `enqueued_ms` would ignore `exact`. */
-function failOnOlderCluster(reason: string, options?: FailOptions): never {
-  if (!options?.exact) return failWork(reason, options);
-  throw new CodedError('conflict', 'cannot use exact in fail(): upgrade the cluster to 0.17', {
-    reason: 'upgrade-pending',
-  });
-}
-
 function deliberateFailure({ reason, how, retryInMs, isExact }: AttemptFailure): string {
   return endWith({
     error: reason,
@@ -318,9 +301,8 @@ function deliberateFailure({ reason, how, retryInMs, isExact }: AttemptFailure):
   });
 }
 
-/** Older servers ignore `hand_back`, and record a failure because of `error`. */
 export function handBack(why: HandBack): string {
-  return endWith({ hand_back: why, error: `its worker handed it back: ${why}` });
+  return endWith({ hand_back: why });
 }
 
 export function endWith(fields: object): string {

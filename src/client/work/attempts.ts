@@ -37,7 +37,6 @@ export class Attempts {
   readonly #changed = new Set<Attempt>();
   #finished = new Set<string>();
   #finishedEarlier = new Set<string>();
-  #hasHeartbeat = false;
   #highestFence = 0;
   /** When the latest request that renewed the lease was sent, and until when its response is valid. */
   #renewedMs = Number.NEGATIVE_INFINITY;
@@ -79,23 +78,20 @@ export class Attempts {
   }
 
   /** Acts on the response to a request sent at `sentMs`. Returns false if it expired before all its tasks started. */
-  apply(answer: WrittenWorkerAnswer, sentMs: number, offersHeartbeat = answer.stream === true): boolean {
+  apply(answer: WrittenWorkerAnswer, sentMs: number): boolean {
     const { place, start, stop, done, valid_ms: validMs } = answer;
     this.place = place;
     if (start.length === 0) this.#noteUnserved(answer.unserved ?? []);
     for (const execution of done) this.#forget(execution);
-    this.#hasHeartbeat ||= offersHeartbeat;
     for (const { fence } of start) if (fence > this.#highestFence) this.#highestFence = fence;
-    if (this.#hasHeartbeat)
-      this.#heartbeat?.update(this.identity, place, this.size + start.length > 0, this.#highestFence);
+    this.#heartbeat?.update(this.identity, place, this.size + start.length > 0, this.#highestFence);
     for (const execution of stop) this.#active.get(execution)?.abort();
     this.#renew(sentMs, validMs);
     for (const task of start) {
       const { execution } = task;
       if (this.#active.has(execution) || this.#finished.has(execution) || this.#finishedEarlier.has(execution))
         continue;
-      // An older server cannot take an attempt back, so a closing worker still runs it.
-      if (this.isLeaving && task.lease_ms !== undefined) this.#add(task).handBack('unstarted');
+      if (this.isLeaving) this.#add(task).handBack('unstarted');
       // Check for each task, because the previous handler may have blocked the event loop.
       else if (this.#clock.monotonic() < sentMs + validMs) this.#start(task);
       else return false;

@@ -7,9 +7,9 @@
  */
 import type { Clock, Timer } from '../../base/clock.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
+import { losslessJson } from '../../base/json/lossless-json.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
-import { losslessJson } from '../../base/json/lossless-json.ts';
 import { isPermanent, RETRY_MS } from '../retry.ts';
 import type { Warn } from '../warnings.ts';
 import type { PendingSave } from './handler.ts';
@@ -161,9 +161,7 @@ export class CheckpointWriter implements Checkpoints {
 }
 
 /** Implements a context's `save`. `open` is called only for a valid value. */
-export function saveCheckpoint(task: Task, value: unknown, open: () => Checkpoints): PendingSave {
-  if (task.enqueued_ms === undefined)
-    throw new CodedError('conflict', 'cannot use save(): upgrade the cluster to 0.17', { reason: 'upgrade-pending' });
+export function saveCheckpoint(value: unknown, open: () => Checkpoints): PendingSave {
   const json = checkpointText(value);
   const checkpoints = open();
   checkpoints.stage(json);

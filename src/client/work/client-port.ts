@@ -2,7 +2,6 @@
 import type { WrittenWorkerAnswer } from '../../api/workers/definitions.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type Client, throwIfError } from '../client.ts';
-import { requireLevel } from '../level-check.ts';
 import { ThreadHeartbeat } from './heartbeat-thread.ts';
 import type { SendCheckpoint, WorkerPort } from './port.ts';
 import { SocketStreams } from './socket-streams.ts';
@@ -14,7 +13,6 @@ const EXPIRED_REQUESTS_MAX = 20;
 export function workerPort(client: Client, note: (text: string) => void, warn: (text: string) => void): WorkerPort {
   let expiredInRow = 0;
   const call: WorkerPort['call'] = async (body, timeoutMs) => {
-    if (body.types !== undefined) await requireLevel(client, "a worker's types");
     const reply = await client.call({ operation: 'work', body: JSON.stringify(body), timeoutMs });
     expiredInRow = reply.status === 408 ? expiredInRow + 1 : 0;
     if (expiredInRow === EXPIRED_REQUESTS_MAX)

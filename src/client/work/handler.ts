@@ -43,13 +43,13 @@ export interface WorkContext
     | 'enqueued_ms'
     | 'retries_used'
   > {
-  /** Unlike `attempt`, it does not count snoozes and deploys. Null with a cluster older than 0.17. */
+  /** Unlike `attempt`, it does not count snoozes and deploys. */
   readonly retriesUsed?: number | null;
-  /** When the run was enqueued. Null with a cluster older than 0.17. */
+  /** When the run was enqueued. */
   readonly enqueuedAt?: Date | null;
   /** The attempt's time limit in milliseconds, or null if it has none. */
   readonly timeout?: number | null;
-  /** No retry follows if this attempt fails. Always false with a server older than 0.12. */
+  /** No retry follows if this attempt fails. */
   readonly isLastAttempt?: boolean;
   /** Aborted when the attempt must stop. The server then waits for the job's `grace` period. */
   readonly signal: AbortSignal;

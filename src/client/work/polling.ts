@@ -15,7 +15,7 @@ import type { Reports } from './reports.ts';
 export interface PollingOptions extends Pick<WorkerPort, 'call'> {
   readonly attempts: Attempts;
   readonly clock: Clock;
-  /** Whether the worker would use a stream now, if the cluster offers one. */
+  /** Whether the worker would use a stream now. */
   readonly mayStream: () => boolean;
   readonly onPolled: (isAnswered: boolean) => void;
   readonly onFailure: (error: CodedError) => void;
@@ -42,8 +42,6 @@ export class Polling {
   /** Timer that sends buffered output and progress. */
   #batchTimer: Timer | undefined;
   readonly #pauses = new Set<() => void>();
-  /** From the latest response; true before the first one. */
-  #isStreamOffered = true;
   #isSwitching = false;
   /** Consecutive responses that said that the job is missing. */
   #misses = 0;
@@ -92,7 +90,7 @@ export class Polling {
   }
 
   get #canStream(): boolean {
-    return this.#isStreamOffered && !this.#attempts.isLeaving && this.#options.mayStream();
+    return !this.#attempts.isLeaving && this.#options.mayStream();
   }
 
   async #switch(): Promise<'can-stream'> {
@@ -141,7 +139,7 @@ export class Polling {
     this.#reporting = null;
   }
 
-  /** An older server refuses a whole request for one result, such as a deeply nested one. Returns true to retry. */
+  /** One result can get a whole request refused, as by the body limit of a proxy. Returns true to retry. */
   #isolateResult({ ended }: Reports, error: unknown): boolean {
     if (!(error instanceof CodedError) || (error.code !== 'invalid' && error.code !== 'too-large')) return false;
     if (ended.length === 1) ended[0]?.omitResult(error.message);
@@ -165,7 +163,6 @@ export class Polling {
         attempts.some(({ isRetriedIfLost }) => isRetriedIfLost) ? LEASED_REQUEST_TIMEOUT_MS : timeoutMs,
       );
       this.#misses = 0;
-      this.#isStreamOffered = answer.stream === true;
       if (!attempts.hasEnded) attempts.apply(answer, sentMs);
       return true;
     } catch (error) {

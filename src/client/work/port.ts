@@ -16,8 +16,6 @@ export type SendCheckpoint = (body: string, timeoutMs: number) => Promise<void>;
 export interface WorkerPort {
   /** Throws a `CodedError`. */
   readonly call: (body: WrittenWorkerCall, timeoutMs: number) => Promise<WrittenWorkerAnswer>;
-  /** Throws if the cluster is too old for the option. */
-  readonly requireLevel?: (option: string) => Promise<void>;
   /** Without it, saving a checkpoint fails. */
   readonly sendCheckpoint?: SendCheckpoint;
   readonly note: (text: string) => void;

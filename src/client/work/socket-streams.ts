@@ -35,8 +35,8 @@ export class SocketStreams implements StreamPort {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     this.#warn(
-      `workers poll, which is slower, because their WebSocket ${reason}. Upgrade the servers if they are older than ` +
-        'this library, or let the proxy pass on WebSockets (nginx: proxy_http_version 1.1; ' +
+      `workers poll, which is slower, because their WebSocket ${reason}. Let the proxy pass on WebSockets ` +
+        '(nginx: proxy_http_version 1.1; ' +
         'proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection $http_connection;)',
     );
   }

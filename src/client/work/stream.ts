@@ -220,7 +220,7 @@ export class Stream {
     this.#awaitsAnswer = false;
     this.#tasksInTick += line.start.length;
     // A task is sent once per stream, so one that has expired comes again only on the next.
-    if (!this.#attempts.apply(line, applied.sentMs, true)) return this.#abort({ how: 'renew', hasExpiredTask: true });
+    if (!this.#attempts.apply(line, applied.sentMs)) return this.#abort({ how: 'renew', hasExpiredTask: true });
     if (!this.#isIdle) this.#wake();
     else if (wasAwaited) this.#sleep();
     // The lease of an idle worker's first task counts from its last heartbeat.

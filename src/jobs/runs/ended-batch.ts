@@ -11,8 +11,3 @@ export interface EndedBatch {
   /** Runs of the request that were refused. They are not among `runs`. */
   readonly refused: number;
 }
-
-/** The error for a server of an earlier release, which accepts the runs and ignores `then`. */
-export function ignoredFollowUp(batch: string): string {
-  return `the runs were enqueued as batch ${batch}, but no job will follow them: the server is too old for then`;
-}

@@ -32,14 +32,6 @@ export function readPeriod(text: string): ClosedPeriod | string | undefined {
   return offset === undefined ? { closures } : { closures, instantsMs: [fromMs, toMs] };
 }
 
-/** Replaces each period with its days and hours, which servers below feature level 10 can read. */
-export function withoutPeriods(closed: readonly string[]): readonly string[] {
-  return closed.flatMap((text) => {
-    const period = readPeriod(text);
-    return typeof period === 'object' ? period.closures : [text];
-  });
-}
-
 /** Returns closures for a range of wall-clock times, which are encoded as if they were UTC and rounded outwards to minutes. */
 export function closuresBetween(fromMs: number, toMs: number, offset?: string): readonly string[] {
   const suffix = offset === undefined ? '' : ` ${offset}`;

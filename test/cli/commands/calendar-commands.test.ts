@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { CodedError } from '../../../src/base/errors.ts';
 import { serve } from '../cli.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'calendar-commands-'));
@@ -41,23 +40,6 @@ test('`calendar put` warns about a calendar that has expired, unless --ends over
   assert.equal((await put('2001-12-25', '--ends', 'never')).error, '');
   assert.deepEqual(stored()?.closed, ['2001-12-25', '# ends: never']);
   assert.match((await put('2001-12-25', '--ends', 'soon')).error, /--ends soon: must be a date/);
-});
-
-test('if an older cluster rejects a multi-day time range, `calendar put` splits it into per-day entries', async () => {
-  const period = '2098-01-09 20:00 Z..2098-01-10 06:00 Z';
-  const [oldCluster, currentCluster] = [await setup(), await setup()];
-  const submit = oldCluster.backend.submit.bind(oldCluster.backend);
-  oldCluster.backend.submit = async (submission) => {
-    if (!JSON.stringify(submission.intent).includes(period)) return submit(submission);
-    throw new CodedError('conflict', 'not every server knows periods in calendars yet: upgrade the others first', {
-      reason: 'upgrade-pending',
-    });
-  };
-
-  for (const { put } of [oldCluster, currentCluster]) assert.equal((await put(period)).code, 0);
-
-  assert.deepEqual(oldCluster.stored()?.closed, ['2098-01-09 20:00-24:00 Z', '2098-01-10 00:00-06:00 Z']);
-  assert.deepEqual(currentCluster.stored()?.closed, [period]);
 });
 
 test('`calendar put` and `apply` warn if the given end lies beyond the events that were imported', async () => {

@@ -218,14 +218,13 @@ test('a last save that cannot be written delays a failure by ten seconds, and a 
   }
 });
 
-test('save throws at once for a value that is too large or no JSON, and with an older cluster', async () => {
-  const [{ save, events, advance }, older] = [await startAttempt(), await startAttempt({})];
+test('save throws at once for a value that is too large or no JSON', async () => {
+  const { save, events, advance } = await startAttempt();
 
   assert.throws(() => save('é'.repeat(8_192)), { code: 'invalid', message: /16386 bytes .* limit is 16384/ });
   assert.throws(() => save(undefined), /needs a JSON value, or null/);
   assert.throws(() => save(1n), /BigInt/);
   assert.throws(() => save({ seen: new Set([1]) }), { name: 'TypeError', message: /the Set in checkpoint\.seen/ });
-  assert.throws(() => older.save(1), { code: 'conflict', message: /upgrade the cluster to 0\.17/ });
 
   await advance(6_000);
   assert.deepEqual(events, []);

@@ -78,7 +78,7 @@ async function startWorker(work: Work, heartbeat?: Heartbeat, limits = {}) {
       polls.push(body);
       if (!network.answersPolls) throw new CodedError('no-leader', 'down');
       if (body.wait !== '0s') await new Promise<void>((resolve) => clock.after(1_000, resolve));
-      return { ...EMPTY_RESPONSE, stream: true };
+      return EMPTY_RESPONSE;
     },
     streams: {
       open: (listener) => streams[streams.push(new FakeStream(listener, network.opens)) - 1] as FakeStream,

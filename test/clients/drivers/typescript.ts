@@ -216,8 +216,6 @@ function startWorker({ queue: name, slots, tags = {}, pool, types }: Command): W
 function optionsOf(run: Omit<Run, 'payload'>) {
   const { delay_ms: delay, key, concurrency_key, timeout_ms: timeout, priority, retries, headers } = run;
   const { type, retry, start_within_ms: start_within } = run;
-  // Released libraries refuse these names, even without a value.
-  const newer = { ...(type && { type }), ...(retry && { retry }), ...(start_within !== undefined && { start_within }) };
   return {
     delay,
     key,
@@ -226,7 +224,9 @@ function optionsOf(run: Omit<Run, 'payload'>) {
     attempt_timeout: timeout,
     retries,
     ...(headers && { headers }),
-    ...newer,
+    type,
+    retry,
+    start_within,
   };
 }
 

@@ -30,22 +30,19 @@ const accepted = (queue: string): readonly Call[] => [
   ].map((text) => schedule(text)),
 ];
 
-/** The fakes of 0.15.0 refuse these, as that version's server does. */
 const IN_WORDS: readonly Call[] = [schedule('daily'), schedule('Weekdays at 9am New York time')];
-/** Released fakes refuse these, as their servers do. */
 const CYCLES: readonly Call[] = [
   schedule('0 9 * * 1 every 2 weeks from 2090-01-02'),
   schedule('0 0 7 * * * every 3 days'),
 ];
 
-/** Released libraries do not have these options. */
-const ACCEPTED_SINCE_17: readonly Call[] = [
+const ACCEPTED_POLICIES: readonly Call[] = [
   enqueue({ type: 'Az09_.:/-'.padEnd(128, 'x'), start_within_ms: 60_000 }),
   enqueue({ retry: { delay: '24h', factor: 1.5, jitter: 1, on: ['lost', 'timed-out'], node: 'any' } }),
   schedule('@daily', { type: 'mail', retry: { jitter: 0.5 } }),
   ['queue', { fields: { retry: { jitter: 0.5 } } }],
 ];
-const REFUSED_SINCE_17: readonly Call[] = [
+const REFUSED_POLICIES: readonly Call[] = [
   ...[{ type: 'a b' }, { type: 'x'.repeat(129) }, { start_within_ms: 0 }].map(enqueue),
   ...[{ jitter: 1.5 }, { factor: 0.5 }, { on: ['crashed'] }, { delay: '25h' }].map((retry) => enqueue({ retry })),
   schedule('@daily', { type: 'a b' }),
@@ -92,9 +89,9 @@ export const REFUSAL_SCENARIOS: Scenarios = {
     const wrong: string[] = [];
 
     for (const [name, driver] of Object.entries({ server: context.driver(), fake: context.driverWithFake() })) {
-      const refused = [...REFUSED, ...REFUSED_SINCE_17, ...(name === 'fake' && IS_RELEASED_LIBRARY ? [] : MISREAD)];
-      const newer = [...ACCEPTED_SINCE_17, ...REFUSED_SINCE_17];
-      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED, ...MISREAD, ...newer]) {
+      const refused = [...REFUSED, ...REFUSED_POLICIES, ...(name === 'fake' && IS_RELEASED_LIBRARY ? [] : MISREAD)];
+      const policies = [...ACCEPTED_POLICIES, ...REFUSED_POLICIES];
+      for (const call of [...accepted(queue), ...IN_WORDS, ...CYCLES, ...REFUSED, ...MISREAD, ...policies]) {
         const { error } = await driver.try(call[0], { queue, ...call[1] });
         if (error?.code !== (refused.includes(call) ? 'invalid' : undefined))
           wrong.push(`${name}: ${JSON.stringify(call).slice(0, 150)}: ${JSON.stringify(error) ?? 'accepted'}`);

@@ -5,7 +5,7 @@ export const TYPE_SCENARIOS: Scenarios = {
   async 'a worker receives only its types, and another type waits until its worker arrives'(context) {
     const { queue } = context;
     await context.call('PUT', `/v1/queues/${queue}`, { body: {} });
-    // The library must be able to read the feature level with the narrowest token of an application.
+    // The narrowest token of an application must suffice.
     const grant = { role: 'runner', jobs: [queue] };
     const { body } = await context.call('POST', `/v1/tokens/${queue}`, { body: grant, status: 201 });
     const [old, next] = [context.driver(undefined, String(body['token'])), context.driver()];

@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ValidationError } from '../../../src/base/errors.ts';
 import { readCalendar } from '../../../src/jobs/schedule/calendar.ts';
-import { withoutPeriods } from '../../../src/jobs/schedule/closed-period.ts';
+import { readPeriod } from '../../../src/jobs/schedule/closed-period.ts';
 
 test('splitting a closed period with UTC offsets into day and hour entries preserves its start and end', () => {
   const period = '2027-03-26 18:00 +01:00..2027-03-29 06:00 +02:00 # freeze';
   const edgesMs = [Date.UTC(2027, 2, 26, 17), Date.UTC(2027, 2, 29, 4)];
 
-  const splitEntries = withoutPeriods([period]);
+  const read = readPeriod(period);
+  const splitEntries = typeof read === 'object' ? read.closures : [];
 
   assert.deepEqual(splitEntries, [
     '2027-03-26 18:00-24:00 +01:00 # freeze',

@@ -11,13 +11,9 @@ import (
 )
 
 const (
-	// FeatureLevel is the level that the newest features of this library need.
-	FeatureLevel = 17
-	// ResultBytesMax is what a current server keeps.
+	// ResultBytesMax is what a server keeps.
 	ResultBytesMax = 1 << 20
-	// Every server keeps this much, also one that announces no limit.
-	resultBytesMin = 64 << 10
-	// A 0.9 server rejects a request that is nested more than 32 levels deep, and a result is on its third level.
+	// A request can be nested 32 levels deep, and a result is on its third level.
 	resultDepthMax = 29
 	// The limit of the operation work-checkpoint.
 	checkpointBytesMax = 16 << 10
@@ -89,7 +85,7 @@ func EncodeResult(result any, bytesMax int) (encoded json.RawMessage, note strin
 		if encoded, err = MarshalLossless(result); err != nil {
 			return err
 		}
-		return checkResult(encoded, max(bytesMax, resultBytesMin))
+		return checkResult(encoded, bytesMax)
 	})
 	if err != nil {
 		return nil, fmt.Sprintf("carillon: the result is left out: %v\n", err)
@@ -118,7 +114,7 @@ func checkResult(encoded []byte, bytesMax int) error {
 				}
 			}
 			if bytes.HasPrefix(encoded[index+1:], []byte(":")) && isReservedKey(encoded[start:index+1]) {
-				return errors.New("it has the key __proto__, which older servers reject")
+				return errors.New("it has the key __proto__, which is not allowed")
 			}
 		}
 	}

@@ -344,9 +344,11 @@ class AsyncWorker(BaseWorker):
         await _run([self._handle], shutdown_timeout)
 
     async def set_slots(self, slots: int, *, request_timeout: Duration | None = None) -> None:
-        """After a decrease, running attempts finish, and no new one starts until there is room."""
-        await wrap_future(self._check_slots(slots, request_timeout))
-        self._handle.set_slots(slots)
+        """After a decrease, running attempts finish, and no new one starts until there is room.
+
+        `request_timeout` is deprecated, and has no effect.
+        """
+        self._set_slots(slots)
 
     async def wait(self) -> None:
         """Waits until the worker has ended, without handling signals. Raises the error if a server rejected it."""

@@ -52,13 +52,7 @@ class Backend(Protocol):
     def schedules(self, method: str, queue: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         """Saves (PUT), lists (GET) or removes (DELETE) schedules of a queue."""
 
-    def request(
-        self, method: str, path: str, body: object, deadline: float, new_option: str | None = None
-    ) -> Future[Any]:
-        """With `new_option`, calls `require_level` first."""
-
-    def require_level(self, option: str, deadline: float) -> Future[None]:
-        """Fails with a conflict that names `option`, if the cluster is older than 0.17."""
+    def request(self, method: str, path: str, body: object, deadline: float) -> Future[Any]: ...
 
     def work(self, spec: WorkerSpec) -> WorkerHandle: ...
 

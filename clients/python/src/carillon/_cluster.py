@@ -19,7 +19,6 @@ from ._codec import loads
 from ._deadline import deadline_error, has_passed, timeout_until, within
 from ._errors import CarillonError, UnavailableError
 from ._http import NETWORK_ERRORS, Address, Connection, Head, error_from_response
-from ._level import LEVEL
 from ._request_stream import RequestStream
 from ._sequences import Sequences
 from ._settings import Settings
@@ -36,7 +35,6 @@ _SEARCH_SECONDS = 2.0
 _FIRST_SEARCH_WAIT_SECONDS = 0.25
 _RECONNECTIONS_MAX = 2
 
-_is_reading_level = contextvars.ContextVar("carillon_is_reading_level", default=False)
 
 
 def backoff_seconds(failures: int, addresses: int, longest: float) -> float:
@@ -76,8 +74,6 @@ class BaseCluster(ABC):
         """The current address, if the last search found the leader there."""
         self.failure_listeners: dict[Address, set[Callable[[], None]]] = {one: set() for one in settings.addresses}
         """Called when a request gets no response from the server."""
-        self._level_turn = self.slots(1)
-        self._level_reads = 0
 
     @abstractmethod
     def slots(self, count: int) -> Slots: ...
@@ -171,25 +167,6 @@ class BaseCluster(ABC):
                     logger.warning("%s; retrying", error)
             await self.sleep(within(deadline, backoff_seconds(failures, count, 0.5)))
         raise deadline_error(last_error)
-
-    async def has_level(
-        self, deadline: float = math.inf, keep_trying: Callable[[CarillonError], bool] | None = None
-    ) -> bool:
-        """Whether the cluster knows the options of 0.17. Concurrent callers share one request."""
-        known, reads = self.settings.level, self._level_reads
-        if known.is_sufficient:
-            return True
-        with contextlib.ExitStack() as turn:
-            # A signal handler or log handler cannot wait behind the request that it has interrupted.
-            if not _is_reading_level.get():
-                await self._level_turn.acquire(deadline)
-                turn.callback(self._level_turn.release)
-                turn.callback(_is_reading_level.reset, _is_reading_level.set(True))
-            if self._level_reads == reads:
-                status = await self.request("GET", "/v1/cluster", keep_trying=keep_trying, deadline=deadline)
-                known.is_sufficient |= isinstance(status, dict) and status.get("feature_level", 0) >= LEVEL
-                self._level_reads += 1
-        return known.is_sufficient
 
     async def request_once(
         self,

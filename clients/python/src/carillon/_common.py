@@ -21,7 +21,6 @@ from ._blocking.backend import BlockingBackend
 from ._codec import convert, dumps, loads
 from ._declaration import Declaration
 from ._enqueuer import split
-from ._level import new_run_option
 from ._middleware import EnqueueRequest, Middleware, hooks_of
 from ._options import Duration, RunOptions, format_fields, format_run_options, merge_options, to_seconds
 from ._remote import RemoteBackend
@@ -87,11 +86,11 @@ class BaseClient:
         return time.monotonic() + (self._request_seconds if request_timeout is None else to_seconds(request_timeout))
 
     def _request(
-        self, method: str, path: str, body: object, request_timeout: Duration | None, new_option: str | None = None
+        self, method: str, path: str, body: object, request_timeout: Duration | None
     ) -> Future[Any]:
         if not re.fullmatch(r"(GET|PUT|POST|PATCH|DELETE) /[!-~]*", f"{method} {path}"):
             raise ValueError(f"{method} {path} is not a method with a URL-encoded path, such as GET /v1/queues")
-        return self._backend.request(method, path, body, self._deadline(request_timeout), new_option)
+        return self._backend.request(method, path, body, self._deadline(request_timeout))
 
     def _stop_workers(self, timeout: Duration | None) -> list[Future[None]]:
         workers = self._backend.workers()
@@ -178,28 +177,22 @@ class BaseQueue[P, R]:
             payload = fields.get("payload")
             check_payload(payload, dumps(payload), declaration.handler.payload_type)
             fields.update(format_run_options(declaration.options))
-        new_option = next((f"then.{name}" for name in ("type", "only_if") if name in fields), None)
-        new_option = new_option or new_run_option(run.options for run in runs)
         body = {"runs": [loads(run.data) for run in runs], "then": fields}
-        return self._backend.request("POST", f"/v1/jobs/{quote_name(self.name)}/runs", body, deadline, new_option)
+        return self._backend.request("POST", f"/v1/jobs/{quote_name(self.name)}/runs", body, deadline)
 
     def _call(self, method: str, path: str, query: Mapping[str, Any], timeout: Duration | None) -> Future[Any]:
         """`{}` in the path stands for the name of the queue."""
         fields = format_fields({**query, "consistent": "true" if method == "GET" else None})
         text = urlencode({name: value for name, value in fields.items() if value is not None}, quote_via=quote)
         path = f"/v1/{path.format(quote_name(self.name))}?{text}"
-        return self._client._request(method, path, None, timeout, new_run_option([query]))
+        return self._client._request(method, path, None, timeout)
 
     def _save_schedules(self, schedules: Iterable[Schedule[P]], timeout: Duration | None) -> Iterator[Future[Any]]:
         """Sends each part when the caller asks for it."""
         deadline = self._deadline(timeout)
         entries = [(schedule, self._with_type_options(schedule.options)) for schedule in schedules]
         formatted = [format_schedule(schedule, options, self._payload_type) for schedule, options in entries]
-        parts = list(split(formatted))
-        if len(parts) > 1 and (new_option := new_run_option(options for _, options in entries)):
-            # Otherwise an older cluster would store the parts before the one with this option.
-            yield self._backend.require_level(new_option, deadline)
-        for part in parts:
+        for part in split(formatted):
             yield self._backend.schedules("PUT", self.name, {"schedules": list(map(loads, part))}, deadline)
 
     def _list_schedules(self, prefix: str, cursor: str, timeout: Duration | None) -> Future[Any]:
@@ -258,11 +251,9 @@ class BaseWorker:
     def slots(self) -> int:
         return self._handle.slots
 
-    def _check_slots(self, slots: int, request_timeout: Duration | None) -> Future[None]:
+    def _set_slots(self, slots: int) -> None:
         check_count("slots", slots, SLOTS_MAX)
-        if slots == self.slots:
-            return completed(None)
-        return self._client._backend.require_level("set_slots", self._client._deadline(request_timeout))
+        self._handle.set_slots(slots)
 
     def stop(self, timeout: Duration | None = None) -> None:
         """Starts a graceful shutdown like `close`, but does not wait. Safe in handlers and signal handlers."""

@@ -13,7 +13,6 @@ from typing import Any, NamedTuple, Protocol
 
 from ._codec import dumps
 from ._errors import Cancelled, CarillonError, Fail, Snooze
-from ._level import upgrade_error
 from ._options import Duration, to_seconds
 from ._round_trip import check_checkpoint
 from ._warnings import warn_once
@@ -122,10 +121,9 @@ class Context:
     type: str | None
     attempt: int
     """Counts from 1, and includes snoozed attempts."""
-    retries_used: int | None
-    """Unlike `attempt`, it does not count snoozes and deploys. None on an older cluster."""
-    enqueued_at: datetime | None
-    """None on an older cluster."""
+    retries_used: int
+    """Unlike `attempt`, it does not count snoozes and deploys."""
+    enqueued_at: datetime
     checkpoint: Any
     """The JSON value that an earlier attempt saved last, or None. `save` does not change it."""
     fence: int
@@ -148,9 +146,9 @@ class Context:
     timeout: timedelta | None
     """The time limit of this attempt."""
     retries: int | None
-    """The run's own setting, or else the queue's. None on an older server."""
+    """The run's own setting, or else the queue's."""
     is_last_attempt: bool
-    """No retry follows if this attempt fails. Always false on an older server."""
+    """No retry follows if this attempt fails."""
     traceparent: str | None
     """The W3C trace context of the parent for the handler's spans."""
 
@@ -165,9 +163,8 @@ class Context:
         self.queue = task["job"]
         self.type = task.get("type")
         self.attempt = task["attempt"]
-        enqueued_ms = task.get("enqueued_ms")
-        self.retries_used = None if enqueued_ms is None else task.get("retries_used", 0)
-        self.enqueued_at = None if enqueued_ms is None else datetime.fromtimestamp(enqueued_ms / 1000, UTC)
+        self.retries_used = task.get("retries_used", 0)
+        self.enqueued_at = datetime.fromtimestamp(task["enqueued_ms"] / 1000, UTC)
         self.checkpoint = task.get("checkpoint")
         self.fence = task["fence"]
         self.scheduled_at = datetime.fromisoformat(task["scheduled_at"]) if task.get("scheduled_at") else None
@@ -186,8 +183,7 @@ class Context:
         self._on_update = on_update
         self._open_saver = open_saver
         self._warned: tuple[str, ...] = ()
-        # Older servers announce no limit.
-        self._result_bytes_max: int = task.get("max_result_bytes", 64 * 1024)
+        self._result_bytes_max: int = task["max_result_bytes"]
         self._cancelled = threading.Event()
         self._is_handed_back = False
         self._retry_on: _Exceptions = (BaseException,)
@@ -247,8 +243,6 @@ class Context:
         Await the result, or pass `wait=True`, to continue only when it is durable. That raises `CarillonError` if the
         attempt has lost the run. Otherwise, at most one checkpoint is written every five seconds.
         """
-        if self.enqueued_at is None:
-            raise upgrade_error("save")
         data = dumps(value)
         if len(data) > _CHECKPOINT_BYTES_MAX:
             message = f"checkpoint: has {len(data)} bytes; allowed: {_CHECKPOINT_BYTES_MAX} bytes of JSON"

@@ -16,7 +16,6 @@ from ._backend import Accepted, quote_name, settle
 from ._cluster import BaseCluster
 from ._deadline import deadline_error, has_passed, within
 from ._errors import CarillonError, RefusedRunsError, UnavailableError, error_from_problem
-from ._level import upgrade_error
 
 RUNS_MAX = 500
 BYTES_MAX = 300_000
@@ -35,8 +34,6 @@ class Call:
     is_bulk: bool = False
     request_id: str | None = None
     deadline: float = math.inf
-    new_option: str | None = None
-    """An option that an older cluster would ignore."""
     retry_until: float = math.inf
 
     @property
@@ -95,8 +92,6 @@ class Enqueuer:
         if not has_passed(self._resume_at):
             await self._cluster.sleep(within(min(deadline, self._resume_at)))
         if self._key is None:
-            if not self._cluster.settings.level.is_sufficient:
-                await self._check_level()
             for call in self._batch:
                 if has_passed(call.deadline):
                     self.time_out(call)
@@ -107,22 +102,6 @@ class Enqueuer:
                 await self._send_bulk(calls[0])
             elif calls:
                 await self._send_gathered(calls, deadline)
-        except Exception as error:
-            for call in calls:
-                settle(call.future, error=error)
-
-    async def _check_level(self) -> None:
-        """Fails the calls of the batch that the cluster is too old for. Other calls wait, which preserves order."""
-        calls = [call for call in _pending(self._batch) if call.new_option is not None]
-
-        def keep_trying(error: CarillonError) -> bool:
-            self._expire(self._batch, error)
-            return bool(_pending(calls))
-
-        try:
-            if calls and not await self._cluster.has_level(max(call.deadline for call in calls), keep_trying):
-                for call in calls:
-                    settle(call.future, error=upgrade_error(str(call.new_option)))
         except Exception as error:
             for call in calls:
                 settle(call.future, error=error)

@@ -284,10 +284,7 @@ class FakeBackend:
             outcomes.append({"outcome": "created" if old is None else "unchanged" if old == new else "updated"})
         return completed({"schedules": outcomes})
 
-    def require_level(self, option: str, deadline: float) -> Future[None]:
-        return completed(None)
-
-    def request(self, method: str, path: str, body: Any, deadline: float, new_option: str | None = None) -> Future[Any]:
+    def request(self, method: str, path: str, body: Any, deadline: float) -> Future[Any]:
         line = f"{method} {path}"
         if (found := re.fullmatch(r"POST /v1/jobs/([^/]+)/runs", line)) and isinstance(body, dict) and "then" in body:
             return completed(self._add_batch(unquote(found[1]), body["runs"], loads(dumps(body["then"]))))

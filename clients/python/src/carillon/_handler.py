@@ -12,7 +12,6 @@ from typing import Any, Literal
 from ._codec import convert, dumps
 from ._context import Context, current_context
 from ._errors import Cancelled, Fail, Snooze
-from ._level import upgrade_error
 from ._middleware import Hook, call_through
 from ._options import to_seconds
 from ._round_trip import check_result_type
@@ -20,7 +19,7 @@ from ._warnings import warn_once
 
 logger = logging.getLogger("carillon")
 
-# A 0.9 server rejects the worker for a `__proto__` key, or for more than 32 levels, of which the request takes three.
+# A request can be nested 32 levels deep, and a result is on its third level.
 _RESULT_DEPTH_MAX = 29
 _REASON_CHARACTERS_MAX = 200
 _DELAY_SECONDS_MAX = 86_400
@@ -170,9 +169,6 @@ def failure(error: BaseException, context: Context) -> End:
 
 def _requested_failure(error: Fail, context: Context) -> End:
     reason, is_exact = str(error), getattr(error, "exact", False)
-    if is_exact and context.enqueued_at is None:
-        reason, is_exact = f"{upgrade_error('exact')}; the handler failed with: {reason}", False
-        warn_once("exact", str(upgrade_error("exact")))
     if len(reason) > _REASON_CHARACTERS_MAX:
         context.log(f"carillon: the reason is shortened to {_REASON_CHARACTERS_MAX} characters; in full: {reason}")
     if error._hint:

@@ -13,7 +13,6 @@ from ._cluster import RESPONSE_SECONDS, Cluster
 from ._codec import dumps
 from ._enqueuer import Call, Enqueuer
 from ._errors import closed_error
-from ._level import new_job_field, new_run_option
 from ._loop import io_loop
 from ._options import format_fields
 from ._requests import Requests
@@ -101,27 +100,23 @@ class RemoteBackend:
         path: str,
         body: object,
         deadline: float,
-        new_option: str | None = None,
         timeout: float = RESPONSE_SECONDS,
     ) -> Future[Any]:
         data = b"" if body is None else dumps(format_fields(body))
-        return self._run(lambda requests: requests.send(method, path, data, timeout, deadline, new_option))
+        return self._run(lambda requests: requests.send(method, path, data, timeout, deadline))
 
     def request(
-        self, method: str, path: str, body: object, deadline: float, new_option: str | None = None
+        self, method: str, path: str, body: object, deadline: float
     ) -> Future[Any]:
-        return self._send(method, path, body, deadline, new_option, _ANY_REQUEST_SECONDS)
-
-    def require_level(self, option: str, deadline: float) -> Future[None]:
-        return self._run(lambda requests: requests.require_level(option, deadline))
+        return self._send(method, path, body, deadline, _ANY_REQUEST_SECONDS)
 
     def put_queue(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         return self._send(
-            "PUT", f"/v1/queues/{quote_name(name)}", {**fields, "name": name}, deadline, new_job_field(fields)
+            "PUT", f"/v1/queues/{quote_name(name)}", {**fields, "name": name}, deadline
         )
 
     def put_job(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
-        return self._send("POST", "/v1/jobs", {**fields, "name": name}, deadline, new_job_field(fields))
+        return self._send("POST", "/v1/jobs", {**fields, "name": name}, deadline)
 
     def cancel(self, run_id: str, deadline: float) -> Future[Any]:
         return self._send("POST", f"/v1/runs/{quote_name(run_id)}/stop?wait=false", None, deadline)
@@ -129,7 +124,7 @@ class RemoteBackend:
     def schedules(self, method: str, queue: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         path = f"/v1/queues/{quote_name(queue)}/schedules"
         if method == "PUT":
-            return self._send(method, path, fields, deadline, new_run_option(fields["schedules"]))
+            return self._send(method, path, fields, deadline)
         return self._send(method, f"{path}?{urlencode(fields, quote_via=quote)}", None, deadline)
 
     def result(self, run_id: str, timeout: float | None) -> Future[Any]:
@@ -141,8 +136,7 @@ class RemoteBackend:
         self._check_open()
         if not runs:
             return completed([])
-        new_option = None if self._settings.level.is_sufficient else new_run_option(run.options for run in runs)
-        call = Call([run.data for run in runs], Future(), is_bulk, request_id, deadline, new_option)
+        call = Call([run.data for run in runs], Future(), is_bulk, request_id, deadline)
         self._submit(queue, call)
         return call.future
 

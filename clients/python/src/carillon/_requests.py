@@ -10,7 +10,6 @@ from ._backend import quote_name
 from ._cluster import BaseCluster
 from ._deadline import has_passed, within
 from ._errors import CarillonError, ResultOmittedError, ResultTimeoutError, RunFailedError, UnavailableError
-from ._level import upgrade_error
 
 _ACTIVE_STATES = ("delayed", "pending", "running")
 # Each open request takes a socket. Further calls wait for their turn.
@@ -30,15 +29,7 @@ class Requests:
         # Unlike a counter, a set needs no lock.
         self._waiters: set[object] = set()
 
-    async def require_level(self, option: str, deadline: float) -> None:
-        if not await self._cluster.has_level(deadline):
-            raise upgrade_error(option)
-
-    async def send(
-        self, method: str, path: str, body: bytes, timeout: float, deadline: float, new_option: str | None
-    ) -> Any:
-        if new_option is not None:
-            await self.require_level(new_option, deadline)
+    async def send(self, method: str, path: str, body: bytes, timeout: float, deadline: float) -> Any:
         await self._requests.acquire(deadline)
         try:
             return await self._cluster.request(method, path, body, timeout=timeout, deadline=deadline)

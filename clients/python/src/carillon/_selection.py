@@ -161,8 +161,7 @@ class _BaseSelection:
 
     def _step(self, method: str, verb: str, query: Mapping[str, str], cursor: str) -> Future[Any]:
         fields = urlencode({**self._selector, **query, **({"cursor": cursor} if cursor else {})}, quote_via=quote)
-        new_option = "type" if "type" in self._selector or query.get("by", "").strip().lower() == "type" else None
-        return self._client._request(method, f"/v1/runs/{verb}?{fields}", None, self._request_timeout, new_option)
+        return self._client._request(method, f"/v1/runs/{verb}?{fields}", None, self._request_timeout)
 
 
 class Selection(_BaseSelection):

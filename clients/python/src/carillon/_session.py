@@ -19,7 +19,6 @@ from ._errors import CarillonError, UnavailableError
 from ._handler import End, failure
 from ._http import NETWORK_ERRORS
 from ._launchers import Launcher, TaskLauncher, ThreadLauncher
-from ._level import upgrade_error
 from ._spec import WorkerSpec
 from ._state import WorkerState
 from ._variables import warn_about_shared_objects
@@ -46,7 +45,7 @@ FULL_PAUSE_SECONDS = 0.5
 _WARNING_INTERVAL_SECONDS = 60.0
 _FALLBACK_NOTE = (
     "the worker for %s polls, because it cannot open a WebSocket (%s): "
-    "the server is older, or a proxy does not forward the Upgrade and Connection headers"
+    "a proxy does not forward the Upgrade and Connection headers"
 )
 
 # The workers that have neither ended nor been told to stop.
@@ -286,8 +285,6 @@ class Session:
         state = self._state
         while not state.has_left:
             try:
-                if self._spec.types and not await self._has_level():
-                    return
                 await (self._poll() if self._loop.time() < self._polling_until else self._run_stream())
             except UpgradeRefused as refusal:
                 # If a server has rejected the worker, the poll gets the same error.
@@ -301,16 +298,6 @@ class Session:
                 if state.is_leaving and (state.is_idle or (is_job_error and not state.is_running)):
                     return
                 await self._back_off(error, is_job_error)
-
-    async def _has_level(self) -> bool:
-        """Returns false if the worker is stopped first. An older cluster would give it runs of every type."""
-        while not self._cluster.settings.level.is_sufficient:
-            if self._state.is_leaving:
-                return False
-            request = asyncio.ensure_future(self._cluster.has_level(keep_trying=lambda _: False))
-            if await self._unless_leaving(request) is False:
-                raise upgrade_error("a worker with types")
-        return True
 
     async def _back_off(self, error: CarillonError, is_job_error: bool) -> None:
         self._failures += 1

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ._http import Address
-from ._level import KnownLevel
 from ._options import Duration, to_seconds
 
 _DEFAULT_URL = "http://127.0.0.1:8080"
@@ -18,7 +17,6 @@ class Settings:
     headers: Mapping[str, str]
     tls: ssl.SSLContext | None
     retry_seconds: float
-    level: KnownLevel = field(default_factory=KnownLevel)
 
 
 def read_settings(

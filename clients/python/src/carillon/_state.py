@@ -16,7 +16,7 @@ from ._handler import End
 LINE_BYTES_MAX = 700_000
 # Heartbeats queue behind earlier lines, so updates wait while this much is unacknowledged.
 WINDOW_BYTES = 2_000_000
-# A 0.9 server also limits the number of JSON values in a request.
+# Servers also limit the number of JSON values in a request.
 _LINE_VALUES_MAX = 90_000
 # Room for the fixed fields and, per attempt, for its ID and progress.
 _ENVELOPE_BYTES = 60_000
@@ -261,8 +261,7 @@ class WorkerState:
             execution = task["execution"]
             if execution in self._started or execution in self._attempts:
                 continue
-            # A server that sends no `lease_ms` is too old to take a task back.
-            if self.is_leaving and "lease_ms" in task:
+            if self.is_leaving:
                 self._add(task)
                 self.finish(execution, _hand_back("unstarted"))
             elif now < valid_until:
@@ -274,7 +273,7 @@ class WorkerState:
 
     def _add(self, task: Mapping[str, Any]) -> None:
         execution = task["execution"]
-        self._attempts[execution] = _Attempt(execution, task["again"], (task.get("lease_ms") or 0) / 1000)
+        self._attempts[execution] = _Attempt(execution, task["again"], (task["lease_ms"] or 0) / 1000)
         self._started[execution] = None
         if len(self._started) > _REMEMBERED_MAX:
             self._started.popitem(last=False)
@@ -295,5 +294,4 @@ class WorkerState:
 
 
 def _hand_back(why: str) -> End:
-    # Older servers ignore `hand_back`, and record a failure because of `error`.
     return End(error=f"its worker handed it back: {why}", hand_back=why)

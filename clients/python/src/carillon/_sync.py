@@ -323,9 +323,11 @@ class Worker(BaseWorker):
         _run([self._handle], shutdown_timeout)
 
     def set_slots(self, slots: int, *, request_timeout: Duration | None = None) -> None:
-        """After a decrease, running attempts finish, and no new one starts until there is room."""
-        self._check_slots(slots, request_timeout).result()
-        self._handle.set_slots(slots)
+        """After a decrease, running attempts finish, and no new one starts until there is room.
+
+        `request_timeout` is deprecated, and has no effect.
+        """
+        self._set_slots(slots)
 
     def wait(self) -> None:
         """Blocks until the worker has ended, without handling signals. Raises the error if a server rejected it."""

@@ -22,7 +22,7 @@ _RETRY_AFTER_SECONDS_MAX = 60
 
 
 class UpgradeRefused(Exception):
-    """Plain requests may work, but an older server or a proxy carries no WebSocket."""
+    """Plain requests may work, but a proxy carries no WebSocket."""
 
     def __init__(self, message: str, status: int = 0) -> None:
         super().__init__(message)

@@ -3,7 +3,6 @@ import { CodedError } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { isRequestError } from '../../../client/client.ts';
 import type { ResourceKind } from '../../../jobs/resources.ts';
-import { putCalendar } from '../common/put-calendar.ts';
 import { type Document, definedFields, type Session, withoutWarnings } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { allJobs, type Definition, type ResourceChange, storedResources, usersOf } from './resource-plan.ts';
@@ -47,7 +46,8 @@ function applyChange(
     if (user !== undefined) throw new CodedError('conflict', `it was not removed, because job ${user} uses it`);
     return ask({ operation: `${kind}-delete`, name });
   }
-  if ('closed' in after) return putCalendar(ask, name, after.closed);
+  if ('closed' in after)
+    return ask({ operation: 'calendar-put', name, body: JSON.stringify({ closed: after.closed }) });
   const none = before !== null && 'rate' in before ? 'none' : undefined;
   return ask({
     operation: 'limit-set',

@@ -198,7 +198,7 @@ async function confirmRemoval({ removals, resources }: JobPlan): Promise<void> {
   await confirm(`Remove ${subject}${history}?`, 'nothing was stored');
 }
 
-/** Plans with calendars or limits have their own format, which older versions refuse instead of applying it in part. */
+/** The format numbers of saved plans, without and with calendars or limits. */
 const FORMATS = { jobs: 1, resources: 2 } as const;
 /** File mode of a saved plan, whose jobs may contain passwords. */
 const OWNER_ONLY = 0o600;

@@ -111,9 +111,6 @@ async function planJobs(
   };
 }
 
-const OLD_SERVER =
-  'this server cannot plan jobs together with changes to their calendars or limits: upgrade it, or first apply only the files with the calendars and limits';
-
 /** Asks the server to validate and diff a batch of jobs. Splits the batch if the request or response is too large. */
 export async function planBatch(
   session: Session,
@@ -131,8 +128,6 @@ export async function planBatch(
     const reply = await session.ask({ operation: 'plan', body });
     return itemsOf(reply);
   } catch (error) {
-    if (!isPlain && error instanceof CodedError && error.message.includes('is not a list'))
-      throw new CodedError('invalid', OLD_SERVER, { cause: error });
     if (!(error instanceof CodedError && error.code === 'too-large') || part.length === 1) throw error;
     const half = Math.ceil(part.length / 2);
     return [

@@ -10,7 +10,7 @@ import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
 import { EVENT_CHOICES, endWarnings } from '../../formats/icalendar.ts';
 import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
-import { withEnd } from '../common/put-calendar.ts';
+import { withEnd } from '../common/with-end.ts';
 import { declaresQueue } from '../job/put-documents.ts';
 
 export interface LoadedResource extends FilePosition {

@@ -1,7 +1,7 @@
 /** The part of `carillon job backfill --missing` that enqueues the missed times of queue schedules. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MissedLine } from '../../../api/job-schemas.ts';
-import { CodedError, messageOf } from '../../../base/errors.ts';
+import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { isRequestError } from '../../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
@@ -44,10 +44,6 @@ export async function backfillMissing(
         session.note(`${line.job} is paused and will be skipped: resume it, or backfill it by name`);
       else if (!(await enqueue(session, line, misses))) exitCode ||= JOB_FAILED;
     } catch (error) {
-      if (isUpgradePending(error) && flags.key === undefined) {
-        session.warn(`the queue schedules of ${line.job} were not backfilled: ${messageOf(error)}`);
-        continue;
-      }
       if (flags.name !== undefined || !(error instanceof CodedError && isRequestError(error))) throw error;
       session.fail(error);
       exitCode = CLIENT_FAILED;
@@ -56,10 +52,6 @@ export async function backfillMissing(
   const hasOwnTimes = flags.skipped === true || lines.some(({ count }) => count > 0) || excludedText(lines) !== '';
   if (flags.key !== undefined || (found > 0 && !hasOwnTimes)) return exitCode;
   return (await backfillJobs()) || exitCode;
-}
-
-function isUpgradePending(error: unknown): boolean {
-  return error instanceof CodedError && error.reason === 'upgrade-pending';
 }
 
 async function preview(session: Session, job: string, flags: Flags): Promise<ScheduleMisses> {
@@ -85,7 +77,6 @@ async function preview(session: Session, job: string, flags: Flags): Promise<Sch
 async function enqueue(session: Session, { job, paused }: MissedLine, misses: ScheduleMisses): Promise<boolean> {
   const { ask, isJson, note, print } = session;
   let [enqueued, progressMs, query] = [0, performance.now(), misses.query];
-  let isSupported = true;
   try {
     for (;;) {
       const reply = await ask({
@@ -106,11 +97,7 @@ async function enqueue(session: Session, { job, paused }: MissedLine, misses: Sc
       }
       if (step.full !== null) await sleep(FULL_POLL_MS);
     }
-  } catch (error) {
-    isSupported = !isUpgradePending(error);
-    throw error;
   } finally {
-    if (isSupported)
-      print(`${isJson ? JSON.stringify({ job, enqueued }) : `${job}  ${pluralize(enqueued, 'run')} enqueued`}\n`);
+    print(`${isJson ? JSON.stringify({ job, enqueued }) : `${job}  ${pluralize(enqueued, 'run')} enqueued`}\n`);
   }
 }

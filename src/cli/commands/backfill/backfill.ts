@@ -186,12 +186,6 @@ async function backfillJob(
   }
   if (times.length === 0) return 0;
   if (flags.detach === true) {
-    // An older server would ignore the inputs.
-    if (inputs !== undefined && check === undefined)
-      throw new CodedError(
-        'conflict',
-        'cannot check --input: with --detach, it requires the role runner and upgraded servers',
-      );
     const body = JSON.stringify({ ...(check?.total === times.length ? selection : { times }), ...options });
     const started = answerOf(
       await session.ask({ operation: 'backfill-start', name, body, requestId: crypto.randomUUID() }),

@@ -6,14 +6,13 @@ import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { answerOf, type Document, type Session, withoutWarnings } from '../common/session.ts';
 
-/** Returns undefined if the server is too old to check a backfill, or the token may not start one. */
+/** Returns undefined if the check fails, for example because the token may not start a backfill. */
 export async function checkBackfill(
   session: Session,
   name: string,
   request: object,
 ): Promise<BackfillCheck | undefined> {
   try {
-    // Without retries: over NATS, an older server does not respond at all.
     const reply = await withoutWarnings(session)({ operation: 'backfill-check', name, body: JSON.stringify(request) });
     return answerOf(reply);
   } catch (error) {

@@ -3,7 +3,6 @@
 import type { Command } from 'commander';
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { warningOf } from '../../../client/client.ts';
 import { isTooLarge } from '../../../client/pagination.ts';
 import { isDate } from '../../../jobs/schedule/time/instant.ts';
 import { retryQuery } from '../common/bulk-action.ts';
@@ -19,7 +18,6 @@ import {
   sessionAction,
   wholeNumber,
 } from '../common/session.ts';
-import type { Ask } from '../common/typed-calls.ts';
 import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedule-misses.ts';
 
 export interface MissedFlags {
@@ -55,18 +53,11 @@ const JOBS_PER_CALL = 500;
 
 /** Returns one summary per job with missed times. Times that the flags exclude are only counted, in `others`. */
 export async function fetchMissed(
-  session: Pick<Session, 'ask'>,
+  { ask }: Pick<Session, 'ask'>,
   { name, label, from, to, ...flags }: MissedQuery,
   extra: Readonly<Record<string, string>> = {},
 ): Promise<readonly MissedLine[]> {
   const query = { ...definedFields({ from, to, also: alsoOf(flags) }), ...retryQuery(flags), ...extra };
-  const ask: Ask = async (call) => {
-    const reply = await session.ask(call);
-    // An older server only warns, and a backfill would then run the times that it was told to omit.
-    if (/fields were ignored: [^;]*as_scheduled/.test(warningOf(reply) ?? ''))
-      throw new CodedError('conflict', 'the server is too old for --as-scheduled');
-    return reply;
-  };
   if (name !== undefined) return itemsOf(await ask({ operation: 'missed', name, query }));
   const lines: MissedLine[] = [];
   for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs;) {
@@ -97,7 +88,7 @@ export async function fetchWithSchedules(
   const period = key === undefined ? query : { name, from: '1s' };
   const lines = await fetchMissed(session, period, { limit: String(limit), schedules: 'true' });
   if (key !== undefined && lines[0]?.schedules === undefined)
-    throw new CodedError('not-found', `job ${name} has no queue schedules, or the server is too old for --key`);
+    throw new CodedError('not-found', `job ${name} has no queue schedules`);
   return lines;
 }
 

@@ -148,7 +148,7 @@ export function nodeAdminCommands(): Command {
       const rows = members.map((member) => [
         cellText(member.Name),
         statusText(member, unreachable),
-        executorsText(member.executors),
+        member.executors?.join(' ') ?? '-',
         tagsText(member.Tags),
       ]);
       return table(['NAME', 'STATUS', 'EXECUTORS', 'TAGS'], rows, 'no nodes');
@@ -197,11 +197,6 @@ function identitiesText(reply: Reply<'node-identities'>): string {
     identityKindText(agent.max_offline),
   ]);
   return table(['NAME', 'ID', 'TAGS', 'JOINED', 'JOIN TOKEN', 'LAST SEEN', 'KIND'], rows, 'no agent has an identity');
-}
-
-/** Older servers do not report executors. */
-function executorsText(executors: readonly string[] | undefined): string {
-  return executors?.join(' ') ?? '-';
 }
 
 function nameIn(reply: Reply<'node-drain' | 'node-undrain'>): string {

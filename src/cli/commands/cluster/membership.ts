@@ -195,7 +195,7 @@ export function describeProblems(problems: Cluster['problems'] = []): string {
     .join('');
 }
 
-/** Prints nothing for an older server or an external NATS, since nothing was checked. */
+/** Prints nothing for an external NATS, since nothing was checked. */
 function describeLinks(links: Links | undefined): string {
   if (links === undefined || links.status === 'external') return '';
   if (links.status === 'ok') return 'links: ok\n';
@@ -203,9 +203,7 @@ function describeLinks(links: Links | undefined): string {
     ...(links.status === 'broken' ? ['links: broken; the loss of a server may interrupt jobs'] : ['links: unknown']),
     ...links.problems.map(({ detail }) => `  ${detail}`),
     ...(links.omitted > 0 ? [`  and ${links.omitted} more`] : []),
-    ...(links.unknown.length > 0
-      ? [`  no report from ${links.unknown.join(', ')}: just started, or an older version`]
-      : []),
+    ...(links.unknown.length > 0 ? [`  no report from ${links.unknown.join(', ')}: just started`] : []),
   ];
   return `${lines.join('\n')}\n`;
 }

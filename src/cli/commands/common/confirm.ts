@@ -3,8 +3,7 @@ import type { JobContents } from '../../../api/job-schemas.ts';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
-import { askIfSupported } from './ask-if-supported.ts';
+import { askIfFound } from './ask-if-found.ts';
 import { isConfirmed } from './question.ts';
 import { answerOf, type Session } from './session.ts';
 
@@ -18,22 +17,8 @@ export async function confirm(question: string, undone: string): Promise<void> {
 }
 
 /** Counts everything that goes with a deleted job. Undefined if the job does not exist. */
-export async function readContents(session: Session, name: string): Promise<Partial<JobContents> | undefined> {
-  const contents = await askIfSupported(session, {
-    operation: 'job-contents',
-    name,
-    query: { consistent: 'true' },
-  });
-  if (contents !== undefined) return contents;
-  // An older server does not count the history.
-  const queue = await readBacklog(session, name);
-  return (
-    queue && {
-      active_runs: sizeOfBacklog(queue) + queue.running,
-      kept_failures: queue.failed,
-      schedules: queue.schedules ?? 0,
-    }
-  );
+export async function readContents(session: Session, name: string): Promise<JobContents | undefined> {
+  return askIfFound(session, { operation: 'job-contents', name, query: { consistent: 'true' } });
 }
 
 /** Returns a text such as `3 active runs, 1 schedule`, or '' if there is nothing. */
@@ -47,7 +32,7 @@ export function describeContents(contents: Partial<JobContents> = {}): string {
   return counts.flatMap(([count, noun]) => (count ? [pluralize(count, noun)] : [])).join(', ');
 }
 
-/** Returns undefined if the job does not exist, or the server is too old to count its runs. */
+/** Returns undefined if the job does not exist, or its runs cannot be counted. */
 export async function readBacklog({ ask }: Pick<Session, 'ask'>, name: string): Promise<WholeQueue | undefined> {
   try {
     return answerOf(await ask({ operation: 'queue', name, query: { consistent: 'true' } }));

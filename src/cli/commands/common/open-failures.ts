@@ -55,7 +55,7 @@ async function noteMissedSteps(
   }
 }
 
-/** Empty if there are none. A note must not fail its command, and an older server refuses the request. */
+/** Empty if there are none. Errors are ignored, because a note must not fail its command. */
 async function countOwed(
   session: Session,
   flags: SelectorFlags,

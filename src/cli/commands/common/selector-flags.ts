@@ -53,7 +53,7 @@ export interface SelectorFlags
   readonly header?: readonly string[];
 }
 
-/** By command, the released flags besides `--job`. Scripts may rely on their last value taking precedence. */
+/** By command, the flags besides `--job` that scripts may repeat, relying on the last value taking precedence. */
 const OVERRIDABLE: Readonly<Record<string, readonly Filter[]>> = {
   list: ['since', 'node', 'key'],
   search: ['since', 'until'],

@@ -4,10 +4,6 @@ import { sectionPath, warningSection } from '../../../jobs/manual-sections.ts';
 import { RERUN_WARNING } from '../../../jobs/runs/backfill.ts';
 import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
 
-/** Commands add these query fields by themselves, and also work with an older server that ignores them. */
-const IGNORED_EXTRA =
-  /^unknown (?:query )?fields were ignored: (check_retry|missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
-
 /** A warning that every page or step repeats is printed once. With `uiRoot`, so is each link to the manual. */
 export function warningPrinter(
   warn: (text: string) => void,
@@ -20,11 +16,8 @@ export function warningPrinter(
   const linked = new Set<string>();
   const linkTo = (section: string | undefined): string =>
     uiRoot && section && linked.size < linked.add(section).size ? `\n  see ${uiRoot}${sectionPath(section)}` : '';
-  return ({ name, id, query = {} }, reply, subject) => {
-    const parts = warningOf(reply)
-      ?.split('; ')
-      .filter((part) => !Object.hasOwn(query, IGNORED_EXTRA.exec(part)?.[1] ?? ''))
-      .filter(isNew);
+  return ({ name, id }, reply, subject) => {
+    const parts = warningOf(reply)?.split('; ').filter(isNew);
     if (!parts?.length) return;
     const text = `${subject === undefined ? '' : `${subject}: `}${parts.join('; ')}`;
     const current = JSON.stringify([name, id, text]);

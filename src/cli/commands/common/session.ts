@@ -8,7 +8,6 @@ import { CodedError, messageOf, stackOf } from '../../../base/errors.ts';
 import { URL_DEFAULT } from '../../../client/addresses.ts';
 import {
   type Client,
-  type ClientCall,
   isRequestError,
   type OptionNames,
   parseItems,
@@ -18,7 +17,6 @@ import {
   withConnectionFlags,
 } from '../../../client/client.ts';
 import { transportOf } from '../../../client/client-options.ts';
-import { requireLevelFor } from '../../../client/level-check.ts';
 import { openClient } from '../../../client/open-client.ts';
 import { RetryPolicy } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
@@ -27,7 +25,6 @@ import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { parseWholeNumber } from '../../../jobs/values/scalars.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
 import type { SavedContext } from './contexts.ts';
-import { guardClient } from './guard-client.ts';
 import { readText } from './read-input.ts';
 import { type Address, connectionFlags, webUiRoot } from './server-address.ts';
 import { warningPrinter } from './server-warnings.ts';
@@ -81,7 +78,7 @@ export interface Session extends Reporter {
 
 type Parse = (text: string) => unknown;
 
-/** Parses a response. The type is that of the current API: an older server may omit fields that it declares. */
+/** Parses a response, with the type that its operation declares. */
 export const answerOf = parseReply as <Name extends OperationName>(reply: Reply<Name>, parse?: Parse) => AnswerOf<Name>;
 
 /** Like `answerOf`, but throws unless the response is a list. */
@@ -100,7 +97,6 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/** Servers adapt to older CLI versions, which send `carillon-cli/2`, `carillon-cli` or no user agent. */
 const USER_AGENT = 'carillon-cli/3';
 
 /** Exits with status 125 if stdout cannot take all of the output, unless its reader has closed the pipe. */
@@ -131,8 +127,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
     where = connectionFlags(flags);
     const open = await openClient({ ...readOptions(flags, reporter), ...own });
-    const guard = (call: ClientCall): Promise<void> => requireLevelFor(open, call);
-    client = guardClient(open, guard);
+    client = open;
     // Scripts get the warnings without links.
     const printWarning = warningPrinter(
       (text) => reporter.warn(isJson ? text : withConnectionFlags(text, where)),
@@ -140,12 +135,11 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     );
     process.exitCode = await action({
       ...reporter,
-      client,
+      client: open,
       isJson,
       where,
       retryPolicy,
       async ask(call, subject) {
-        await guard(call);
         const slow = BLOCKING_OPERATIONS.has(call.operation)
           ? undefined
           : setTimeout(noteSlow, SLOW_NOTE_MS, open.url, reporter);

@@ -2,7 +2,6 @@
 import { type Command, Option } from 'commander';
 import type { Attention } from '../../../api/problems/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { warningOf } from '../../../client/client.ts';
 import { ATTENTION_KINDS } from '../../../jobs/attention.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
@@ -60,12 +59,8 @@ async function startMaintenance(
 ): Promise<number> {
   const query = definedFields({ maintenance: 'true', until });
   const reply = await session.ask({ operation: 'take', name, query });
-  if (warningOf(reply)?.includes('ignored: maintenance'))
-    throw new CodedError('conflict', 'the server is too old for --maintenance, and stored a plain acknowledgement');
   const { taken, zone } = answerOf(reply);
-  // The server has warned if it could not store a maintenance period.
-  const state = taken?.is_maintenance ? 'in a maintenance period' : 'acknowledged';
-  const text = `${noun} ${name} is ${state}${taken ? ` until ${formatTime(Date.parse(taken.until), zone)}` : ''}`;
+  const text = `${noun} ${name} is in a maintenance period${taken ? ` until ${formatTime(Date.parse(taken.until), zone)}` : ''}`;
   session.print(`${session.isJson ? JSON.stringify(await attentionOf(session, name)) : text}\n`);
   return 0;
 }

@@ -8,7 +8,6 @@ import { isRequestError } from '../../../client/client.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused, pauseText } from '../common/pause-text.ts';
 import { cellText, type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
-import { pauseWithHold } from './pause-with-hold.ts';
 
 /** Returns the document's `paused` field, unless the pause has expired. */
 export function pauseOf({ paused }: Document): Document | undefined {
@@ -56,16 +55,14 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
     name,
     query: pauseQuery(isCovered ? { until: pause['hold_until'] } : pause),
   } as const;
-  let isHoldLost = false;
   try {
-    if (holdsRuns(pause))
-      isHoldLost = !holdsRuns(pauseOf(JSON.parse((await pauseWithHold(session, call)).text) as Document));
+    if (holdsRuns(pause)) await session.ask({ ...call, query: { ...call.query, hold: 'true' } });
     else if (!isCovered) await session.ask(call);
   } catch (error) {
     if (!(error instanceof CodedError && isRequestError(error))) throw error;
     return new CodedError(error.code, `job ${name} is stored, but disabled: it could not be paused: ${error.message}`);
   }
-  const last = await put(isHoldLost ? { ...document, on_pause: 'hold' } : document);
+  const last = await put(document);
   return last instanceof CodedError ? last : { ...last, isReplaced: first.isReplaced };
 }
 

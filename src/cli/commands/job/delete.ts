@@ -2,7 +2,6 @@ import type { Command } from 'commander';
 import type { Version } from '../../../api/audit/schemas.ts';
 import type { Execution } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { levelOf } from '../../../base/features.ts';
 import { isScheduledJob } from '../../../jobs/job.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
@@ -54,11 +53,10 @@ export function addDelete(group: Command): void {
 export async function noteUndo({ ask, note, where }: Session, ...names: readonly string[]): Promise<void> {
   // The deletion has succeeded, even if this request fails.
   const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
-  const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
+  const archive = reply && answerOf(reply).archive;
   const jobs = names.map((name) => `--job ${shellQuote(name)}`).join(' ');
   // A running application creates its queue again within seconds, so the command needs --merge.
-  if (archive !== undefined && level >= levelOf('job-restores'))
-    note(`to undo this: carillon restore ${shellQuote(archive)} ${jobs} --merge${where}`);
+  if (archive !== undefined) note(`to undo this: carillon restore ${shellQuote(archive)} ${jobs} --merge${where}`);
 }
 
 /** Returns the version that the printed command restores. */

@@ -14,7 +14,7 @@ const CUT_WIDTH_MIN = 16;
 
 /** Gives up timestamps first, then the last columns and the ends of long texts. Names are never cut. */
 export function jobTable(rows: readonly (readonly string[])[]): string {
-  // Scripts rely on the released header, which has no heading above the schedule in words.
+  // Scripts rely on this header, which has no heading above the schedule in words.
   if (!process.stdout.isTTY) return table(HEADER.with(MEANING, ''), rows, 'no jobs');
   const columns = terminalWidth();
   let lines = [HEADER, ...rows].map((row) => row.map(oneLine));

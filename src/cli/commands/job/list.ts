@@ -89,7 +89,7 @@ export function addListCommand(job: Command): void {
     const start = wholeNumber('--start', flags.start ?? '0');
     const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);
     const reply = await fetchList(
-      flags.uses === undefined ? session : { ...session, ask: requiringFilters(ask) },
+      session,
       { operation: 'list', query: { ...listQuery(flags), ...schedulesQuery(isJson) } },
       { start, end },
     );
@@ -127,23 +127,13 @@ export function addListCommand(job: Command): void {
   });
 }
 
-/** An older server ignores `uses`, and would list all jobs. */
-function requiringFilters(ask: Ask): Ask {
-  return async (call) => {
-    const reply = await ask(call);
-    if (/fields were ignored: uses\b/.test(reply.header('Carillon-Warning') ?? ''))
-      throw new CodedError('conflict', '--uses requires upgraded servers');
-    return reply;
-  };
-}
-
 const SUGGESTION_TIMEOUT_MS = 3_000;
 
 /** `--search` covers only names, but people try it for a host too. The suggestion is optional, so errors are ignored. */
 async function suggestUses(session: Session, { search, uses }: ListFlags): Promise<void> {
   if (!search || uses !== undefined) return;
   const call = { operation: 'list', query: { uses: search, _end: '1' }, timeoutMs: SUGGESTION_TIMEOUT_MS } as const;
-  const reply = await requiringFilters(withoutWarnings(session))(call).catch(() => undefined);
+  const reply = await withoutWarnings(session)(call).catch(() => undefined);
   const count = Number(reply?.header('X-Total-Count') ?? 0);
   if (count === 0) return;
   const jobs = `${pluralize(count, 'job')} ${count === 1 ? 'has' : 'have'} this text in a command, URL or option`;

@@ -22,7 +22,6 @@ import {
   sessionAction,
 } from '../common/session.ts';
 import type { Ask, Reply } from '../common/typed-calls.ts';
-import { pauseWithHold } from './pause-with-hold.ts';
 
 interface PauseFlags extends ClientFlags {
   readonly label?: string;
@@ -95,7 +94,9 @@ export function addPauseCommands(group: Command): void {
       return forEachItem(session, isShared ? [undefined] : names, async (name) => {
         const call = { operation, query, ...(name !== undefined && { name }) } as const;
         // The pause comes first, so that a mistyped name or time changes no job.
-        const paused = await (hold ? pauseWithHold(session, { ...call, operation: 'pause' }) : session.ask(call));
+        const paused = await session.ask(
+          hold ? { ...call, operation: 'pause', query: { ...query, hold: 'true' } } : call,
+        );
         const reply = hold && name !== undefined ? await holdRuns(session, name, paused) : paused;
         if (session.isJson) session.print(`${reply.text}\n`);
         else if (name === undefined) session.print(await sharedOutcome(session, operation, itemsOf(reply), label));

@@ -101,9 +101,6 @@ export function* batchesOf(
   if (batch.length > 0) yield batch;
 }
 
-/** Error codes, over HTTP and NATS, from older servers that do not support batches. */
-const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['not-found', 'no-leader']);
-
 interface Stored {
   /** Not needed with `--json`. */
   readonly job: Job | undefined;
@@ -182,11 +179,7 @@ async function putTogether(
     versioned === undefined ? ({ operation: 'put-list', query } as const) : ({ operation: 'apply' } as const);
   // No batch operation supports both version checks and --run-on-create.
   const isOneByOne = versioned !== undefined && Object.keys(query).length > 0;
-  const reply = isOneByOne
-    ? undefined
-    : await session.ask({ ...call, body: JSON.stringify(versioned ?? batch) }).catch((error: unknown) => {
-        if (!(error instanceof CodedError && UNSUPPORTED_CODES.has(error.code))) throw error;
-      });
+  const reply = isOneByOne ? undefined : await session.ask({ ...call, body: JSON.stringify(versioned ?? batch) });
   const outcomes: (Stored | CodedError)[] = [];
   for (const [place, item] of (reply === undefined ? [] : itemsOf(reply)).entries()) {
     const outcome = readItem(item, session.where);

@@ -2,7 +2,6 @@ import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { warningOf } from '../../../client/client.ts';
 import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
-import { ignoredFollowUp } from '../../../jobs/runs/ended-batch.ts';
 import { splitRuns } from '../../formats/run-list.ts';
 import { overridesOf, payloadFor } from '../common/override-flags.ts';
 import { readText } from '../common/read-input.ts';
@@ -79,7 +78,6 @@ async function runMany(
       session.note(`${source}:${given[place]?.line}: ${problem.detail ?? problem.code ?? 'refused'}`);
     else if (!session.isJson) session.print(`${id}\n`);
   }
-  if (followUp !== '' && next === undefined) throw new CodedError('conflict', ignoredFollowUp(batch));
   const warning = next === undefined && refused.length > 0 ? undefined : warningOf(reply);
   if (warning !== undefined || refused.length > 0) session.warn(warning ?? describeRefusals(refused, made.length));
   const condition = flags.thenOnlyIf === undefined ? '' : ', if all its runs were accepted and have succeeded';

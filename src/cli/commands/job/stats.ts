@@ -12,7 +12,6 @@ import {
 import { CodedError } from '../../../base/errors.ts';
 import { changeText, percentText } from '../../../jobs/statistics-figures.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { requiringSupport } from '../common/old-server.ts';
 import { duration, pastTime } from '../common/output.ts';
 import {
   answerOf,
@@ -72,7 +71,7 @@ export function addStats(job: Command): void {
       since: since && pastTime('--since', since),
       until: until && pastTime('--until', until),
     });
-    const ask = requiringSupport(session.ask, 'job stats');
+    const { ask } = session;
     if (name === undefined) {
       const sort = flags.sort === undefined ? undefined : readSort(flags.sort);
       const ranking = await fetchRanking(ask, flags, sort, query);

@@ -45,7 +45,7 @@ export function withVersions(documents: readonly Document[], stored: StoredJobs)
 }
 
 export async function matchesStored({ ask }: Session, document: Document): Promise<boolean> {
-  // Older servers do not support `plan`.
+  // If the comparison fails, the job counts as different.
   const reply = await ask({ operation: 'plan', body: JSON.stringify([document]) }).catch(() => undefined);
   return reply !== undefined && itemsOf(reply)[0]?.outcome === 'unchanged';
 }

@@ -3,7 +3,6 @@ import { type Command, Option } from 'commander';
 import type { Upcoming } from '../../../api/upcoming/schemas.ts';
 import { describeSkipped, NOT_SHOWN } from '../../../jobs/schedule/not-shown.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { requiringSupport } from '../common/old-server.ts';
 import { duration, formatTime, requireUnit } from '../common/output.ts';
 import {
   answerOf,
@@ -51,7 +50,7 @@ async function listUpcoming(session: Session, flags: UpcomingFlags): Promise<num
   const start = wholeNumber('--start', flags.start ?? '0');
   const end = limit === undefined ? undefined : String(start + wholeNumber('--limit', limit));
   const query = { ...definedFields({ from, to, _start: String(start), _end: end }), ...metadataQuery(flags.label) };
-  const reply = await requiringSupport(session.ask, 'job upcoming')({ operation: 'upcoming', query });
+  const reply = await session.ask({ operation: 'upcoming', query });
   const answer = answerOf(reply);
   const { items, total } = answer;
   session.print(session.isJson ? `${reply.text}\n` : upcomingText(answer));

@@ -94,8 +94,7 @@ async function runAt(session: Session, name: string, time: string): Promise<Run 
   );
 }
 
-/** Older servers omit `zone`. */
-function answerText(subject: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
+function answerText(subject: string, { time, zone, answer, steps, run }: Why, aside = ''): string {
   const about = time === null ? '' : formatTime(Date.parse(time), zone);
   const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);
   const id = run === null ? [] : [`  run ${run}`];

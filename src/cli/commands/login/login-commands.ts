@@ -120,8 +120,7 @@ async function requireOidc({ client }: Session): Promise<void> {
   if (!/^https?:/i.test(client.url))
     throw new CodedError('invalid', `signing in needs an http:// or https:// address: use one, or ${advice}`);
   const reply = await client.call({ operation: 'sign-in-methods' });
-  // Older servers do not know the route, and may ask for a token first.
-  if (reply.status === 200 ? answerOf(reply).oidc === null : [401, 404].includes(reply.status))
+  if (reply.status === 200 && answerOf(reply).oidc === null)
     throw new CodedError('invalid', `${redactUrl(client.url)} does not offer OpenID Connect: ${advice}`);
 }
 

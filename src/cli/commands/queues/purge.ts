@@ -1,13 +1,12 @@
 import { type Command, Option } from 'commander';
 import type { Purge } from '../../../api/queues/purge-definitions.ts';
-import { levelOf } from '../../../base/features.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import { undoPurgeCommand } from '../../../jobs/runs/undo-purge.ts';
 import { bulkAction, DRY_RUN } from '../common/bulk-action.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { awaitPurge, purgeText, startPurge } from '../common/purge.ts';
 import { answerOf, type ClientFlags, type Session, sessionAction } from '../common/session.ts';
-import { undoPurgeCommand } from '../../../jobs/runs/undo-purge.ts';
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
@@ -58,8 +57,8 @@ export async function noteUndo({ ask, isJson, note, where }: Session, purge: Pur
     );
   // The purge has succeeded, even if this request fails.
   const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
-  const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
-  if (archive === undefined || level < levelOf('lost-runs')) return;
+  const archive = reply && answerOf(reply).archive;
+  if (archive === undefined) return;
   const asOf = new Date(Date.parse(purge.started_at) - 1).toISOString();
   note(
     `to undo ${purge.deletes_payloads ? 'this' : 'it later'}: carillon restore ${shellQuote(archive)} --job ${shellQuote(purge.name)} --as-of ${asOf}${where}`,

@@ -1,8 +1,7 @@
 import type { Command } from 'commander';
-import type { Attention } from '../../../api/problems/schemas.ts';
 import { shorten } from '../../../api/json.ts';
+import type { Attention } from '../../../api/problems/schemas.ts';
 import type { Failures } from '../../../api/runs/schemas.ts';
-import { askIfSupported } from '../common/ask-if-supported.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, pastTime, relativeTime, staleCaveat, table } from '../common/output.ts';
 import { answerOf, type ClientFlags, cellText, collect, sessionAction, wholeNumber } from '../common/session.ts';
@@ -38,32 +37,31 @@ export function addRunFailures(run: Command): void {
   sessionAction<FailuresFlags>(failures, async (session, { since, label, limit }) => {
     const query = { ...metadataQuery(label), limit: String(wholeNumber('--limit', limit)) };
     const reply = await session.ask({ operation: 'failures', query: { since: pastTime('--since', since), ...query } });
-    const attention = await askIfSupported(session, {
-      operation: 'attention',
-      query: session.isJson ? query : { ...query, limit: RANKED_MAX },
-    });
+    const attention = answerOf(
+      await session.ask({ operation: 'attention', query: session.isJson ? query : { ...query, limit: RANKED_MAX } }),
+    );
     session.print(
       session.isJson
         ? `${JSON.stringify({ ...answerOf(reply), attention })}\n`
-        : failuresText(reply, attention && mostPressing(attention, Number(query.limit)), session.where),
+        : failuresText(reply, mostPressing(attention, Number(query.limit)), session.where),
     );
     return 0;
   });
 }
 
-function failuresText(reply: Reply<'failures'>, attention: Attention | undefined, where: string): string {
+function failuresText(reply: Reply<'failures'>, attention: Attention, where: string): string {
   const items = ranked(answerOf(reply).items, attention);
   const [nowMs, caveat] = [Date.now(), staleCaveat(reply)];
-  const problems = attention === undefined ? '' : attentionText(attention, new Set(items.map(({ job }) => job)), nowMs);
-  const shared = sharedCausesText(attention ?? {}, nowMs);
+  const problems = attentionText(attention, new Set(items.map(({ job }) => job)), nowMs);
+  const shared = sharedCausesText(attention, nowMs);
   if (items.length > 0) return `${failuresTable(items, nowMs, where)}${problems && `\n${problems}`}${shared}${caveat}`;
   const nothing = caveat === '' ? 'nothing failed and no time was missed' : 'no failures are known to this server';
   return `${problems || `${nothing}\n`}${shared}${caveat}`;
 }
 
 /** Jobs with a current problem come first, in the order of their problems. */
-function ranked(items: readonly Failure[], attention: Attention | undefined): readonly Failure[] {
-  const jobs: readonly unknown[] = attention?.items.flatMap(({ job, step }) => [job, step]) ?? [];
+function ranked(items: readonly Failure[], attention: Attention): readonly Failure[] {
+  const jobs: readonly unknown[] = attention.items.flatMap(({ job, step }) => [job, step]);
   const rankOf = ({ job }: Failure): number => (jobs.includes(job) ? jobs.indexOf(job) : jobs.length);
   return items.toSorted((left, right) => rankOf(left) - rankOf(right));
 }

@@ -7,7 +7,6 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { describeRepair } from '../../../jobs/runs/work-state.ts';
-import { requiringSupport } from '../common/old-server.ts';
 import { duration, oneLine, relativeTime, table, tableWithTypes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
@@ -39,8 +38,7 @@ export function addRunList(run: Command): void {
       'after',
       '\nWith a filter other than --job, --label, --node, --key or --since, runs are listed job by job, including delayed ones.\n\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h\n  carillon run list --header x-request-id=4f2a\n  carillon run list --since 30d --format csv > runs.csv',
     );
-  sessionAction<ListFlags>(list, async (given, flags) => {
-    const session = flags.payloads ? { ...given, ask: requiringSupport(given.ask, '--payloads', 'payloads') } : given;
+  sessionAction<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;
     if (flags.format !== undefined) {
       await exportRuns(session, flags);

@@ -141,8 +141,8 @@ class LogPrinter {
     return process.stdout.isTTY === true ? this.#lines.take({ execution: '', node_name: '', text: '' }) : '';
   }
 
-  /** Formats the result on its own line. Older servers omit it. */
-  #resultText({ node_name, result = null }: Extract<LogEvent, { readonly type: 'execution-ended' }>): string {
+  /** Formats the result on its own line. */
+  #resultText({ node_name, result }: Extract<LogEvent, { readonly type: 'execution-ended' }>): string {
     if (result === null) return '';
     return this.#lines.take({ execution: '', node_name, text: resultLine(result) });
   }

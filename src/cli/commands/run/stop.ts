@@ -52,23 +52,14 @@ type Waves = readonly (readonly string[])[];
 async function activeRuns(session: Session, selector: Query, withDelayed: boolean): Promise<Waves> {
   const createdMs = new Map<string, number>();
   const behind = new Set<string>();
-  const collectFrom = (operation: 'run-find' | 'run-list', filter: Query) =>
-    withProgress(session, async (ask) => {
-      for await (const run of everyItem(
-        { ask },
-        { operation, query: { ...selector, ...filter, consistent: 'true' } },
-      )) {
-        // A run behind its concurrency key has the phase `waiting`, but counts as delayed here.
-        if (withDelayed || run.state !== 'delayed') createdMs.set(run.id, Date.parse(run.created_at));
-        if (withDelayed && run.state === 'delayed' && run.reason === 'overlap') behind.add(run.id);
-        if (createdMs.size === STOPPED_MAX) return;
-      }
-    });
-  const delayed = withDelayed ? 'delayed,' : '';
-  await collectFrom('run-find', { phase: `${delayed}waiting,running,retrying` }).catch((error: unknown) => {
-    // During a rolling upgrade, the server may lack the route or the subject.
-    if (!(error instanceof CodedError && ['not-found', 'no-leader', 'conflict'].includes(error.code))) throw error;
-    return collectFrom('run-list', { state: `${delayed}pending,running` });
+  const query = { ...selector, phase: `${withDelayed ? 'delayed,' : ''}waiting,running,retrying`, consistent: 'true' };
+  await withProgress(session, async (ask) => {
+    for await (const run of everyItem({ ask }, { operation: 'run-find', query })) {
+      // A run behind its concurrency key has the phase `waiting`, but counts as delayed here.
+      if (withDelayed || run.state !== 'delayed') createdMs.set(run.id, Date.parse(run.created_at));
+      if (withDelayed && run.state === 'delayed' && run.reason === 'overlap') behind.add(run.id);
+      if (createdMs.size === STOPPED_MAX) return;
+    }
   });
   const ids = [...createdMs].sort(([, left], [, right]) => right - left).map(([id]) => id);
   return [ids.filter((id) => behind.has(id)), ids.filter((id) => !behind.has(id))].filter(({ length }) => length > 0);
@@ -127,18 +118,13 @@ async function purgeLargeBacklog(session: Session, name: string, withDelayed: bo
 
 async function sparedNotes(session: Session, job: string): Promise<readonly string[]> {
   const query = { job, state: 'delayed', consistent: 'true' };
-  const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX).catch((error: unknown) => {
-    // Older servers reject the `delayed` state; they have no delayed runs.
-    if (error instanceof CodedError && error.code === 'invalid') return { items: [] };
-    throw error;
-  });
+  const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX);
   if (items.length === 0) return [];
   const isCut = items.length === STOPS_MAX;
-  // Older servers do not count the runs that their list omits.
   const total = isCut
     ? answerOf(await session.ask({ operation: 'run-list', query: { job, limit: '1' } })).omitted
     : undefined;
-  const count = `${isCut && total === undefined ? 'at least ' : ''}${pluralize(total?.count ?? items.length, 'delayed run')}`;
+  const count = pluralize(total?.count ?? items.length, 'delayed run');
   const behind = total?.behind_key ?? items.filter(({ reason }) => reason === 'overlap').length;
   const next =
     behind === 0 ? [] : [`the next run of each concurrency key can start now; ${behind} had been waiting for a key`];

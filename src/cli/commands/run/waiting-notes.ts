@@ -12,9 +12,9 @@ export function waitText(
   { reason, why, blocked_by: blocker }: Partial<Pick<WholeRun, 'reason' | 'why' | 'blocked_by'>>,
   where: string,
 ): string {
-  // Older servers send only the reason code.
+  // If the run could not be read again, only the reason code from its start is known.
   const words = typeof why === 'string' ? why : `waits ${describeWait(String(reason), UNKNOWN)}`;
-  const cause = typeof why === 'string' ? blocker : (OLD_REASONS[String(reason)] ?? 'slot');
+  const cause = typeof why === 'string' ? blocker : (BLOCKERS_BY_REASON[String(reason)] ?? 'slot');
   const command = cause && COMMANDS[cause];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
@@ -29,7 +29,7 @@ const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
   slot: 'carillon cluster members',
 };
 
-const OLD_REASONS: Readonly<Record<string, Blocker>> = { overlap: 'overlap', limit: 'limit' };
+const BLOCKERS_BY_REASON: Readonly<Record<string, Blocker>> = { overlap: 'overlap', limit: 'limit' };
 const UNKNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
 
 export function nextTryText(

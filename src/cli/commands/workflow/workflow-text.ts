@@ -53,7 +53,7 @@ export function workflowText(workflow: WholeWorkflowRun, nowMs: number, zone?: s
   return `${lines.map(oneLine).join('\n')}\n\n${table(['JOB', 'STATE', 'TOOK', 'RUN', 'DETAIL'], rows, 'no steps')}${otherRunsText(workflow, nowMs, zone)}`;
 }
 
-/** Lists the runs that the table of steps does not show. Older servers send no history. */
+/** Lists the runs that the table of steps does not show. */
 function otherRunsText({ steps }: WholeWorkflowRun, nowMs: number, zone?: string): string {
   const rows = steps.flatMap((step) =>
     otherRunsOf(step).map(({ run, state, duration_ms: tookMs, created_at: created }) => [

@@ -1,6 +1,7 @@
 /** Commands that show or change cluster members. `isWounded` marks a server that is recovering lost log entries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { node } from '../../../api/node-view.ts';
 import { statusOf } from '../../../calls/membership-status.ts';
 import { serve } from '../../cli.ts';
@@ -11,10 +12,14 @@ const NEW_SERVER = 'd'.repeat(32);
 test('`cluster add` waits for a server that has only just started', async () => {
   const { backend, cli } = await serve({ skipsPauses: true });
   const known = [{ node: LEADER, name: 's1' }];
-  const level = { featureLevel: 2, featureVersion: '0.2.0' };
+  const level = { featureLevel: KNOWN_LEVEL, featureVersion: '0.18.0' };
   let polls = 0;
   Object.defineProperty(backend, 'knownServers', {
-    get: () => ({ known, level, waiting: polls++ === 0 ? [] : [{ node: NEW_SERVER, name: 's4', knownLevel: 2 }] }),
+    get: () => ({
+      known,
+      level,
+      waiting: polls++ === 0 ? [] : [{ node: NEW_SERVER, name: 's4', knownLevel: KNOWN_LEVEL }],
+    }),
   });
   const status = statusOf([LEADER], { node: NEW_SERVER, isActive: true, matchIndex: 20 });
   const configuration = { voters: [LEADER, NEW_SERVER], outgoing: [], learners: [] };
@@ -48,7 +53,7 @@ test('a server that the leader cannot reach is not listed as alive, even before 
 test('`cluster status` shows unknown lag for a server that the leader has never reached', async () => {
   const { backend, cli } = await serve();
   const known = ['a', 'b', 'c'].map((node, index) => ({ node, name: `s${index + 1}` }));
-  backend.knownServers = { known, waiting: [], level: { featureLevel: 2 } };
+  backend.knownServers = { known, waiting: [], level: { featureLevel: KNOWN_LEVEL } };
   const peer = { state: 'probe', isActive: false, isWounded: false } as const;
   const peers = [
     { ...peer, node: 'b', matchIndex: 0 },
@@ -64,7 +69,7 @@ test('`cluster status` shows unknown lag for a server that the leader has never 
 test("`cluster status` shows each follower's lag, and whether it is recovering or receiving a snapshot", async () => {
   const { backend, cli } = await serve();
   const known = ['a', 'b', 'c', 'd'].map((node, index) => ({ node, name: `s${index + 1}` }));
-  backend.knownServers = { known, waiting: [], level: { featureLevel: 2 } };
+  backend.knownServers = { known, waiting: [], level: { featureLevel: KNOWN_LEVEL } };
   const peer = { state: 'replicate', isActive: true, isWounded: false } as const;
   const peers = [
     { ...peer, node: 'b', matchIndex: 20 },

@@ -100,16 +100,6 @@ test('a search of commands finds neither masked secrets nor jobs outside the sco
   assert.deepEqual([await found('db1'), await found('hunter'), await found('sesame')], [['ours'], [], []]);
 });
 
-test('job list --uses fails if the server ignores it, instead of listing all jobs', { slow: true }, async () => {
-  const { cli } = await virtualCli({}, (url) => url.replace('uses=', 'uses-unknown='));
-
-  const [uses, search] = [await cli('job list --uses db1 --json'), await cli('job list --search db1')];
-
-  assert.deepEqual([uses.code === 0, uses.out], [false, '']);
-  assert.match(uses.error, /--uses requires upgraded servers/);
-  assert.deepEqual([search.code, search.error], [0, '']);
-});
-
 test('job export says that it omits a pause, and how to repeat it', { slow: true }, async () => {
   const { cli, ok, names } = await withTeams();
   await ok('job pause invoices');
@@ -186,24 +176,4 @@ test('job stats explains an unknown sort field, and a ranking by change without 
   for (const sort of ['change', 'success-rate-change'])
     assert.match((await cli(`job stats --sort ${sort}`)).error, /nothing could be ranked/);
   assert.equal((await cli('job stats --sort runs')).error, '');
-});
-
-test('job stats and --payloads say that the server is too old', { slow: true }, async () => {
-  const { cli } = await virtualCli({}, (url) =>
-    url.replace('/stats', '/unknown').replace('payloads=', 'payloads-unknown='),
-  );
-  const current = await virtualCli();
-
-  for (const line of [
-    'job stats',
-    'job stats mail',
-    'run list --payloads --json',
-    'run list --payloads --format csv',
-  ]) {
-    const { code, out, error } = await cli(line);
-
-    assert.deepEqual([code === 0, out], [false, ''], line);
-    assert.match(error, /the server is too old/, line);
-  }
-  assert.doesNotMatch((await current.cli('job stats absent')).error, /too old/);
 });

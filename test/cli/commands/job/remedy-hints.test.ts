@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { levelOf } from '../../../../src/base/features.ts';
 import { noteUndo } from '../../../../src/cli/commands/job/delete.ts';
 import { noteUndo as notePurgeUndo } from '../../../../src/cli/commands/queues/purge.ts';
 import { test } from '../../../helpers/slow.ts';
@@ -17,25 +16,23 @@ test('a pause warns that enqueued runs still start, unless the job holds them', 
   }
 });
 
-test('a deletion offers an undo only with an archive, and at a feature level that can restore a job', async () => {
+test('a deletion offers an undo only with an archive', async () => {
   const notesWith = async (cluster: object): Promise<readonly string[]> => {
     const notes: string[] = [];
     const ask = async () => ({ text: JSON.stringify(cluster) });
     await noteUndo({ ask, note: (text: string) => notes.push(text), where: '' } as never, 'mail');
     return notes;
   };
-  const [archive, level] = ['/backups', levelOf('job-restores')];
 
-  assert.deepEqual(await notesWith({ archive, feature_level: level }), [
+  assert.deepEqual(await notesWith({ archive: '/backups' }), [
     'to undo this: carillon restore /backups --job mail --merge',
   ]);
-  assert.deepEqual(await notesWith({ archive, feature_level: level - 1 }), []);
-  assert.deepEqual(await notesWith({ feature_level: level }), []);
+  assert.deepEqual(await notesWith({}), []);
 });
 
 test('a purge that deletes payloads offers only the undo from the archive', async () => {
   const notes: string[] = [];
-  const ask = async () => ({ text: JSON.stringify({ archive: '/backups', feature_level: levelOf('lost-runs') }) });
+  const ask = async () => ({ text: JSON.stringify({ archive: '/backups' }) });
   const purge = { name: 'mail', runs: 3, done: true, deletes_payloads: true, started_at: '2027-01-02T03:00:00.5Z' };
 
   await notePurgeUndo({ ask, note: (text: string) => notes.push(text), where: '' } as never, purge as never);

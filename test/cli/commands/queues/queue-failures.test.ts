@@ -66,8 +66,7 @@ test('`queue failures` shows failures grouped by error, the newest failed runs, 
       groups: [{ id: 'abc', error: 'no user <n>', count: 40, first_at: TIMESTAMP, last_at: TIMESTAMP }],
       items: [{ run: 'r1', group: 'abc', error: 'no user 7', failed_at: TIMESTAMP, expires_at: TIMESTAMP, key: 'k' }],
     },
-    // An older server cannot list retrying runs.
-    { status: 404, code: 'not-found', detail: 'not an operation of this API' },
+    { count: 0, groups: [], items: [] },
   );
 
   const { out, error } = await cli('queue', 'failures', 'mail');
@@ -81,8 +80,7 @@ test('`run again` exits with status 1 if retention has dropped failed runs, but 
   const items = Array.from({ length: 100 }, () => ({ of: 'r0', job: 'mail', id: 'r1' }));
   const { cli } = await scriptedServer(
     { items: [], next: null, dropped: [{ job: 'mail', count: 4_800, until: TIMESTAMP }] },
-    // An older server refuses to count the open failures.
-    { status: 400 },
+    { groups: [], next: null },
     { items, next: 'more' },
   );
 

@@ -175,11 +175,3 @@ for (const isKeyed of [false, true])
         );
       },
     );
-
-test('a backfill stops if the server does not know --as-scheduled', SLOW, async () => {
-  const { cli } = await virtualCli({}, (url) => url.replace('as_scheduled', 'as_scheduled_unknown'));
-
-  const { code, error } = await cli('job backfill mail --missing --skipped --as-scheduled');
-
-  assert.match(`${code} ${error}`, /^125 .*too old for --as-scheduled/s);
-});

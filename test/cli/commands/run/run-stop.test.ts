@@ -18,16 +18,13 @@ test('`run stop` requires either run IDs or a key', async () => {
   assert.deepEqual([noArguments.code, idAndKey.code, byJob.code], [125, 125, 125]);
 });
 
-for (const [server, rewrite] of [
-  ['that returns short pages', (url: string) => url.replace(/(find.*limit=)\d+/, '$11')],
-  ['without selectors', (url: string) => url.replace('/runs/find', '/runs/fynd')],
-] as const) {
+const shortenPages = (url: string) => url.replace(/(find.*limit=)\d+/, '$11');
   const cancelled = (...ids: readonly (string | undefined)[]) => ids.map((id) => `run ${id}: cancelled\n`).join('');
 
-  test(`on a server ${server}, \`run stop --key\` cancels the active runs with that key, or reports that there are none`, {
+  test('`run stop --key` cancels the active runs with that key, or reports that there are none', {
     slow: true,
   }, async () => {
-    const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, rewrite);
+    const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, shortenPages);
     const [id] = await enqueue({ key: 'customer-9', delay: '1h' }, { key: 'customer-8' });
 
     assert.equal(await ok('run stop --key customer-9 --job mail'), cancelled(id));
@@ -39,10 +36,10 @@ for (const [server, rewrite] of [
     });
   });
 
-  test(`on a server ${server}, \`job stop\` reports the remaining delayed runs, and cancels them with --delayed`, {
+  test('`job stop` reports the remaining delayed runs, and cancels them with --delayed', {
     slow: true,
   }, async () => {
-    const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, rewrite);
+    const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, shortenPages);
     const [[older, delayed], [newer]] = [await enqueue({}, { delay: '1h' }), await enqueue({})];
 
     const { code, out, error } = await cli('job stop mail');
@@ -52,7 +49,6 @@ for (const [server, rewrite] of [
     assert.equal(await ok('job stop mail'), 'job mail has no run to cancel\n');
     assert.equal(await ok('job stop mail --delayed'), cancelled(delayed));
   });
-}
 
 test('`job stop` exits with 125 if one of several runs could not be cancelled', { slow: true }, async () => {
   const { cli, enqueue } = await virtualCli({ executor: 'worker' }, (url) => url.replace(`${ids[0]}/`, '0-2a-h1/'));

@@ -98,12 +98,3 @@ test('`run wait --batch` exits with status 1 and says why if the follow-up job (
   assert.equal(code, 1);
   assert.match(error, /job report did not start: job 'report' is disabled/);
 });
-
-test('`run-many` fails if an older server ignores --then', async () => {
-  const { cli } = await scriptedServer(BATCH);
-
-  const { code, error } = await cli('job', 'run-many', 'a', '--then', 'report');
-
-  assert.notEqual(code, 0);
-  assert.match(error, /enqueued as batch m1, but no job will follow them/);
-});

@@ -31,8 +31,6 @@ _FAILED_STARTS_MAX = 3
 RESTART_PAUSE_SECONDS = 1.0
 # A server that is reachable stops the attempt first, and so records it as timed out.
 TIMEOUT_MARGIN_SECONDS = 1.0
-# For an older server, which does not send the job's grace period.
-_DEFAULT_GRACE_MS = 1000
 
 
 @dataclass(eq=False)
@@ -112,7 +110,7 @@ class ProcessPool:
             self._finish(attempt, End(error="cancelled", is_unstarted=True))
             return
         if grace_seconds is None:
-            grace_seconds = context._task.get("grace_ms", _DEFAULT_GRACE_MS) / 1000
+            grace_seconds = context._task["grace_ms"] / 1000
         attempt.child.process.kill_within(grace_seconds)
         if not context.cancelled:
             context._cancelled.set()

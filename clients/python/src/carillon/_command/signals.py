@@ -17,7 +17,6 @@ logger = logging.getLogger("carillon")
 # Wrappers forward a signal that the terminal or the service manager has sent to the command too.
 REPEAT_SECONDS = 1.0
 _SIGNALS = (signal.SIGINT, signal.SIGTERM)
-_LEVEL_SECONDS = 5.0
 
 
 class ShutdownSignals:
@@ -63,12 +62,8 @@ class SlotSignals:
         signal.signal(signal.SIGTTOU, lambda *_: self._changes.append(-1))
 
     def apply(self) -> None:
-        """Call it regularly. It can send a request, which a signal handler should not."""
+        """Call it regularly. It prints and takes locks, which a signal handler should not."""
         while self._changes:
             slots = min(SLOTS_MAX, max(1, self._worker.slots + self._changes.popleft()))
-            try:
-                self._worker.set_slots(slots, request_timeout=_LEVEL_SECONDS)
-                print(f"carillon: processes: {slots}", file=sys.stderr)
-            except CarillonError as error:
-                self._changes.clear()
-                logger.warning("the number of processes has not changed: %s", error)
+            self._worker.set_slots(slots)
+            print(f"carillon: processes: {slots}", file=sys.stderr)
