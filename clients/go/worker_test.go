@@ -101,7 +101,7 @@ func (p *peer) poll(host string, answer object) sentCall {
 	p.t.Helper()
 	call := p.open("POST " + host + "/v1/work")
 	full := object{"place": "p", "valid_ms": 7000}
-	maps.Copy(full, answer)
+	maps.Copy(full, withResultLimits(answer))
 	p.reply(200, full)
 	return call
 }
@@ -120,7 +120,18 @@ func (p *peer) read() sentCall {
 // answer acknowledges the last call that was read.
 func (p *peer) answer(fields object) {
 	fields["seq"], fields["place"], fields["valid_ms"] = p.call.Seq, "p", 7000
-	p.send(fields)
+	p.send(withResultLimits(fields))
+}
+
+// withResultLimits gives the tasks of an answer the limit that a server always announces.
+func withResultLimits(answer object) object {
+	start, _ := answer["start"].([]object)
+	for _, task := range start {
+		if task["max_result_bytes"] == nil {
+			task["max_result_bytes"] = 64 << 10
+		}
+	}
+	return answer
 }
 
 func tasks(inputs ...any) object {

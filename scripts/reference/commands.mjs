@@ -88,14 +88,14 @@ function jobOptions({ title, rows }) {
   ];
 }
 
-/** The commands that get a section. A group gets one only to show its alias. */
+/** The commands that get a section, which groups do not. */
 function visibleCommands(parent, path) {
   return parent.commands
     .filter(({ _hidden }) => !_hidden)
     .flatMap((command) => {
       const words = [...path, command.name()];
       const children = visibleCommands(command, words);
-      if (isGroup(command) && command.alias() === undefined) return children;
+      if (isGroup(command)) return children;
       const rows = command.options
         .filter(({ hidden }) => !hidden)
         .map(({ flags, description }) => [code(flags), description]);
@@ -114,6 +114,5 @@ function introduction(name, command) {
     const operand = `${argument.name()}${argument.variadic ? '...' : ''}`;
     return argument.required ? `\\<${operand}\\>` : `\\[${operand}\\]`;
   });
-  const alias = command.alias() === undefined ? '' : ` Alias: ${code(path.replace(/\S+$/, command.alias()))}.`;
-  return `## ${[path, ...operands].join(' ')}\n\n${sentence(command.description())}${alias}`;
+  return `## ${[path, ...operands].join(' ')}\n\n${sentence(command.description())}`;
 }

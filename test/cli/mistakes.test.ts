@@ -181,10 +181,14 @@ for (const [what, args, input, expected] of [
   ['a commonly guessed command', ['logs', 'a', '-f'], '', /no command 'carillon logs': carillon job logs NAME shows/],
   [
     'an option and its synonym',
-    ['job', 'put', '--cron', '@daily', '--schedule', '@hourly'],
+    ['job', 'put', '--label', 'a=1', '--metadata', 'b=2'],
     '',
-    /--cron.* cannot be used with/,
+    /--label.* cannot be used with/,
   ],
+  ['--cron', ['job', 'put', '--cron', '@daily'], '', /unknown option '--cron'; use --schedule$/m],
+  ['--tz', ['schedule', 'preview', '@daily', '--tz', 'UTC'], '', /unknown option '--tz'; use --timezone$/m],
+  ['--since for --from', ['job', 'fires', 'a', '--since', '1h'], '', /unknown option '--since'; use --from$/m],
+  ['--until for --to', ['job', 'upcoming', '--until', '1h'], '', /unknown option '--until'; use --to$/m],
   [
     'a timeout without its unit',
     ['run', 'wait', '0-2a-h1', '--timeout', '5'],
@@ -206,13 +210,13 @@ for (const [what, args, input, expected] of [
   });
 }
 
-test("`job put` accepts other schedulers' option names, and an address without http://", async () => {
+test('`job put` accepts an address without http://', async () => {
   const { cli, backend, url } = await serve();
   const address = url.replace('http://', '');
 
-  const cron = ['--cron', '0 3 * * *', '--tz', 'Europe/Berlin', '--label', 'team=db'];
+  const cron = ['--schedule', '0 3 * * *', '--timezone', 'Europe/Berlin', '--metadata', 'team=db'];
   const put = await cli(['job', 'put', '--name', 'a', '--command', 'date', ...cron, '--url', address]);
-  const preview = await cli(['schedule', 'preview', '0 3 * * *', '--tz', 'Europe/Berlin']);
+  const preview = await cli(['schedule', 'preview', '0 3 * * *', '--timezone', 'Europe/Berlin']);
 
   assert.deepEqual([put.code, preview.code], [0, 0], put.error + preview.error);
   const { schedule, timezone, metadata } = backend.stored.get('a')?.job ?? {};

@@ -61,7 +61,16 @@ test('a queue defined in a file keeps its schedules when a change is applied, an
   const file = join(await temporaryDirectory(), 'mail.yaml');
   const definition = 'kind: queue\nname: mail\nmetadata: {team: shop}\n';
   await cli(['queue', 'create', 'mail', '--label', 'team=shop']);
-  const flags = ['--cron', '0 8 * * *', '--tz', 'Asia/Tokyo', '--retries', '2', '--payload', '[12345678901234567890]'];
+  const flags = [
+    '--schedule',
+    '0 8 * * *',
+    '--timezone',
+    'Asia/Tokyo',
+    '--retries',
+    '2',
+    '--payload',
+    '[12345678901234567890]',
+  ];
   const lines = '{"key": "b", "schedule": "@daily"}\n{"key": 7, "schedule": "@daily"}\n';
   assert.match(await cli(['queue', 'schedule', 'mail', 'a\x1b[2J', ...flags]), /is created; next: .*T08:00:00\+09:00/);
   assert.match(await cli(['queue', 'schedule', 'mail', '-f', '-'], { input: lines }), /^2 schedules: 2 created/);

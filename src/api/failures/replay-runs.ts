@@ -1,4 +1,4 @@
-/** `run again`: retries a page of finished runs, of any jobs. */
+/** `run retry`: retries a page of finished runs, of any jobs. */
 import { CodedError } from '../../base/errors.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Messages, Tested, WaitingMessage } from '../../api/notifications/schemas.ts';
+import { DEPRECATED_COMMANDS } from '../deprecated-names.ts';
 import { relativeTime, table } from './common/output.ts';
 import {
   answerOf,
@@ -17,7 +18,9 @@ interface TestFlags extends ClientFlags {
 }
 
 export function notificationCommands(): Command {
-  const group = clientGroup('notification', 'set up, test and inspect notifications').alias('message');
+  const group = clientGroup('notification', 'set up, test and inspect notifications').alias(
+    DEPRECATED_COMMANDS.notification,
+  );
   addReceiverCommands(group);
   requestAction(
     group.command('list').description('list stored receivers, and undelivered notifications and why they failed'),

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { RECEIVER_TYPES, type Receiver } from '../../api/notifications/schemas.ts';
 import { CodedError } from '../../base/errors.ts';
+import { DEPRECATED_COMMANDS } from '../deprecated-names.ts';
 import { pairs } from './common/name-values.ts';
 import { readText } from './common/read-input.ts';
 import {
@@ -94,7 +95,7 @@ export function addReceiverCommands(group: Command): void {
   requestAction(
     group
       .command('delete')
-      .alias('remove')
+      .alias(DEPRECATED_COMMANDS['notification delete'])
       .description('delete stored receivers')
       .argument('<name...>', 'receiver names'),
     (_flags, name) => ({ operation: 'receiver-delete', name }),

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Preview } from '../../api/job-schemas.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isJobName } from '../../jobs/ids.ts';
@@ -8,7 +8,6 @@ import { answerOf, type ClientFlags, clientGroup, definedFields, sessionAction }
 
 interface PreviewFlags extends ClientFlags {
   readonly timezone?: string;
-  readonly tz?: string;
   readonly from?: string;
   readonly count?: string;
 }
@@ -20,7 +19,6 @@ export function scheduleCommands(): Command {
     .description('describe a schedule in words and list its next times')
     .argument('<text|job>', "a schedule such as '30 2 * * 1-5' or 'weekdays at 9am', or a job name")
     .option('--timezone <zone>', "time zone (default: the job's, or else the cluster's)")
-    .addOption(new Option('--tz <zone>', 'alias for --timezone').hideHelp().conflicts('timezone'))
     .option('--from <time>', 'list times after this one, in RFC 3339 (default: now)')
     .option('--count <n>', 'number of times to list, 1 to 100 (default: 5)')
     .addHelpText(
@@ -29,7 +27,7 @@ export function scheduleCommands(): Command {
     );
   sessionAction<PreviewFlags>(
     preview.allowExcessArguments(),
-    async ({ ask, isJson, note, print }, { tz, timezone = tz, from, count }, text, ...more) => {
+    async ({ ask, isJson, note, print }, { timezone, from, count }, text, ...more) => {
       if (more.length > 0) {
         const example = "carillon schedule preview '0 3 * * *'";
         throw new CodedError('invalid', `expected one schedule; quote it if it contains spaces: ${example}`);

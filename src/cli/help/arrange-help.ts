@@ -17,12 +17,15 @@ export function arrangeHelp(command: Command, isShort: boolean, path = command.n
       ? `usage: ${path} ${command.usage()}`
       : `commands: ${commands.map((one) => one.name()).join(', ')}`;
   command.showHelpAfterError(`(${form}; see ${path} --help)`);
-  command.configureOutput({ outputError: (text, write) => write(withAdvice(path, text)) });
+  const flags = command.options.map(({ long }) => long);
+  command.configureOutput({ outputError: (text, write) => write(withAdvice(path, flags, text)) });
   command.helpOption('-h, --help', 'show a summary (-h) or the full help');
   command.configureHelp({
     // The longest flags leave less room for descriptions than commander's default minimum for wrapping.
     minWidthToWrap: 30,
-    subcommandTerm: (one) => [one.name(), ...one.aliases()].join('|'),
+    // Commander would also show the aliases, which are all deprecated.
+    subcommandTerm: (one) => one.name(),
+    commandUsage: (one) => `${path} ${one.usage()}`,
     groupItems: (_all, visible) => grouped(visible, command.name(), path),
   });
   const examples = EXAMPLES[path]?.map((rest) => `  ${path} ${rest}`.trimEnd());

@@ -9,6 +9,14 @@ const CALENDAR: Guess = [
 ];
 const FORMAT: Guess = [/option '--format\b/, 'for machine-readable output, use --json'];
 
+/** These apply to every command that has the suggested flag. */
+const OTHER_SPELLINGS: readonly (readonly [error: RegExp, flag: string])[] = [
+  [/unknown option '--cron\b/, '--schedule'],
+  [/unknown option '--tz\b/, '--timezone'],
+  [/unknown option '--since\b/, '--from'],
+  [/unknown option '--until\b/, '--to'],
+];
+
 const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   'carillon server': [
     [/option '--dev'/, 'to start a single node: carillon dev'],
@@ -74,9 +82,12 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   ],
 };
 
-export function withAdvice(path: string, text: string): string {
+export function withAdvice(path: string, flags: readonly (string | undefined)[], text: string): string {
   // Commander would list the excess arguments, which may contain a secret.
   const error = text.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n');
-  const [, advice] = GUESSES[path]?.find(([pattern]) => pattern.test(error)) ?? [];
+  const spellings = OTHER_SPELLINGS.flatMap(([pattern, flag]): Guess[] =>
+    flags.includes(flag) ? [[pattern, `use ${flag}`]] : [],
+  );
+  const [, advice] = [...(GUESSES[path] ?? []), ...spellings].find(([pattern]) => pattern.test(error)) ?? [];
   return advice === undefined ? error : `${error.split('\n', 1)[0]}; ${advice}\n`;
 }

@@ -106,9 +106,7 @@ function mistakesIn(program: Command, line: string): string[] {
   const words = line.replace(/[,.:]$/, '').split(' ');
   let command = program;
   for (const word of words) {
-    const found = subcommands(command).find((subcommand) =>
-      [subcommand.name(), ...subcommand.aliases()].includes(word),
-    );
+    const found = subcommands(command).find((subcommand) => subcommand.name() === word);
     // Prose, as in "carillon is too old".
     if (found === undefined && command === program) return [];
     const needsSubcommand = command.commands.length > 0 && command.registeredArguments.length === 0;

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import contextvars
 import logging
 import math
 import os
@@ -34,7 +33,6 @@ _SEARCH_INTERVAL_SECONDS = 5.0
 _SEARCH_SECONDS = 2.0
 _FIRST_SEARCH_WAIT_SECONDS = 0.25
 _RECONNECTIONS_MAX = 2
-
 
 
 def backoff_seconds(failures: int, addresses: int, longest: float) -> float:

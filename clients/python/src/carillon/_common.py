@@ -15,7 +15,7 @@ from concurrent.futures import Future
 from typing import Any, ClassVar, Generic, Self, TypeVar, Unpack
 from urllib.parse import quote, urlencode
 
-from ._backend import Accepted, Backend, Submission, WorkerHandle, completed, quote_name
+from ._backend import Accepted, Backend, Submission, WorkerHandle, quote_name
 from ._batches import FollowUp, Named, format_follow_up
 from ._blocking.backend import BlockingBackend
 from ._codec import convert, dumps, loads
@@ -85,9 +85,7 @@ class BaseClient:
     def _deadline(self, request_timeout: Duration | None) -> float:
         return time.monotonic() + (self._request_seconds if request_timeout is None else to_seconds(request_timeout))
 
-    def _request(
-        self, method: str, path: str, body: object, request_timeout: Duration | None
-    ) -> Future[Any]:
+    def _request(self, method: str, path: str, body: object, request_timeout: Duration | None) -> Future[Any]:
         if not re.fullmatch(r"(GET|PUT|POST|PATCH|DELETE) /[!-~]*", f"{method} {path}"):
             raise ValueError(f"{method} {path} is not a method with a URL-encoded path, such as GET /v1/queues")
         return self._backend.request(method, path, body, self._deadline(request_timeout))

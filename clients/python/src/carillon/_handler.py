@@ -15,7 +15,6 @@ from ._errors import Cancelled, Fail, Snooze
 from ._middleware import Hook, call_through
 from ._options import to_seconds
 from ._round_trip import check_result_type
-from ._warnings import warn_once
 
 logger = logging.getLogger("carillon")
 

@@ -105,15 +105,11 @@ class RemoteBackend:
         data = b"" if body is None else dumps(format_fields(body))
         return self._run(lambda requests: requests.send(method, path, data, timeout, deadline))
 
-    def request(
-        self, method: str, path: str, body: object, deadline: float
-    ) -> Future[Any]:
+    def request(self, method: str, path: str, body: object, deadline: float) -> Future[Any]:
         return self._send(method, path, body, deadline, _ANY_REQUEST_SECONDS)
 
     def put_queue(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
-        return self._send(
-            "PUT", f"/v1/queues/{quote_name(name)}", {**fields, "name": name}, deadline
-        )
+        return self._send("PUT", f"/v1/queues/{quote_name(name)}", {**fields, "name": name}, deadline)
 
     def put_job(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         return self._send("POST", "/v1/jobs", {**fields, "name": name}, deadline)

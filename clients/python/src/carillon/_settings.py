@@ -3,7 +3,7 @@
 import os
 import ssl
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from ._http import Address
 from ._options import Duration, to_seconds

@@ -40,7 +40,11 @@ export function addUpdate(job: Command): void {
     .argument('[name...]', 'job names');
   addEditOptions(update)
     .option(...RESET_OPTION)
-    .option('--with-label <name=value>', 'update the jobs that have this label (repeatable); --label sets one', collect)
+    .option(
+      '--with-label <name=value>',
+      'update the jobs that have this label (repeatable); --metadata sets one',
+      collect,
+    )
     .option('--all', 'update all jobs and queues')
     .option('--dry-run', 'show what would change, and save nothing')
     .addHelpText(

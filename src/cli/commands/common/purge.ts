@@ -1,4 +1,4 @@
-/** Starts a purge and waits for it, for `queue purge` and `run stop`. */
+/** Starts a purge and waits for it, for `queue purge` and `job stop`. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Purge } from '../../../api/queues/purge-definitions.ts';
 import { definedFields } from '../../../base/defined-fields.ts';

@@ -1,8 +1,9 @@
 import { type Command, Option } from 'commander';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { namesFor } from '../../import/valid-names.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
 import { TASK_EXECUTORS } from '../../import/kubernetes-task.ts';
+import { namesFor } from '../../import/valid-names.ts';
 import { clientGroup, collect, fail, itemsOf, sessionAction } from '../common/session.ts';
 import type { Source } from './run-import.ts';
 
@@ -18,7 +19,7 @@ export function importCommands(): Command {
 function addCrontab(group: Command): void {
   const crontab = group
     .command('crontab')
-    .alias('cron')
+    .alias(DEPRECATED_COMMANDS['import crontab'])
     .description('import a user or system crontab')
     .argument('<file>', 'crontab file, or - for standard input, as in crontab -l | carillon import crontab -')
     .option('--user-column', 'entries have a user column, as in /etc/crontab (default: detect)')

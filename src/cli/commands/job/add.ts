@@ -4,6 +4,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { PUBLIC_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { hasDayCycle } from '../../../jobs/schedule/schedule.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import { answerOf, type Session, sessionAction } from '../common/session.ts';
 import { portableDefinitionsOf, readJobs } from './definitions.ts';
 import { addEditOptions, applyEdit, checkRemovals, type EditFlags, RESET_OPTION, readEdit } from './edit-options.ts';
@@ -50,7 +51,7 @@ Examples:
 export function addCopy(job: Command): void {
   const copy = job
     .command('copy')
-    .alias('clone')
+    .alias(DEPRECATED_COMMANDS['job copy'])
     .description('copy a job, without its history, pause or queue schedules; the options of job update change the copy')
     .argument('<name>', 'job name')
     .argument('<new>', 'name of the copy');

@@ -1,8 +1,9 @@
 /** `carillon job attempts` lists a job's attempts; `job fires` lists its scheduled times and their outcomes. */
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Fire } from '../../../api/job-schemas.ts';
 import type { Execution } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import { duration, outputText, pastTime, relativeTime, table, zoneOfJob } from '../common/output.ts';
 import { fetchList, fetchPages } from '../common/pages.ts';
 import {
@@ -29,7 +30,7 @@ export function addHistoryCommands(job: Command): void {
 function addExecutions(job: Command): void {
   const executions = job
     .command('attempts')
-    .alias('executions')
+    .alias(DEPRECATED_COMMANDS['job attempts'])
     .description("list a job's attempts, newest first, or show one with its output")
     .argument('<name>', 'job name')
     .argument('[id]', 'execution ID')
@@ -124,7 +125,6 @@ function printOutput(row: Execution, print: (text: string) => void): void {
 
 interface FiresFlags extends ClientFlags {
   readonly from?: string;
-  readonly since?: string;
   readonly to?: string;
   readonly limit?: string;
 }
@@ -138,11 +138,10 @@ function addFires(job: Command): void {
       '--from <time>',
       'start of the period: 24h (a day ago), 18:00 (job time zone) or RFC 3339 (default: 24 hours before --to)',
     )
-    .addOption(new Option('--since <time>', 'alias for --from').hideHelp().conflicts('from'))
     .option('--to <time>', 'end of the period, in the same formats (default: now)')
     .option('--limit <n>', `maximum number of entries (default: ${FIRES})`)
     .addHelpText('after', '\nExamples:\n  carillon job fires backup\n  carillon job fires backup --from 72h');
-  sessionAction<FiresFlags>(fires, async (session, { since, from = since, to, limit }, name = '') => {
+  sessionAction<FiresFlags>(fires, async (session, { from, to, limit }, name = '') => {
     const call = {
       operation: 'fires',
       name,

@@ -8,6 +8,7 @@ import { isNoBacklog } from '../../../client/pagination.ts';
 import { describeTriggers, documentTriggers, nextRunTime } from '../../../jobs/dependencies.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { describeRetention } from '../../../jobs/runs/retention-text.ts';
+import { DEPRECATED_COMMANDS, deprecatedFlag } from '../../deprecated-names.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, relativeTime, table } from '../common/output.ts';
 import { fetchList, fetchPages } from '../common/pages.ts';
@@ -72,7 +73,7 @@ export function addListCommand(job: Command): void {
     .option('--paused', 'show only paused jobs and queues')
     .addOption(new Option('--deleted', 'list the deleted jobs that can be restored').conflicts(LIVE_JOB_FLAGS))
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
-    .addOption(new Option('--metadata <name=value>', 'alias for --label').argParser(collect).hideHelp())
+    .addOption(deprecatedFlag('job list').argParser(collect))
     .option('--sort <field>', 'sort by name, schedule, success_count, error_count, last_success, last_error or next')
     .option('--descending', 'sort in descending order')
     .option('--start <n>', 'skip the first n jobs')
@@ -200,7 +201,7 @@ function later(left: string | null, right: string | null): string | null {
 
 export function addGet(job: Command): void {
   requestAction(
-    job.command('get').alias('show').description('show a job').argument('<name>', 'job name'),
+    job.command('get').alias(DEPRECATED_COMMANDS['job get']).description('show a job').argument('<name>', 'job name'),
     (flags, name) => ({ operation: 'get', name, query: schedulesQuery(flags.json === true) }),
     (reply) => {
       const nowMs = Date.now();

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import { type ClientFlags, type Document, fail, withClientFlags, withSession } from '../common/session.ts';
 import { lacksUrl, misplacedUrlError } from './misplaced-url.ts';
 import { jobDocuments, QUOTE_SCHEDULE } from './put-documents.ts';
@@ -9,7 +10,7 @@ import { addJobOptions, type JobFlags } from './put-options.ts';
 export function addPut(job: Command): void {
   const put = job
     .command('put')
-    .alias('create')
+    .alias(DEPRECATED_COMMANDS['job put'])
     .description('create a job, or replace an existing one entirely')
     .argument('[file]', 'JSON or YAML file with one or more jobs, or - for standard input');
   addJobOptions(put);

@@ -5,6 +5,7 @@ import { isJson } from '../../../base/text/decode.ts';
 import { withNearestName } from '../../../base/text/nearest-name.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
+import { deprecatedFlag } from '../../deprecated-names.ts';
 import { pairs } from '../common/name-values.ts';
 import { collect, wholeNumber } from '../common/session.ts';
 
@@ -29,11 +30,8 @@ export function addJobOptions(command: Command, only?: readonly string[]): void 
     else if (LISTS.has(placeholder)) command.option(words, help, joined);
     else command.option(words, help);
   }
-  for (const [word, { json, name, placeholder }] of FLAG_ALIASES) {
-    if (only?.includes(json) === false) continue;
-    const option = new Option(`--${word} ${placeholder}`).hideHelp().conflicts(keyOf(name));
-    command.addOption(placeholder === '<name=value>' ? option.argParser(collect) : option);
-  }
+  if (only?.includes('metadata') !== false)
+    command.addOption(deprecatedFlag('job update').argParser(collect).conflicts('metadata'));
   if (only?.includes('executor_config') === false) return;
   for (const name of EXECUTOR_OPTIONS) command.addOption(new Option(`--${name} <value>`).hideHelp());
 }
@@ -47,10 +45,6 @@ const LISTS: ReadonlySet<string> = new Set(['<jobs>', '<names>']);
 function joined(text: string, earlier: string | undefined): string {
   return earlier === undefined ? text : `${earlier}, ${text}`;
 }
-
-const FLAG_ALIASES = Object.entries({ cron: 'schedule', tz: 'timezone', label: 'metadata' }).flatMap(([word, meant]) =>
-  OPTIONS.filter(({ name }) => name === meant).map((option) => [word, option] as const),
-);
 
 function keyOf(option: string): string {
   return new Option(`--${option}`).attributeName();
@@ -75,8 +69,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   }
   const fields: Record<string, unknown> = {};
   for (const { json, placeholder, name } of OPTIONS) {
-    const synonym = FLAG_ALIASES.find(([, option]) => option.name === name)?.[0] ?? '';
-    const given = flags[keyOf(name)] ?? flags[synonym];
+    const given = flags[keyOf(name)] ?? (json === 'metadata' ? flags['label'] : undefined);
     if (given === undefined) continue;
     // Node replaces invalid UTF-8 in arguments with U+FFFD.
     if (JSON.stringify(given).includes('\ufffd')) {

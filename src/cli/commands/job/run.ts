@@ -7,6 +7,7 @@ import { type ClientCall, isRequestError, RUN_TIMEOUT } from '../../../client/cl
 import { isFinished } from '../../../jobs/run.ts';
 import { catchRemovedRun } from '../../../jobs/runs/removed-run.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
+import { deprecatedFlag } from '../../deprecated-names.ts';
 import { exitCodeOfRun, INTERRUPTED } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import {
@@ -60,8 +61,8 @@ export function addRunCommand(job: Command): void {
       '--request-id <id>',
       'idempotency key: repeating the command with this ID starts no new run; the ID is kept until ten minutes after the run finishes',
     )
-    .option('--retry-failed', 'with --request-id: retry if the earlier run failed or was cancelled (alias: --again)')
-    .addOption(new Option('--again').implies({ retryFailed: true }).hideHelp())
+    .option('--retry-failed', 'with --request-id: retry if the earlier run failed or was cancelled')
+    .addOption(deprecatedFlag('job run').implies({ retryFailed: true }))
     .addHelpText(
       'after',
       `
@@ -93,7 +94,7 @@ export async function runJob(session: Session, name: string, flags: RunFlags): P
   const timeoutMs = readTimeout(flags.timeout);
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.retryFailed === true && flags.requestId === undefined)
-    throw new CodedError('invalid', '--retry-failed (or --again) requires --request-id');
+    throw new CodedError('invalid', '--retry-failed requires --request-id');
   const { waitWorkflow = false } = flags;
   if (waitWorkflow && !flags.wait)
     throw new CodedError('invalid', '--wait-workflow and --no-wait cannot be used together');

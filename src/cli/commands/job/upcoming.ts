@@ -1,5 +1,5 @@
 /** `carillon job upcoming` lists the jobs that are due in a window. */
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Upcoming } from '../../../api/upcoming/schemas.ts';
 import { describeSkipped, NOT_SHOWN } from '../../../jobs/schedule/not-shown.ts';
 import { metadataQuery } from '../common/name-values.ts';
@@ -18,9 +18,7 @@ import { narrowedTable } from './list-table.ts';
 
 interface UpcomingFlags extends ClientFlags {
   readonly from?: string;
-  readonly since?: string;
   readonly to?: string;
-  readonly until?: string;
   readonly label?: readonly string[];
   readonly start?: string;
   readonly limit?: string;
@@ -31,12 +29,10 @@ export function addUpcoming(job: Command): void {
     .command('upcoming')
     .description('list the jobs that are scheduled to run in a window, the rarest first')
     .option('--from <time>', "start: 2h, 22:00, 'Saturday 22:00' (cluster time zone) or RFC 3339 (default: now)")
-    .addOption(new Option('--since <time>', 'alias for --from').hideHelp().conflicts('from'))
     .option(
       '--to <time>',
       'end: a time (exclusive) or a day (inclusive); 2h and 06:00 count from the start (default: 7d)',
     )
-    .addOption(new Option('--until <time>', 'alias for --to').hideHelp().conflicts('to'))
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
     .option('--start <n>', 'skip the first n jobs')
     .option('--limit <n>', 'maximum number of jobs (default and maximum: 1000)');
@@ -44,9 +40,9 @@ export function addUpcoming(job: Command): void {
 }
 
 async function listUpcoming(session: Session, flags: UpcomingFlags): Promise<number> {
-  const { since, until, from = since, to = until, limit } = flags;
-  requireUnit(since === undefined ? '--from' : '--since', from ?? '');
-  requireUnit(until === undefined ? '--to' : '--until', to ?? '');
+  const { from, to, limit } = flags;
+  requireUnit('--from', from ?? '');
+  requireUnit('--to', to ?? '');
   const start = wholeNumber('--start', flags.start ?? '0');
   const end = limit === undefined ? undefined : String(start + wholeNumber('--limit', limit));
   const query = { ...definedFields({ from, to, _start: String(start), _end: end }), ...metadataQuery(flags.label) };

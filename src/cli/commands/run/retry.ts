@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import type { ItemOf } from '../../../client/typed-call.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import {
   AS_SCHEDULED,
   addBulkFlags,
@@ -38,7 +39,7 @@ const COUNTED_MAX = 10_000;
 export function addRunRetry(run: Command): void {
   const retry = run
     .command('retry')
-    .alias('again')
+    .alias(DEPRECATED_COMMANDS['run retry'])
     .description(
       'retry failed or missed runs, each at most once: by ID, optionally with another payload or inputs, or by filter',
     )

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, selectsRuns } from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
 import { everyItem, fetchPages } from '../common/pages.ts';
@@ -20,7 +21,7 @@ const STOPPED_MAX = 200_000;
 export function addRunStop(run: Command): void {
   const stop = run
     .command('cancel')
-    .alias('stop')
+    .alias(DEPRECATED_COMMANDS['run cancel'])
     .description(
       "cancel runs: running ones get SIGTERM, then SIGKILL after the job's grace period; waiting ones never start",
     )

@@ -6,6 +6,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { RUN_TIMEOUT } from '../../../client/client.ts';
 import { fetchWorkflow } from '../../../client/workflows.ts';
 import { WORKFLOW_STATES } from '../../../jobs/workflows/workflow.ts';
+import { DEPRECATED_COMMANDS } from '../../deprecated-names.ts';
 import { addSuggestions } from '../common/command-group.ts';
 import { pastTime } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
@@ -110,7 +111,7 @@ function addWait(workflow: Command): void {
 function addCancel(workflow: Command): void {
   const cancel = workflow
     .command('cancel')
-    .alias('stop')
+    .alias(DEPRECATED_COMMANDS['workflow cancel'])
     .description('cancel workflow runs: their active runs are stopped, and only cleanup steps still start')
     .argument('<id...>', 'IDs of workflow runs, or of any of their runs');
   requestAction(

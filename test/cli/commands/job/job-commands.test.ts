@@ -162,12 +162,10 @@ test('`job fires` prints a table of schedule outcomes, for both single times and
   ];
 
   const { out, error } = await cli(['job', 'fires', 'a', '--from', '2026-11-25T00:00:00Z', '--limit', '2']);
-  const since = await cli(['job', 'fires', 'a', '--since', '2026-11-25T00:00:00Z', '--limit', '2']);
 
   assert.match(out, /ran +- +4ms +0-2a-s5$/m);
   assert.match(out, /\(2026-11-25T21:01:00\+09:00\) +61 +missed +no-target +- +-$/m);
   assert.equal(error, 'there are more; --to and --limit show them\n');
-  assert.equal(since.code, 0, since.error);
 });
 
 test("`cluster members`, `cluster leader` and `health` print the cluster's status", async () => {

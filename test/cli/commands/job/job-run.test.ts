@@ -258,7 +258,7 @@ test('`job run` reports that a request ID was already used, and with --retry-fai
       ['deploy-7', run.id],
     ],
   );
-  assert.match(withoutRequestId.error, /--retry-failed \(or --again\) requires --request-id/);
+  assert.match(withoutRequestId.error, /--retry-failed requires --request-id/);
 });
 
 test('`job run` reports deduplication by key, but not when it merely resent its own request after a lost response', async () => {

@@ -123,7 +123,7 @@ test('`job list --deleted` shows the version that restores a job', SLOW, async (
 test('`job create NAME -- COMMAND` points to `job add`', async () => {
   const { cli } = await serve();
 
-  const { error } = await cli(['job', 'create', 'backup', '--cron', '0 2 * * *', '--', './backup.sh']);
+  const { error } = await cli(['job', 'create', 'backup', '--schedule', '0 2 * * *', '--', './backup.sh']);
 
   assert.match(error, /carillon job add backup .*--command \.\/backup\.sh/);
 });

@@ -8,7 +8,6 @@ import sys
 import time
 from collections import deque
 
-from .._errors import CarillonError
 from .._spec import SLOTS_MAX
 from .._sync import Worker
 
