@@ -66,7 +66,7 @@ services:
     environment: *server-environment
     ports:
       - 127.0.0.1:8081:8080
-      # For clients that speak NATS: their user is `client`, and the password the API token, no longer nats-client-password:
+      # For clients that speak NATS: their user is `client`, and the password the API token:
       #   carillon job list --url nats://client:$(cat deploy/secrets/api-token)@127.0.0.1:4222
       - 127.0.0.1:4222:4280
     volumes:

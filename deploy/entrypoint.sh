@@ -13,7 +13,7 @@ groups=$({ id -G node; id -G; } | tr ' ' '\n' | grep -vx 0 | sort -u | paste -sd
 as_node="setpriv --reuid=node --regid=node --groups=$groups"
 export HOME=/home/node
 
-# A new node isolates its jobs. One from an earlier image has no marker, and its jobs may depend on their user.
+# A new node isolates its jobs. An existing one without the marker does not, since its jobs may depend on their user.
 case "${CARILLON_JOB_USER:-}:${1:-}" in :server | :agent)
   [ -e "$data/node.json" ] || $as_node install -D /dev/null "$data/isolates-jobs"
   [ ! -e "$data/isolates-jobs" ] || export CARILLON_JOB_USER=job

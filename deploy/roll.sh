@@ -185,7 +185,7 @@ swap_nodes() {
 }
 
 # Separate CLI commands would leave a single agent's jobs without a node for seconds. Pipelined requests reach the log
-# together and in order. The program is inline because older images do not have it.
+# together and in order. The program is inline so that it does not depend on the image's version.
 readonly SWAP_NODES='
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes the packaged services run jobs as the user carillon-job from their next start. The first installation runs this
-# script; after an upgrade from 0.9 or earlier, run it yourself as root. See docs/job-isolation.md.
+# script; on an installation without job isolation, run it yourself as root. See docs/job-isolation.md.
 set -e
 jobs=/var/lib/carillon-jobs
 drop_in=/etc/systemd/system/carillon@.service.d/job-user.conf

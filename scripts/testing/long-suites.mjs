@@ -53,7 +53,7 @@ const RELEASE = {
     debian: SYSTEM_TOOLS,
   },
   upgrade: {
-    about: 'the upgrade from the latest release, rollbacks, encryption, and the switch to data format 2',
+    about: 'the upgrade from the latest release, rollbacks, and encryption',
     items: filesOf('upgrade', 'integration/upgrade-').map((file) => test(file)),
   },
   system: { about: 'examples and operator scenarios', items: testsOf('system'), debian: SYSTEM_TOOLS },

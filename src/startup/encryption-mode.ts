@@ -22,7 +22,7 @@ export async function storeEncryption(disk: Disk, { natsPeers, encryption }: Nod
   await disk.replaceFile(MODE_FILE, Buffer.from(encryption));
 }
 
-/** Releases before 0.18 did not store the mode. */
+/** The file is absent in directories that were last used before 0.18. */
 function storedMode(dataDir: string): Encryption {
   const file = resolve(dataDir, MODE_FILE);
   if (!existsSync(file)) return existsSync(resolve(dataDir, ROUTES_FILE)) ? 'required' : 'off';

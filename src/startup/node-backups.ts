@@ -24,7 +24,7 @@ interface NodeBackupsOptions extends Pick<ScheduleOptions, 'isLeader' | 'clock' 
   readonly backend: ServerBackend;
   readonly reader: RowLookup;
   readonly uuid: string;
-  /** From this server's identity: the only record of a recovery by a version before 0.15.0. */
+  /** From this server's identity, because `formerClusters` is absent in states that were recovered before 0.15. */
   readonly formerUuids: readonly string[];
 }
 

@@ -59,7 +59,7 @@ export async function checkSecrets(
 ): Promise<{ readonly secrets: Secrets; readonly faults: readonly ValidationError[] }> {
   const files = new SecretFileReader();
   const ownToken = await files.read('api-token-file', settings.apiTokenFile, readToken);
-  // An existing node only warns, so that an upgrade does not keep it from starting.
+  // An existing node only warns, so that it can always be restarted.
   const keyKind = isUsedDirectory(settings.dataDir ?? '') ? 'secret' : 'private';
   const clusterKey = await files.read('cluster-key-file', settings.clusterKeyFile, readKey, keyKind);
   const apiToken = clusterKey !== undefined && hasDerivedToken(settings) ? deriveApiToken(clusterKey) : ownToken;

@@ -4,7 +4,6 @@ import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '../helpers/dev-node.ts';
-import { findNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import type { DockerDaemon } from './docker-daemon.ts';
 import { makeSecrets } from './secrets.ts';
@@ -47,9 +46,8 @@ export async function buildStandIns(
   dockerfile = 'deploy/Dockerfile',
 ): Promise<void> {
   const cache = join(projectRoot(), 'node_modules', '.cache', 'carillon-images');
-  const environment = { NATS_SERVER: await findNatsServer() };
   const script = join(projectRoot(), 'test', 'deploy', 'stand-in-images.sh');
-  await daemon.run('bash', [script, cache, root, dockerfile], { environment, timeoutMs: BUILD_MS });
+  await daemon.run('bash', [script, cache, root, dockerfile], { timeoutMs: BUILD_MS });
 }
 
 /** Builds all images that `deploy/` uses. Carillon's image is built from a package of this checkout. */

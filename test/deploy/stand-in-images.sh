@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds local substitutes for the images that deploy/ uses, under the same names, so that the shipped files can be
-# tested offline: Debian from its packages, Node and npm from the npm registry, NATS from the binary that the
-# other tests use. Needs root, debootstrap, npm, and a Docker daemon (DOCKER_HOST).
-#   NATS_SERVER=/path/to/nats-server test/deploy/stand-in-images.sh CACHE ROOT [DOCKERFILE]
-# CACHE keeps downloads between runs. ROOT is the checkout whose `deploy/` is used; older ones need more images.
+# tested offline: Debian from its packages, and Node and npm from the npm registry.
+# Needs root, debootstrap, npm, and a Docker daemon (DOCKER_HOST).
+#   test/deploy/stand-in-images.sh CACHE ROOT [DOCKERFILE]
+# CACHE keeps downloads between runs. ROOT is the checkout whose `deploy/` is used.
 # DOCKERFILE is relative to ROOT. Images that the daemon already has are kept, so that its layer cache stays valid.
 set -euo pipefail
 
@@ -23,7 +23,6 @@ trap 'rm -rf "$scratch"' EXIT
 node_image=$(sed -n 's/^FROM \(node:[^ ]*\).*/\1/p' "$dockerfile" | sort -u)
 debian_image=$(sed -n 's/^FROM \(debian:[^ ]*\).*/\1/p' "$dockerfile")
 go_image=$(sed -n 's/^FROM \(golang:[^ ]*\).*/\1/p' "$dockerfile")
-nats_image=$(sed -n 's/^ *image: \(nats:.*\)/\1/p' "$root/deploy/compose.yaml")
 caddy_image=$(sed -n 's/^ *image: \(caddy:.*\)/\1/p' "$root/deploy/compose.yaml")
 prometheus_image=$(sed -n 's/^ *image: \(prom\/prometheus:.*\)/\1/p' "$root/deploy/compose.yaml")
 
@@ -109,18 +108,6 @@ ENV PATH=/usr/local/go/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin GOPATH=/
 EOF
 }
 
-# The official image is based on Alpine, whose wget comes from BusyBox.
-nats() {
-  install -m 755 "$NATS_SERVER" "$scratch/nats-server"
-  debian_file busybox-static bin/busybox "$scratch/busybox"
-  build "$nats_image" "$scratch/nats-server" "$scratch/busybox" <<'EOF'
-FROM carillon-test/bookworm
-COPY nats-server /usr/local/bin/
-COPY busybox /usr/bin/wget
-CMD ["nats-server"]
-EOF
-}
-
 prometheus() {
   debian_file prometheus usr/bin/prometheus "$scratch/prometheus"
   build "$prometheus_image" "$scratch/prometheus" <<'EOF'
@@ -176,6 +163,5 @@ has carillon-test/bookworm || base
 has "$debian_image" || docker tag carillon-test/bookworm "$debian_image"
 has "$node_image" || node
 has "$go_image" || golang
-has "$nats_image" || nats
 has "$caddy_image" || caddy
 has "$prometheus_image" || prometheus

@@ -23,7 +23,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
-{{- /* The servers, as their headless service names them. Port 4222 is that of earlier charts: pods of both work together during an upgrade. */ -}}
+{{- /* The servers, as their headless service names them. The port must not change, because old and new pods work together during an upgrade. */ -}}
 {{- define "carillon.join" -}}
 {{- $name := include "carillon.name" . -}}
 {{- range $place := until (int .Values.servers.replicas) }}{{ if $place }},{{ end }}{{ $name }}-{{ $place }}.{{ $name }}-peers:4222{{ end }}

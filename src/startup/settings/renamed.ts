@@ -1,7 +1,4 @@
-/**
- * `notifications-file` is the new name of `messages-file`. The settings table keeps the old name, because the frozen
- * server receives the same flags, environment and settings file, and knows only that name.
- */
+/** `messages-file` is the deprecated name of `notifications-file`, and still the setting's key in the table. */
 import { variableOf } from './table.ts';
 
 const OLD_NAME = 'messages-file';
