@@ -5,12 +5,11 @@ import { uidOf } from '../../src/jobs/ids.ts';
 import { makeFinish, NEXT_LEVEL } from '../scheduler/machine.ts';
 import { put, Server } from '../scheduler/server.ts';
 
-function setup(knownLevel = NEXT_LEVEL) {
+function setup() {
   const server = new Server({ voters: ['s1'] });
-  server.machine.state.meta = { ...server.machine.state.meta, featureLevel: 13 };
   server.servers.add('s1');
   server.lead();
-  server.hello('s1', { isServer: true, knownLevel, slots: 1 });
+  server.hello('s1', { isServer: true, knownLevel: NEXT_LEVEL, slots: 1 });
   const uid = put(server, {});
   const ordered = (): string[] =>
     server.sentTo('s1', 'execute').flatMap(({ items }) => items.map(({ execution }) => execution));
@@ -67,15 +66,16 @@ test('a node is told which of its kept jobs were deleted, but not about a job th
   assert.deepEqual(server.sentTo('s1', 'jobs-deleted'), [{ type: 'jobs-deleted', uids: [uid] }]);
 });
 
-test("each change of a node's full disk is recorded once, but not at level 13", () => {
-  const recordedAt = (level: number): readonly boolean[] => {
-    const { server } = setup(level);
-    for (const isScarce of [false, true, true, false, false])
-      server.heartbeat('s1', { shortage: { freeBytes: 1, isScarce } });
-    return server.commands('note-disk').map(({ isDiskFull }) => isDiskFull);
-  };
+test("each change of a node's full disk is recorded once", () => {
+  const { server } = setup();
 
-  assert.deepEqual([recordedAt(13), recordedAt(14)], [[], [true, false]]);
+  for (const isScarce of [false, true, true, false, false])
+    server.heartbeat('s1', { shortage: { freeBytes: 1, isScarce } });
+
+  assert.deepEqual(
+    server.commands('note-disk').map(({ isDiskFull }) => isDiskFull),
+    [true, false],
+  );
 });
 
 test('the leader records which servers lack room for payloads, once some are pinned', () => {

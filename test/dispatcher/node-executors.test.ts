@@ -31,7 +31,7 @@ test('a run goes only to nodes that have the executor of its job', () => {
   );
 });
 
-test('an older node that reports no executors gets shell, http and function jobs', () => {
+test('a node whose row lists no executors gets shell, http and function jobs', () => {
   for (const executor of ['shell', 'http', 'function']) {
     const server = setup(executor);
     server.hello('old');

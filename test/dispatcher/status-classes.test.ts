@@ -13,13 +13,6 @@ function orderedCodes(knownLevel: number, expectCode: string): unknown {
   return executeItem(machine.state, executionIdOf(result.run.id, 0, 1))?.config['expectCode'];
 }
 
-test('a status class is sent as a list of codes only to a node that cannot parse it', () => {
-  const successes = Array.from({ length: 100 }, (_, offset) => 200 + offset);
-
-  assert.equal(orderedCodes(13, '404, 2XX'), `404, ${successes.join()}`);
-  assert.equal(orderedCodes(14, '404, 2XX'), '404, 2XX');
-});
-
 test('a 0.17 node, which would accept any status, is sent the default expectCode', () => {
   assert.deepEqual([orderedCodes(17, ''), orderedCodes(17, '404'), orderedCodes(18, '')], ['2xx', '404', '']);
 });

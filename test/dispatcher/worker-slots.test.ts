@@ -22,7 +22,7 @@ function setup(job: Partial<Job> = {}): Server {
 }
 
 function registerWorker(server: Server, node: string, slots: number, jobs = ['mail'], tags = {}): void {
-  server.hello(node, { via: 'host', knownLevel: 12, slots, tags, executors: jobs.map(workerExecutorName) });
+  server.hello(node, { via: 'host', slots, tags, executors: jobs.map(workerExecutorName) });
   server.advance(20);
 }
 

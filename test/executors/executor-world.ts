@@ -176,9 +176,13 @@ export class ExecutorWorld {
   }
 
   /** By default `echoMs` is the current time, as if the reply had no latency. */
-  welcome(session: number, leader = 'n1', echoMs = this.clock.monotonic(), nowMs?: number): void {
-    const time = nowMs === undefined ? {} : { nowMs };
-    this.send({ type: 'welcome', leader, boot: this.#boot, session, echoMs, ...time });
+  welcome(
+    session: number,
+    leader = 'n1',
+    echoMs = this.clock.monotonic(),
+    nowMs = this.clock.now() - (this.clock.monotonic() - echoMs),
+  ): void {
+    this.send({ type: 'welcome', leader, boot: this.#boot, session, echoMs, nowMs, keptMs: 5_000 });
   }
 
   execute(...items: readonly ExecuteItem[]): void {
@@ -196,7 +200,7 @@ export class ExecutorWorld {
       executor: 'shell',
       config: {},
       session: 10,
-      notBeforeMs: 0,
+      graceMs: 10_000,
       startByMs: this.clock.now() + 60_000,
       ...overrides,
     };

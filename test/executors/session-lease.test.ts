@@ -106,12 +106,12 @@ test("each session confirmation (`welcome`) passes the session's expiry time on 
   const sentAtMs = world.clock.monotonic();
   world.advance(300);
 
-  world.send({ type: 'welcome', leader: 'n1', boot: 1, session: 10, echoMs: sentAtMs, keptMs: 6_800 });
+  world.send({ type: 'welcome', leader: 'n1', boot: 1, session: 10, echoMs: sentAtMs, nowMs: 0, keptMs: 6_800 });
   const keptUntilMs = world.executor.keptUntilMs;
   world.welcome(10);
 
   assert.equal(keptUntilMs, sentAtMs + 6_800);
-  assert.equal(world.executor.keptUntilMs, sentAtMs + 6_800, 'an older leader guarantees only the lease');
+  assert.equal(world.executor.keptUntilMs, sentAtMs + 6_800, 'a shorter guarantee does not replace a longer one');
 });
 
 test('an attempt killed because its node stalled is reported as lost, not cancelled', async () => {
@@ -131,7 +131,7 @@ test('a `welcome` message for an older session or another node incarnation is ig
   const world = await ExecutorWorld.welcomed();
 
   world.welcome(9);
-  world.send({ type: 'welcome', leader: 'n1', boot: 7, session: 99, echoMs: 0 });
+  world.send({ type: 'welcome', leader: 'n1', boot: 7, session: 99, echoMs: 0, nowMs: 0, keptMs: 7_000 });
 
   assert.equal(world.state().session, 10);
 });

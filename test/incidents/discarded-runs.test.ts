@@ -159,13 +159,3 @@ test('a purge or deletion that discards no active run sends nothing', async () =
 
   assert.deepEqual(scene.sent, []);
 });
-
-test('discarded runs are not reported at level 16, where older servers could not word the notice', async () => {
-  const scene = await start({ level: 16 });
-  await scene.enqueue(2);
-
-  await scene.ok('DELETE /v1/jobs/work');
-  await scene.pass(2);
-
-  assert.deepEqual(scene.sent, []);
-});

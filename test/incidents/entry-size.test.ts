@@ -22,7 +22,7 @@ for (const readers of ['people', 'programs'] as const)
     const sizes = [0, 5_000, 70_000].flatMap((nowMs) => {
       const later = nowMs > 5_000 ? [...alertsOf(4_000, 'active', nowMs), ...alertsOf(8_000, 'past', nowMs)] : [];
       const next = planReports({
-        ...{ nowMs, readers, known: plan.tracked, members: plan.members, queued: [], separatesCauses: true },
+        ...{ nowMs, readers, known: plan.tracked, members: plan.members, queued: [] },
         ...{ alerts: [...alertsOf(0, 'active', 0), ...later], isVisible: () => true, isInMaintenance: () => false },
         ...{ caveatOf: () => undefined, leftoversOf: () => ({ kept: 0, dropped: 0 }), expiredOf: () => ({}) },
       });

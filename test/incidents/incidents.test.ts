@@ -176,15 +176,6 @@ test('a job that subscribes only to problem also gets its failures', async () =>
   assert.deepEqual(scene.heard('ann@example.org'), [UNATTENDED, 'failed', 'failed']);
 });
 
-test('below feature level 15, a receiver of all problems gets the earlier events', async () => {
-  const scene = await Scene.start({ level: 14 });
-  await scene.job({ ...DAILY, tags: { role: 'gone' } });
-
-  await scene.pass(12);
-
-  assert.deepEqual(scene.heard(), ['waiting']);
-});
-
 test('runs that expire again are a new incident, although the earlier ones are still kept', async () => {
   const scene = await withoutWorker({}, { start_within: '20s' });
 
@@ -325,22 +316,6 @@ test('a job that is deleted right after a failure sends the end of its incident'
   await scene.pass(0.2);
 
   assert.deepEqual(scene.heard(), ['failed', 'resolved failed-run']);
-});
-
-test('doctor lists the problems that are not sent below feature level 15', async () => {
-  for (const level of [14, 15]) {
-    const scene = await Scene.start({ level });
-    const { context, state } = scene.cluster;
-    Object.assign(context, { doctor: { subscriptions: () => state.meta.wishes, survey: async () => new Map() } });
-    await scene.job();
-
-    const { text } = await scene.call('GET /v1/doctor');
-
-    assert.equal(
-      /for work, nobody is notified of: .*hung or slow runs.*need feature level 15/.test(text),
-      level === 14,
-    );
-  }
 });
 
 test('the end of a problem says so if disabling the job has only hidden it', async () => {

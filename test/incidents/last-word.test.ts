@@ -11,8 +11,8 @@ async function runOnce(scene: Scene, outcome: 'fails' | 'succeeds') {
   await scene.pass(0.05);
 }
 
-async function afterStrayFailures(count: number, level: number) {
-  const scene = await Scene.start({ level, receivers: { ops: ALL } });
+async function afterStrayFailures(count: number) {
+  const scene = await Scene.start({ receivers: { ops: ALL } });
   await scene.job();
   for (let stray = 0; stray < count; stray += 1) {
     await runOnce(scene, 'fails');
@@ -21,19 +21,17 @@ async function afterStrayFailures(count: number, level: number) {
   return scene;
 }
 
-test('from level 16, one failure after the last recovery is exempt from the hourly limit', async () => {
-  for (const level of [15, 16]) {
-    const scene = await afterStrayFailures(10, level);
+test('one failure after the last recovery is exempt from the hourly limit', async () => {
+  const scene = await afterStrayFailures(10);
 
-    for (let run = 0; run < 3; run += 1) await runOnce(scene, 'fails');
+  for (let run = 0; run < 3; run += 1) await runOnce(scene, 'fails');
 
-    assert.deepEqual(scene.heard().slice(19), level === 16 ? ['recovered', 'failed'] : ['recovered']);
-  }
+  assert.deepEqual(scene.heard().slice(19), ['recovered', 'failed']);
 });
 
 test('the hourly summaries end with the current state of the job', { slow: true }, async () => {
   for (const outcome of ['fails', 'succeeds'] as const) {
-    const scene = await afterStrayFailures(12, 16);
+    const scene = await afterStrayFailures(12);
 
     await runOnce(scene, outcome);
     await scene.cluster.runFor(3_400_000);
@@ -85,22 +83,19 @@ test('a further receiver gets the open incidents that it subscribes to, and nobo
   );
 });
 
-test('from level 16, a successful run is no recovery while the source of the job is broken', async () => {
-  for (const level of [15, 16]) {
-    const scene = await Scene.start({ level, receivers: { ops: ALL, runs: { on: 'failed,recovered' } } });
-    const report = (natsProblem: string | null) =>
-      scene.submit({ type: 'note-deliveries', jobs: [{ name: 'work', deliveries: [], natsProblem }] });
-    await scene.job({ nats_stream: 'ORDERS' });
-    await report('stream not found');
-    await scene.passUntil(5, () => scene.heard().length > 0);
+test('a successful run is no recovery while the source of the job is broken', async () => {
+  const scene = await Scene.start({ receivers: { ops: ALL, runs: { on: 'failed,recovered' } } });
+  const report = (natsProblem: string | null) =>
+    scene.submit({ type: 'note-deliveries', jobs: [{ name: 'work', deliveries: [], natsProblem }] });
+  await scene.job({ nats_stream: 'ORDERS' });
+  await report('stream not found');
+  await scene.passUntil(5, () => scene.heard().length > 0);
 
-    await runOnce(scene, 'fails');
-    await runOnce(scene, 'succeeds');
-    await report(null);
-    await scene.pass(6);
+  await runOnce(scene, 'fails');
+  await runOnce(scene, 'succeeds');
+  await report(null);
+  await scene.pass(6);
 
-    const recovery = level === 15 ? ['recovered'] : [];
-    assert.deepEqual(scene.heard(), ['problem broken-source', 'failed', ...recovery, 'resolved broken-source']);
-    assert.deepEqual(scene.heard('runs'), ['failed', 'recovered']);
-  }
+  assert.deepEqual(scene.heard(), ['problem broken-source', 'failed', 'resolved broken-source']);
+  assert.deepEqual(scene.heard('runs'), ['failed', 'recovered']);
 });

@@ -94,13 +94,12 @@ test('an acknowledgement silences a frequent error, but not the next one', async
   assert.match(scene.transcript('pager'), /opened error.*revoked/);
 });
 
-for (const [level, error, isReported] of [
-  [17, 'API key revoked', true],
-  [17, 'deadlock', false],
-  [16, 'API key revoked', false],
+for (const [error, isReported] of [
+  ['API key revoked', true],
+  ['deadlock', false],
 ] as const)
-  test(`after a deadlock, two failures in a row with "${error}" are ${isReported ? '' : 'not '}an outage at level ${level}`, async () => {
-    const scene = await start({ level });
+  test(`after a deadlock, two failures in a row with "${error}" are ${isReported ? '' : 'not '}an outage`, async () => {
+    const scene = await start();
     await scene.failingJob('work', 'deadlock');
     await scene.runWith(undefined);
     await scene.pass(6);

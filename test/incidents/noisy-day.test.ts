@@ -1,13 +1,13 @@
 /** Whole days of one job's runs, through the rules alone, on a virtual clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failureAlerts } from '../../src/monitoring/incidents/failure-alerts.ts';
-import { FrequentErrors } from '../../src/monitoring/incidents/frequent-errors.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { DAY_MS, MINUTE_MS } from '../../src/base/time-units.ts';
 import { type Plan, planReports } from '../../src/messages/incidents/plan-reports.ts';
-import { streakAfterFailure, streakAfterSuccess } from '../../src/scheduler/state/notifications/failure-streak.ts';
+import { failureAlerts } from '../../src/monitoring/incidents/failure-alerts.ts';
+import { FrequentErrors } from '../../src/monitoring/incidents/frequent-errors.ts';
 import type { FailureStreak } from '../../src/scheduler/state/model/incident-rows.ts';
+import { streakAfterFailure, streakAfterSuccess } from '../../src/scheduler/state/notifications/failure-streak.ts';
 import { pick, SEED } from '../helpers/seed.ts';
 import { chance } from '../sim/draw.ts';
 
@@ -82,7 +82,6 @@ function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf)
         known: plan.tracked,
         members: plan.members,
         queued: [],
-        separatesCauses: true,
         readers: 'people',
       },
       ...{ isVisible: () => true, isInMaintenance: () => false },

@@ -1,9 +1,7 @@
 /** A virtual cluster with default settings, polling workers, and a Slack receiver of `all-problems`. */
 import assert from 'node:assert/strict';
-import { IncidentReporter } from '../../src/monitoring/incidents/incident-reporter.ts';
-import { AttentionWatch } from '../../src/monitoring/problems/attention-watch.ts';
-import type { Attention } from '../../src/api/problems/schemas.ts';
 import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import type { ServerBackend } from '../../src/api/server-backend.ts';
 import { DiskReader } from '../../src/api/state/disk-reader.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
@@ -12,6 +10,8 @@ import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import { renderNotification } from '../../src/messages/render.ts';
 import { recipientsOf } from '../../src/messages/routing.ts';
 import { type StoredReceiver, withStoredReceivers } from '../../src/messages/stored-receivers.ts';
+import { IncidentReporter } from '../../src/monitoring/incidents/incident-reporter.ts';
+import { AttentionWatch } from '../../src/monitoring/problems/attention-watch.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { at, type Reply } from '../api/http-transport.ts';
 import { type ClusterOptions, VirtualCluster } from '../api/virtual-cluster.ts';
@@ -49,14 +49,8 @@ export class Scene {
   #hasRefused = false;
 
   /** `receivers` has the fields of each stored receiver, by name. */
-  static async start(
-    options: ClusterOptions & { receivers?: Record<string, object>; level?: number; minutesEarly?: number } = {},
-  ) {
+  static async start(options: ClusterOptions & { receivers?: Record<string, object>; minutesEarly?: number } = {}) {
     const scene = new Scene(options);
-    if (options.level !== undefined) {
-      scene.cluster.server.knownLevel = options.level;
-      scene.cluster.replica.startAtLevel(options.level);
-    }
     for (const [name, fields] of Object.entries(options.receivers ?? { ops: {} })) scene.addReceiver(name, fields);
     for (const node of [scene.cluster.server, scene.cluster.agent])
       node.skewMs -= (options.minutesEarly ?? 0) * MINUTE_MS;

@@ -90,17 +90,6 @@ test('an acknowledged failure does not hide the backlog behind the pause that fo
   assert.match(scene.texts().join('\n'), /paused, with 5 runs waiting/);
 });
 
-test('a paused backlog is no problem at level 15, where older servers would apply its acknowledgement differently', async () => {
-  const scene = await Scene.start({ level: 15 });
-  await scene.queue();
-  await scene.ok('POST /v1/jobs/work/pause?reason=outage');
-  await scene.enqueue(5);
-
-  await scene.pass(2.2);
-
-  assert.deepEqual(await scene.shown(), []);
-});
-
 test('a pause without an end that skips scheduled times is no incident, but doctor warns of it', async () => {
   const scene = await Scene.start({ receivers: BOTH_RECEIVERS });
   for (const name of ['forgotten', 'timed']) await scene.job({ schedule: '*/3 * * * *' }, name);

@@ -123,15 +123,6 @@ test('a count that targets overrides gets a warning', () => {
   assert.match(checkJob(job({ tags: { my_role: 'web:3' }, targets: 1 }), context).warnings.join(), /tags ask for 3/);
 });
 
-test('redirectToGet gets a warning while an older node could run the job', () => {
-  const executorConfig = { method: 'POST', url: 'http://localhost/', expectCode: '200', redirectToGet: 'false' };
-  const nodes = [13, 14].map((knownLevel) => ({ isServer: false, knownLevel, tags: { my_role: 'web' } }));
-
-  assert.deepEqual(checkJob(job({ executor: 'http', executorConfig }), { ...context, nodes }).warnings, [
-    'redirectToGet has no effect on 1 node with an older version',
-  ]);
-});
-
 const WAIT_TEXT = 'wait until one comes, but a scheduled run is missed at the next scheduled time';
 const NO_NODE_TEXT = `manual runs are refused; other runs ${WAIT_TEXT}`;
 

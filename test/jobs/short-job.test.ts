@@ -29,8 +29,8 @@ test('the field order of a job is canonical, whatever the order of the input', (
 
 test('jobAtLevel drops only the fields that need a higher feature level', () => {
   const older = { name: 'a', schedule: '@daily', concurrency: 'queue', graceMs: 5 } as const;
-  const job = { ...older, natsStream: 'ORDERS' };
+  const job = { ...older, errexit: true };
 
-  assert.deepEqual(jobAtLevel(job, 12), job);
-  assert.deepEqual(jobAtLevel(job, 11), older);
+  assert.deepEqual(jobAtLevel(job, 18), job);
+  assert.deepEqual(jobAtLevel(job, 17), older);
 });

@@ -99,7 +99,7 @@ test('a shared check stays down while an incident is open, and a notice is not s
     ['shared', 0],
   ] as const)
     await sender.send(sampleReport([{ change: 'resolved' }], { open }), [name]);
-  await sender.notify('the backup failed', true);
+  await sender.notify('the backup failed');
 
   assert.deepEqual(
     hook.requests.map(({ path }) => path),

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { levelOf } from '../../src/base/features.ts';
 import { fullJob } from '../../src/jobs/job.ts';
 import type { StreamProgress } from '../../src/jobs/runs/stream-ledger.ts';
 import { openConsumer } from '../../src/streams/nats-reconcile.ts';
@@ -20,7 +19,7 @@ async function rangesAfterRestore(last: number, startsAtMs: number | null = null
   const written: StreamProgress[] = [];
   const next = async (seq: number) =>
     seq > last ? undefined : { seq, timestamp: new Date(seq * 1_000).toISOString() };
-  const backend = { cluster: { facts: () => ({ level: levelOf('job-restores') }) }, jobs: { restoredMs: () => 0 } };
+  const backend = { jobs: { restoredMs: () => 0 } };
   const reader = {
     stream: { name: 'ORDERS', next },
     feed: { progress, cursor, write: async (changed: StreamProgress) => written.push(changed) },

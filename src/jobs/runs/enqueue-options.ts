@@ -2,7 +2,6 @@
  * The options of an enqueue request: when the run starts, how duplicates are handled, and its own limits. The type,
  * the API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
  */
-import type { Feature } from '../../base/features.ts';
 import { RETRIES_MADE_MAX, type RetryPolicy } from './retry.ts';
 
 export const RUN_KEY_BYTES_MAX = 255;
@@ -33,8 +32,6 @@ export interface EnqueueOption {
   readonly needsKey?: true;
   /** The run keeps the option in `options` until it ends, and the API shows it under the same name. */
   readonly isKept?: true;
-  /** The option is refused until the cluster has this feature. */
-  readonly feature?: Feature;
 }
 
 /** Add new options at the end: the order is part of the hash by which any build recognises a retried request. */
@@ -104,14 +101,12 @@ export const ENQUEUE_OPTIONS = {
     json: 'type',
     kind: { type: 'name' },
     isKept: true,
-    feature: 'run-types',
     meaning: 'the type of work, such as `thumbnail`. A worker that declares types gets only runs of those types',
   },
   retry: {
     json: 'retry',
     kind: { type: 'retry' },
     isKept: true,
-    feature: 'run-policies',
     meaning:
       'retry policy: each of `delay`, `factor`, `max_delay`, `jitter`, `on` and `node` replaces that part of the `retry` of the job',
   },
@@ -119,7 +114,6 @@ export const ENQUEUE_OPTIONS = {
     json: 'start_within',
     kind: { type: 'duration', isPositive: true },
     isKept: true,
-    feature: 'run-policies',
     meaning:
       'the run expires if its first attempt has not started this long after it fell due. It is then `missed`, and is not kept as a failure',
   },

@@ -26,30 +26,24 @@ const MAKE_NOISE =
 /** make echoes commands, whose options such as `--fail` and `-Werror` report no error. */
 const OPTIONS = /(?<!\S)(?:-\S+|pipefail)/g;
 
-interface Reading {
-  /** The first line, if it has probably lost its start. */
-  readonly cutLine: string | undefined;
-  readonly skipsSummaries: boolean;
-}
-
-export function plainErrorLine(output: string, readsTraces: boolean): string {
-  const message = readsTraces ? exceptionMessage(output.replace(COLOURS, '')) : undefined;
+export function plainErrorLine(output: string): string {
+  const message = exceptionMessage(output.replace(COLOURS, ''));
   if (message !== undefined) return message;
   const lines = lastLines(output);
   return lines.findLast((line) => ERROR_WORDS.test(line)) ?? lines.at(-1) ?? '';
 }
 
 /** Like `plainErrorLine`, but it also understands JSON, logfmt and the output of make. */
-export function structuredErrorLine(tail: string, skipsSummaries: boolean): string {
+export function structuredErrorLine(tail: string): string {
   const output = tail.replace(COLOURS, '').replace(INDENTED_JSON, (json) => json.replace(/\r?\n\s*/g, ' '));
   const lines = output.split(/[\r\n]+/);
+  // The first line, if it has probably lost its start.
   const cutLine = new TextEncoder().encode(tail).length < CUT_BYTES ? undefined : lines[0]?.trim();
-  const reading = { cutLine, skipsSummaries };
-  return makeError(lines, reading) ?? loggedError(output, reading, (line) => ERROR_WORDS.test(line));
+  return makeError(lines, cutLine) ?? loggedError(output, cutLine, (line) => ERROR_WORDS.test(line));
 }
 
 /** The innermost target that failed, with the error of its recipe. */
-function makeError(lines: readonly string[], reading: Reading): string | undefined {
+function makeError(lines: readonly string[], cutLine: string | undefined): string | undefined {
   const end = lines.findLastIndex((line) => MAKE_FAILURE.test(line) || MAKE_STOP.test(line)) + 1;
   const hasErrorWords = (line: string): boolean => ERROR_WORDS.test(line.replace(OPTIONS, ''));
   const isOutput = (line: string): boolean => !MAKE_NOISE.test(line);
@@ -61,20 +55,20 @@ function makeError(lines: readonly string[], reading: Reading): string | undefin
   if (stop !== undefined) return `make: ${stop.replace(/['`]/g, '')}`;
   const [, target, status = ''] =
     MAKE_FAILURE.exec(lines.slice(start).find((line) => MAKE_FAILURE.test(line)) ?? '') ?? [];
-  const error = loggedError(lines.slice(0, start).filter(isOutput).join('\n'), reading, hasErrorWords);
+  const error = loggedError(lines.slice(0, start).filter(isOutput).join('\n'), cutLine, hasErrorWords);
   return `make ${target} (${status.replace(/^Error/, 'exit code')})${error && `: ${error}`}`;
 }
 
-function loggedError(output: string, reading: Reading, hasErrorWords: (line: string) => boolean): string {
-  const message = exceptionMessage(output, reading.skipsSummaries);
+function loggedError(output: string, cutLine: string | undefined, hasErrorWords: (line: string) => boolean): string {
+  const message = exceptionMessage(output, true);
   if (message !== undefined) return readLogRecord(message)?.text || message;
   const lines = lastLines(output);
-  const error = lastError(lines, reading.cutLine, hasErrorWords);
+  const error = lastError(lines, cutLine, hasErrorWords);
   const at = lines.lastIndexOf(error);
   // The text of a log record is not among the lines, and needs no correction.
-  if (!reading.skipsSummaries || at === -1) return error;
+  if (at === -1) return error;
   const thrown = isSummary(error) ? exceptionMessage(output.slice(0, output.lastIndexOf(error)), true) : undefined;
-  const isCandidate = (line: string): boolean => line !== reading.cutLine && readLogRecord(line)?.isError !== false;
+  const isCandidate = (line: string): boolean => line !== cutLine && readLogRecord(line)?.isError !== false;
   const candidates = lines.map((line) => (line === error || isCandidate(line) ? line : ''));
   const line = thrown ?? explainingLine(candidates, at);
   return line === error ? error : readLogRecord(line)?.text || line;

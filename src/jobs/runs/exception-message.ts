@@ -17,7 +17,7 @@ const TRAILING_LINES_MAX = 4;
 
 /**
  * `output` must have no colour codes. Undefined if it does not end with a stack trace of Node, Java, Go or Python.
- * `skipsSummaries` applies from level 17.
+ * With `skipsSummaries`, a message without a reason gives way to its cause.
  */
 export function exceptionMessage(output: string, skipsSummaries = false): string | undefined {
   const lines = output.split(/[\r\n]+/).filter((line) => line.trim() !== '' && !TRAILER.test(line));

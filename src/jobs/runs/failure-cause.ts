@@ -30,15 +30,6 @@ export interface FailureCause {
   readonly message?: string;
 }
 
-interface OutputReaders {
-  /** False below level 12. */
-  readonly readsTraces?: boolean;
-  /** False below level 15. */
-  readonly readsLogs?: boolean;
-  /** False below level 17. Also skips the node's own warnings, and tells a restore from the death of a node. */
-  readonly skipsSummaries?: boolean;
-}
-
 const WARNING_LINES = new RegExp(`^${WARNING_PREFIX}.*`, 'gm');
 
 const LENGTH_MAX = 200;
@@ -49,26 +40,24 @@ const MESSAGE_LENGTH_MAX = 600;
 export function failureCause(
   run: { readonly state: string; readonly reason: string },
   attempt: FailedAttempt | undefined,
-  { readsTraces = true, readsLogs = true, skipsSummaries = true }: OutputReaders = {},
 ): FailureCause {
   if (run.state === 'missed' || attempt === undefined) {
     const ending = run.reason === '' ? run.state : `${run.state}: ${run.reason}`;
     return { ending, error: ending };
   }
   const { state: outcome, reason, exitCode, signal } = attempt;
-  const ownCode = reasonCodeOf({ outcome, reason, reasonCode: attempt.reasonCode });
-  const reasonCode = ownCode === 'restored' && !skipsSummaries ? 'node-lost' : ownCode;
+  const reasonCode = reasonCodeOf({ outcome, reason, reasonCode: attempt.reasonCode });
   const [first = ''] = describeEnding({ outcome, reason, reason_code: reasonCode, exit_code: exitCode, signal })
     .trim()
     .split('\n');
   const ending = first.slice(0, LENGTH_MAX);
-  if (ending !== `exit code ${exitCode}` && ending !== outcome && !(readsLogs && ending === 'not started')) {
-    const message = readsLogs && readLogRecord(first.slice(0, RECORD_LENGTH_MAX))?.text;
+  if (ending !== `exit code ${exitCode}` && ending !== outcome && ending !== 'not started') {
+    const message = readLogRecord(first.slice(0, RECORD_LENGTH_MAX))?.text;
     return { ending, error: ending, ...(message && { message }) };
   }
-  const outputTail = skipsSummaries ? attempt.outputTail.replace(WARNING_LINES, '') : attempt.outputTail;
-  const plain = plainErrorLine(outputTail, readsTraces);
-  const line = readsLogs ? (notFoundLine(attempt) ?? structuredErrorLine(outputTail, skipsSummaries)) : plain;
+  const outputTail = attempt.outputTail.replace(WARNING_LINES, '');
+  const plain = plainErrorLine(outputTail);
+  const line = notFoundLine(attempt) ?? structuredErrorLine(outputTail);
   const message = line === '' ? ending : `${ending}: ${line}`;
   return { ending, error: message.slice(0, LENGTH_MAX), ...(line && { line }), ...(line !== plain && { message }) };
 }
@@ -81,15 +70,23 @@ function notFoundLine({ exitCode, outputTail }: FailedAttempt): string | undefin
 }
 
 /** A message is shortened last, so that the length of its IDs does not move the cut. */
-export function causePattern({ error, message }: FailureCause, isRefined: boolean): string {
-  if (message === undefined) return errorPattern(error, isRefined);
-  return errorPattern(message.slice(0, MESSAGE_LENGTH_MAX), isRefined).slice(0, LENGTH_MAX);
+export function causePattern({ error, message }: FailureCause): string {
+  if (message === undefined) return errorPattern(error);
+  return errorPattern(message.slice(0, MESSAGE_LENGTH_MAX)).slice(0, LENGTH_MAX);
 }
 
 /** Applied in order. */
-type Placeholders = readonly (readonly [variable: RegExp, placeholder: string])[];
-
-const PLACEHOLDERS: Placeholders = [
+const PLACEHOLDERS: readonly (readonly [variable: RegExp, placeholder: string])[] = [
+  [/\b(?:(?:Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b/g, '<day>'],
+  [/\b(?:January|February|March|April|June|July|August|September|October|November|December)\b/g, '<month>'],
+  [/\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b/g, '<month>'],
+  // The random part of a temporary name may have no digit.
+  [/(\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-])\w{6,}/g, '$1<id>'],
+  // A count, as in `returned 450 rows`, is no status.
+  [
+    /\b(replied|responded|returned|answered|response|returned error|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! [a-z]+s\b)/gi,
+    '$1 status $2',
+  ],
   [/\b(https?:\/\/)(?:[^\s/@]*@)?([^\s/?"']+)[^\s"']*/g, '$1$2'],
   [/[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g, '<email>'],
   [/\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?(?:Z|[+-]\d\d:?\d\d)?/g, '<time>'],
@@ -103,24 +100,7 @@ const PLACEHOLDERS: Placeholders = [
   [/\s+/g, ' '],
 ];
 
-const REFINED_PLACEHOLDERS: Placeholders = [
-  [/\b(?:(?:Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b/g, '<day>'],
-  [/\b(?:January|February|March|April|June|July|August|September|October|November|December)\b/g, '<month>'],
-  [/\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b/g, '<month>'],
-  // The random part of a temporary name may have no digit.
-  [/(\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-])\w{6,}/g, '$1<id>'],
-  // A count, as in `returned 450 rows`, is no status.
-  [
-    /\b(replied|responded|returned|answered|response|returned error|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! [a-z]+s\b)/gi,
-    '$1 status $2',
-  ],
-  ...PLACEHOLDERS,
-];
-
-/** Replaces the parts of an error that differ between runs, such as IDs and numbers, with placeholders. `isRefined`: from level 14. */
-export function errorPattern(error: string, isRefined = false): string {
-  return (isRefined ? REFINED_PLACEHOLDERS : PLACEHOLDERS).reduce(
-    (text, [variable, placeholder]) => text.replace(variable, placeholder),
-    error,
-  );
+/** Replaces the parts of an error that differ between runs, such as IDs and numbers, with placeholders. */
+export function errorPattern(error: string): string {
+  return PLACEHOLDERS.reduce((text, [variable, placeholder]) => text.replace(variable, placeholder), error);
 }

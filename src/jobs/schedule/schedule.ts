@@ -37,12 +37,6 @@ export function parseSchedule(text: string, name = ''): ParsedSchedule {
   return parsed;
 }
 
-/** Whether the text is an interval with `from`. */
-export function isAnchored(text: string): boolean {
-  const parsed = parseSchedule(text);
-  return parsed.type === 'schedule' && 'firstMs' in parsed.schedule;
-}
-
 /** Whether the text has a cycle of days or weeks. */
 export function hasDayCycle(text: string): boolean {
   const parsed = parseSchedule(text);

@@ -1,6 +1,6 @@
 /**
  * Keeps payloads literal. Nodes resolve secret references in all options, so a payload is escaped on its way into an order.
- * Only a run that was accepted before 0.18 can have references in its payload (`hasReferences`).
+ * Only a run that was stored before level 18 can have references in its payload (`hasReferences`).
  *
  * Executors differ in where they find references: in the values of a JSON input, anywhere in a text, never in base64.
  */

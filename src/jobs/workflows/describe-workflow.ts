@@ -22,7 +22,7 @@ interface Outcome {
   readonly state: string;
 }
 
-/** Null until the workflow run has finished. Older servers send no duration. */
+/** Null until the workflow run has finished. */
 export function workflowDuration({ created_at: start, finished_at: end, duration_ms: ms }: Timed): number | null {
   return end === null ? null : (ms ?? Math.max(0, (readInstant(end) ?? 0) - (readInstant(start) ?? 0)));
 }

@@ -13,8 +13,8 @@ test('a long output is resent until two servers have stored it', async () => {
 
   world.end('e1', { output, outputBytes: 900_000 });
   assert.deepEqual(
-    world.chunks.map(({ server, chunk }) => [server, chunk.offset, chunk.bytes.length, chunk.totalBytes]),
-    ['s1', 's2'].map((server) => [server, 0, 256_000, 256_000]),
+    world.chunks.map(({ server, chunk }) => [server, chunk.bytes.length, chunk.totalBytes]),
+    ['s1', 's2'].map((server) => [server, 256_000, 256_000]),
   );
   assert.deepEqual([world.finishes()[0]?.storedBytes, world.finishes()[0]?.outputBytes], [256_000, 900_000]);
   world.send({ type: 'acknowledge', executions: ['e1'] });

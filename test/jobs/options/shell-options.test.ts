@@ -49,7 +49,7 @@ test('job fields that the executor does not support are rejected with an error t
   assert.deepEqual(checkShellFields({ ...JOB, executor: 'http' }), []);
 });
 
-test('an invalid exit code list, which 0.14.0 ignored, is refused until it is corrected or removed', () => {
+test('an invalid exit code list is refused until it is corrected or removed', () => {
   assert.notEqual(readShellOptions({ command: 'true', success_exit_codes: 'any' }).type, 'options');
   for (const codes of ['1-255', ''])
     assert.equal(readShellOptions({ command: 'true', success_exit_codes: codes }).type, 'options');

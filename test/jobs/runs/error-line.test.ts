@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { causePattern, type FailureCause, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 import { fc } from '../../helpers/seed.ts';
 
-function causeOf(output: string, readsLogs = true, reason = '', skipsSummaries = true): FailureCause {
+function causeOf(output: string, reason = ''): FailureCause {
   const attempt = {
     state: 'failed',
     reason,
@@ -12,10 +12,10 @@ function causeOf(output: string, readsLogs = true, reason = '', skipsSummaries =
     signal: null,
     outputTail: output.slice(-4_096),
   };
-  return failureCause({ state: 'failed', reason: '' }, attempt, { readsLogs, skipsSummaries });
+  return failureCause({ state: 'failed', reason: '' }, attempt);
 }
 
-const patternOf = (...args: Parameters<typeof causeOf>): string => causePattern(causeOf(...args), true);
+const patternOf = (...args: Parameters<typeof causeOf>): string => causePattern(causeOf(...args));
 
 function pinoOutput(frames: number): string {
   let output = '';
@@ -97,7 +97,6 @@ test('the error shows the message, its cause and status, and the innermost targe
   const output = `{"level":50,"msg":"not sent","err":"caf\\u00e9 closed","res":{"statusCode":503}}\n${MAKE_END}`;
 
   assert.equal(causeOf(output).error, 'exit code 2: make send (exit code 1): not sent: café closed: status 503');
-  assert.equal(patternOf(output, false), 'exit code 2: make: *** [Makefile:<n>: all] Error <n>');
 });
 
 test('records that have lost their message share a group, wherever they were cut', () => {
@@ -110,26 +109,7 @@ test('records that have lost their message share a group, wherever they were cut
 test("JSON in a handler's error decides the group, and the error stays as it was thrown", () => {
   const reason = 'Error: refused {"id":"abc","error":{"message":"over quota"}}';
 
-  assert.deepEqual(
-    [causeOf('', true, reason).error, patternOf('', true, reason)],
-    [reason, 'Error: refused: over quota'],
-  );
-});
-
-test('at level 15, plain output keeps the group that it had at level 14', async () => {
-  const words = fc.constantFrom(
-    'error',
-    ' ',
-    '\n',
-    'at ',
-    'code=14',
-    '{"to": 1}',
-    '--fail',
-    'exiting',
-    'word '.repeat(30),
-  );
-  const pattern = (parts: string[], readsLogs: boolean): string => patternOf(parts.join(''), readsLogs, '', false);
-  await fc.assert(fc.property(fc.array(words), (parts) => pattern(parts, true) === pattern(parts, false)));
+  assert.deepEqual([causeOf('', reason).error, patternOf('', reason)], [reason, 'Error: refused: over quota']);
 });
 
 test('any mixture of fragments gives a bounded error', async () => {

@@ -53,10 +53,3 @@ for (const [language, parts] of Object.entries(TRACES))
 test('an exception followed by further output is not reported as the cause of the failure', () => {
   assert.equal(writeErrorLines(attemptWith('Error: slow\n    at a.js:1:1\ndisk is full\n')).exception, undefined);
 });
-
-test('below feature level 12, failures are grouped by the same error text as in earlier releases', () => {
-  assert.equal(
-    failureCause(RUN, attemptWith(TRACES.Go.join('')), { readsTraces: false, readsLogs: false }).error,
-    'exit code 1: /src/errors.go:8 +0x1d',
-  );
-});

@@ -14,17 +14,15 @@ interface Recording {
   readonly output: string;
   /** Part of the line that explains the failure; model-labelled. */
   readonly cause: string;
-  /** Absent if level 16 already showed the cause. */
-  readonly errorAtLevel16?: string;
 }
 
 const RECORDINGS: readonly Recording[] = JSON.parse(
   readFileSync(join(projectRoot(), 'test/jobs/runs/recorded-failures.json'), 'utf8'),
 );
 
-function causeOf(outputTail: string, skipsSummaries = true, exitCode = 1): FailureCause {
+function causeOf(outputTail: string, exitCode = 1): FailureCause {
   const attempt = { state: 'failed', reason: '', exitCode, signal: null, outputTail };
-  return failureCause(attempt, attempt, { skipsSummaries });
+  return failureCause(attempt, attempt);
 }
 
 /** The rule picks another line than the labelled one for these programs. */
@@ -32,15 +30,13 @@ const isMissed = ({ program }: Recording): boolean => /^(?:unzip|zip|7z) /.test(
 
 for (const { program, exitCode, output, cause } of RECORDINGS.filter(isMissed))
   test(`expected failure: the error lacks the cause of a failure of ${program}`, () =>
-    assert.ok(!causeOf(output, true, exitCode).error.includes(cause)));
+    assert.ok(!causeOf(output, exitCode).error.includes(cause)));
 
-for (const { program, command, exitCode, output, cause, errorAtLevel16 } of RECORDINGS.filter((one) => !isMissed(one)))
+for (const { program, command, exitCode, output, cause } of RECORDINGS.filter((one) => !isMissed(one)))
   test(`the error shows the cause of a failure of ${program}: ${command}`, () => {
-    const [before, after] = [causeOf(output, false, exitCode), causeOf(output, true, exitCode)];
+    const { error } = causeOf(output, exitCode);
 
-    assert.ok(after.error.includes(cause), after.error);
-    if (errorAtLevel16 === undefined) assert.deepEqual(after, before);
-    else assert.equal(before.error, errorAtLevel16);
+    assert.ok(error.includes(cause), error);
   });
 
 /** What precedes the explaining line, that line, and what follows it. */

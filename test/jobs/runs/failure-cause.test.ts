@@ -53,19 +53,16 @@ test('a missing command is the failure cause only with exit code 127', () => {
   assert.equal(errorOf({ outputTail }), 'exit code 3: Error: the disk is full');
 });
 
-test("a warning from the node does not take the place of the job's last line, from feature level 17", () => {
+test("a warning from the node does not take the place of the job's last line", () => {
   const outputTail = `db down\n${warningLines(['the error is shortened'])}`;
   const attempt = { state: 'failed', reason: 'exit status 3', exitCode: 3, signal: null, outputTail };
 
   assert.equal(failureCause(FAILED, attempt).error, 'exit code 3: db down');
-  assert.match(failureCause(FAILED, attempt, { skipsSummaries: false }).error, /is shortened/);
 });
 
-test('an attempt that a restore interrupted is not blamed on its node, except in the groups below level 17', () => {
+test('an attempt that a restore interrupted is not blamed on its node', () => {
   const run = { state: 'failed', reason: '' };
   const attempt = { state: 'lost', reason: 'restored', exitCode: null, signal: null, outputTail: '' };
 
-  const errors = [true, false].map((skipsSummaries) => failureCause(run, attempt, { skipsSummaries }).error);
-
-  assert.deepEqual(errors, ['a restore or recovery interrupted it', 'its node died']);
+  assert.equal(failureCause(run, attempt).error, 'a restore or recovery interrupted it');
 });

@@ -6,7 +6,7 @@ import { type Finish, UNKNOWN_FINISH } from '../../../src/jobs/execution.ts';
 import { describeEnding } from '../../../src/jobs/runs/describe-outcome.ts';
 import { reasonCodeOf } from '../../../src/jobs/runs/reason-code.ts';
 
-test('reason texts from earlier releases map to reason codes', () => {
+test('the reason texts of results that were stored without a code map to reason codes', () => {
   for (const [outcome, reason, code] of [
     ['succeeded', '', undefined],
     ['succeeded', 'result too large', 'other'],
@@ -56,7 +56,7 @@ test('the leader keeps the reason code that an agent reports, and infers the cod
   );
 });
 
-test("an attempt's result is described from its reason code, or from its reason text if an older server sent no code", () => {
+test("an attempt's result is described from its reason code, or from its reason text if it has no code", () => {
   const lost = { outcome: 'lost', reason: 'the pod is gone', exit_code: null, signal: null };
   const failed = { outcome: 'failed', reason: 'signal too weak', exit_code: 3, signal: null };
 

@@ -50,7 +50,7 @@ test('a schedule can have several cron expressions, with comments and blank line
     ['# workdays\n0 3 * * 1-5 # early\n\n0 5 * * sat\r\n@monthly', '0 0 3 * * 1-5', '0 0 5 * * 6', '0 0 0 1 * *'],
     ['0 3 * * 1#1 #first', '0 0 3 * * 1#1'],
     ['0 3 * * 1\n00 03 * * mon', '0 0 3 * * 1'],
-    // One expression split over two lines, which earlier releases accepted.
+    // One expression split over two lines.
     ['0 3\n* * 1', '0 0 3 * * 1'],
   ];
   for (const [text, ...expected] of table) {

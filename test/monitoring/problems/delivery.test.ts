@@ -47,7 +47,7 @@ test('each kind of receiver opens and resolves a problem, but only if its rule a
     on.map((event) => [`carillon.main.events.cluster.${event}`, 'server-down', 'p1']),
   );
   // The plain notice of a failed backup goes only to those who do not get it as a problem.
-  assert.deepEqual([await sender.notify('failed', true), await sender.notify('failed', false)], [1, 2]);
+  assert.equal(await sender.notify('failed'), 1);
 });
 
 test('a rule that would send cluster problems only to owners is refused', () => {

@@ -112,14 +112,10 @@ test('the advice for an unreachable server or agent allows for a frozen process 
   assert.deepEqual(advice, Array(2).fill('Check its process and network, and restart it if it has stopped or hangs'));
 });
 
-test("another cluster's backups are a problem from level 15, until they are only leftovers", async () => {
+test("another cluster's backups are a problem until they are only leftovers", async () => {
   const world = new World();
-  const { state } = world.machine;
   world.foreignBackups = { isProblem: true, text: 'another writer', advice: '' };
 
-  state.meta = { ...state.meta, featureLevel: 14 };
-  assert.deepEqual(await world.pass(60), []);
-  state.meta = { ...state.meta, featureLevel: 15 };
   assert.deepEqual(await world.pass(60), ['+foreign-backups']);
   world.foreignBackups = undefined;
   assert.deepEqual(await world.pass(60), []);
@@ -196,14 +192,6 @@ test('an outage of the store is not reported as an unshared folder', async () =>
   world.servers.set('s2', { ...HEALTHY, archive: { end: 'lacks writes' } });
 
   assert.deepEqual(await world.pass(120), ['+archive-lag']);
-});
-
-test('at level 14, a lagging archive is shown but not recorded', async () => {
-  const world = new World();
-  world.machine.state.meta = { ...world.machine.state.meta, featureLevel: 14 };
-  world.archive = { lag: 'the store is slow' };
-
-  assert.deepEqual([await world.pass(60), world.current.list().map(problemKey)], [[], ['archive-lag']]);
 });
 
 test('rolling restarts are not reported', async () => {
@@ -309,20 +297,18 @@ test('many problems of one kind are bounded, hide no other kind, and make room a
   assert.equal(episodesOf(world.machine.state).length, EPISODES_MAX + 1);
 });
 
-test('nothing is proposed while level 13 is held or a backup is restored, and the problem is reported afterwards', async () => {
-  for (const obstacle of [{ featureLevel: 13 }, { restoring: { backup: 'b', after: '', rows: 0 } }]) {
-    const world = new World();
-    const { state } = world.machine;
-    const { meta } = state;
-    world.servers.set('s2', 'down');
+test('nothing is proposed while a backup is restored, and the problem is reported afterwards', async () => {
+  const world = new World();
+  const { state } = world.machine;
+  const { meta } = state;
+  world.servers.set('s2', 'down');
 
-    state.meta = { ...meta, ...obstacle };
-    await world.pass(100);
-    assert.equal(world.submissions, 0);
-    state.meta = meta;
+  state.meta = { ...meta, restoring: { backup: 'b', after: '', rows: 0 } };
+  await world.pass(100);
+  assert.equal(world.submissions, 0);
+  state.meta = meta;
 
-    assert.deepEqual(await world.pass(100), ['+server-down s2']);
-  }
+  assert.deepEqual(await world.pass(100), ['+server-down s2']);
 });
 
 test('after a time without subscribers, a lasting problem is reported again, and a past one is not', async () => {
@@ -399,19 +385,6 @@ test('the links to a restarting or dead server are no problem of their own', asy
   assert.deepEqual(await restart('s2', 600), ['+server-down s2']);
 });
 
-test('a broken link is not recorded while a server of level 14 may become the leader', async () => {
-  const world = new World();
-  const { state } = world.machine;
-  const { meta } = state;
-  world.servers.set('s2', cutOffFrom('s3'));
-
-  state.meta = { ...meta, featureLevel: 14 };
-  assert.deepEqual(await world.pass(200), []);
-  state.meta = meta;
-
-  assert.deepEqual(await world.pass(10), ['+broken-link']);
-});
-
 test("a follower's round succeeds and reports nothing, so that the other watches run", async () => {
   const world = new World();
   world.servers.set('s2', 'down');
@@ -423,15 +396,11 @@ test("a follower's round succeeds and reports nothing, so that the other watches
   assert.equal((await world.pass(600)).length, 1);
 });
 
-test('a needed agent is shown at level 15, and reported once from level 16, across failovers', async () => {
+test('a needed agent is reported once, across failovers', async () => {
   const world = new World();
-  const { state } = world.machine;
   world.neededAgents = ['a1'];
 
-  state.meta = { ...state.meta, featureLevel: 15 };
-  assert.deepEqual([await world.pass(30), world.current.list().map(problemKey)], [[], ['agent-down a1']]);
-  state.meta = { ...state.meta, featureLevel: 16 };
-  assert.deepEqual(await world.pass(10), ['+agent-down a1']);
+  assert.deepEqual(await world.pass(30), ['+agent-down a1']);
   world.failOver();
   assert.deepEqual(await world.pass(120), []);
   world.neededAgents = [];

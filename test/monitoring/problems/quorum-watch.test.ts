@@ -99,7 +99,7 @@ test('no recovery is sent after a time without subscribers', async () => {
   assert.deepEqual(await world.start('s1').pass(300), []);
 });
 
-test('nothing is checked until a rule asks, and then a held level is logged once', async () => {
+test('nothing is checked until a rule asks', async () => {
   const clock = new VirtualClock(0);
   const rules: Rule[] = [{ labels: {}, on: null, to: ['ops'] }];
   const calls: string[] = [];
@@ -107,9 +107,8 @@ test('nothing is checked until a rule asks, and then a held level is logged once
     watches: [{ round: async () => void calls.push('round'), roundWithoutSubscriber: async () => {} }],
     loadReceivers: async () => {},
     rules: () => ({ rules, receivers: new Map(), ownersOn: [] }),
-    levelIssues: () => ['hold-feature-level is set on s1'],
     clock,
-    log: { ...silentLog, warn: (line) => void calls.push(line) },
+    log: silentLog,
   });
 
   for (let round = 0; round < 5; round += 1) {
@@ -119,5 +118,5 @@ test('nothing is checked until a rule asks, and then a held level is logged once
     await turn();
   }
 
-  assert.match(calls.join('|'), /^round\|[^|]+ while hold-feature-level is set on s1\|round$/);
+  assert.deepEqual(calls, ['round', 'round']);
 });

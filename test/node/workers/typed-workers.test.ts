@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { at } from '../../api/http-transport.ts';
-import { Scene } from '../../incidents/scene.ts';
 import { PollingWorker, startQueue } from './polling-worker.ts';
 
 const typed = (...types: readonly (string | undefined)[]) => types.map((type, payload) => ({ type, payload }));
@@ -175,18 +174,4 @@ test("a queue shows its workers' types, and the waiting types that none of them 
 
   assert.deepEqual(at(shown, 'worker_list.0.types'), ['a', 'b']);
   assert.deepEqual(at(shown, 'types_without_worker'), ['', 'new']);
-});
-
-test('below feature level 17 a worker with types is refused, and one that changes its slots is warned', async () => {
-  const scene = await Scene.start({ level: 16 });
-  await scene.queue();
-  const poll = (fields: object) =>
-    scene.call('POST /v1/work', { worker: 'c'.repeat(32), jobs: ['work'], wait: '0s', ...fields });
-
-  const refusal = await poll({ types: { work: ['a'] } });
-  await poll({ slots: 2 });
-  const resized = await poll({ slots: 3 });
-
-  assert.deepEqual([refusal.status, at(refusal.json, 'reason')], [409, 'upgrade-pending']);
-  assert.match(JSON.stringify(resized.headers), /keeps its 2 slots until the cluster reaches feature level 17/);
 });

@@ -87,18 +87,6 @@ test('a server renews the leases of all its workers with one message per second'
   assert.equal(validMs, 7_000);
 });
 
-test('if the leader ignores bulk lease renewals, worker leases are renewed by individual `hello` messages', async () => {
-  const servers = new WorkerServers();
-  servers.ignored = ['leases'];
-  await servers.on().call(POLL_REQUEST);
-
-  await servers.advance(10_000);
-  servers.beacon();
-  await turn();
-
-  assert.equal((await servers.on().call(POLL_REQUEST)).validMs, 7_000);
-});
-
 test('a worker whose session was closed gets no lease renewal until it has a new session', async () => {
   const servers = new WorkerServers();
   await servers.on().call(POLL_REQUEST);
@@ -312,38 +300,6 @@ test("a change to a worker's job list is resent to the leader only until it is c
   for (let heartbeat = 0; heartbeat < 4; heartbeat += 1) await servers.advance(1_000).then(() => servers.beacon());
 
   assert.equal(servers.received.filter(({ type }) => type === 'hello').length, 1);
-});
-
-test('an older leader (feature level 11) gets a heartbeat per worker each second, and is notified immediately of a disconnect', async () => {
-  const servers = new WorkerServers();
-  servers.rows.set('s3', { boot: 1, session: 1, knownLevel: 11 });
-  servers.ignored = ['leases'];
-  const stream = await connect(servers);
-  for (let worker = 0; worker < 600; worker += 1) void servers.on().call({ ...POLL_REQUEST, worker: String(worker) });
-  await servers.advance(2_000);
-  servers.received.length = 0;
-
-  await servers.advance(1_000);
-  stream.send({ type: 'abort' });
-  await turn();
-
-  assert.deepEqual(
-    servers.received.map((item) => (item.type === 'hello' ? item.isAway === true : item.type)),
-    [...Array(601).fill(false), true],
-  );
-});
-
-test('a worker hosted by an older server (feature level 11) is not relayed: that server is asked to release the worker, and the stream is closed', async () => {
-  const servers = new WorkerServers();
-  servers.rows.set('s1', { boot: 1, session: 1, knownLevel: 11 });
-  const oldStream = await connect(servers);
-
-  const stream = await connect(servers, 's2', { place: oldStream.place, opens: 'anywhere' });
-  await servers.advance(500);
-
-  assert.match(JSON.stringify(servers.frames), /"wantsMove":true/);
-  assert.doesNotMatch(JSON.stringify(servers.frames), /worker-stream/);
-  assert.deepEqual(stream.replies, [{ type: 'end', isClean: true }]);
 });
 
 test('when idle workers fail over from a frozen server, only the first worker waits for that server to time out', async () => {

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
-import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { ForWorker, FromNode } from '../../../src/executors/protocol.ts';
 import type { WorkerCall, WorkerRelayMessage } from '../../../src/executors/workers/worker-call.ts';
+import { unpackFinish } from '../../../src/jobs/packed-finish.ts';
 import type { StartedAttempt } from '../../../src/node/workers/worker-orders.ts';
 import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
@@ -23,7 +23,6 @@ test('a server rejects workers beyond its limit', { slow: true }, async () => {
     transport: null,
     begun: findStarted,
     rowOf: () => undefined,
-    featureLevel: () => KNOWN_LEVEL,
   } as unknown as WorkerRegistryOptions);
   const call = { name: 'w', jobs: ['a'], slots: 1, tags: {}, place: null, runs: [], waitMs: 0, isLeaving: false };
   const poll = (worker: number): Promise<unknown> =>
@@ -53,7 +52,6 @@ async function forwardingServer(rowOf: WorkerRegistryOptions['rowOf'] = () => un
     transport,
     begun: findStarted,
     rowOf,
-    featureLevel: () => KNOWN_LEVEL,
   } as unknown as WorkerRegistryOptions);
   const call = { worker: 'w', name: 'w', jobs: ['a'], slots: 1, tags: {}, runs: [], waitMs: 10_000, isLeaving: false };
   void registry.call({ ...call, place: 's1.5' });
@@ -123,15 +121,14 @@ function takeoverServer(server: string, startedAttempts: readonly StartedAttempt
     servers: () => ['s3', 's1', 's2'],
     transport: { send: (to: string) => void forwardedTo.push(to) },
     toLeader(_leader: string, message: FromNode) {
-      if (message.type === 'finish')
-        outcomes.push(...message.finishes.map(({ execution, outcome }) => `${execution} ${outcome}`));
+      if (message.type === 'packed-finish')
+        outcomes.push(...message.finishes.map(unpackFinish).map(({ execution, outcome }) => `${execution} ${outcome}`));
     },
     begun(_node: string, executions: readonly string[]) {
       rows.here = rows.newest;
       return Promise.resolve(startedAttempts.filter(({ execution }) => executions.includes(execution)));
     },
     rowOf: () => rows.here,
-    featureLevel: () => KNOWN_LEVEL,
     onStopProcess: (error: unknown) => void fatalErrors.push(error),
   } as unknown as WorkerRegistryOptions);
   /** Simulates the leader opening session 9 for the worker, and requesting the status of `execution`. */
@@ -139,7 +136,15 @@ function takeoverServer(server: string, startedAttempts: readonly StartedAttempt
     const sendToWorker = (message: ForWorker['message']) =>
       registry.receive({ type: 'for-worker', worker: workerNodeId('w'), message });
     registry.receive({ type: 'beacon', leader: 's1', term: 1 });
-    sendToWorker({ type: 'welcome', leader: 's1', boot: incarnationOf(place), session: 9, echoMs: clock.monotonic() });
+    sendToWorker({
+      type: 'welcome',
+      leader: 's1',
+      boot: incarnationOf(place),
+      session: 9,
+      echoMs: clock.monotonic(),
+      nowMs: clock.now(),
+      keptMs: 5_000,
+    });
     sendToWorker({ type: 'reconcile', executions: [{ execution, session: 5 }] });
     return turn();
   };
@@ -148,7 +153,7 @@ function takeoverServer(server: string, startedAttempts: readonly StartedAttempt
     const { place } = await registry.call(POLL_REQUEST);
     await reconcile('x', place);
     const fields = { execution: 'y', run: 'r', job: 'a', attempt: 1, fence: 1, scheduledAtMs: null };
-    const item = { ...fields, executor: 'worker', config: {}, session: 9, notBeforeMs: 0, startByMs: Infinity };
+    const item = { ...fields, executor: 'worker', config: {}, session: 9, graceMs: 10_000, startByMs: Infinity };
     registry.receive({
       type: 'for-worker',
       worker: workerNodeId('w'),

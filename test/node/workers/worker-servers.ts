@@ -1,7 +1,6 @@
 /** Real worker registries on a virtual clock, with a scripted leader that accepts every session. */
 
 import { setImmediate as turn } from 'node:timers/promises';
-import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { Transport } from '../../../src/cluster/transport/transport.ts';
@@ -12,6 +11,7 @@ import { unpackFinish } from '../../../src/jobs/packed-finish.ts';
 import type { Json } from '../../../src/jobs/values/field-types.ts';
 import type { StartedAttempt } from '../../../src/node/workers/worker-orders.ts';
 import { WorkerRegistry, workerNodeId } from '../../../src/node/workers/worker-registry.ts';
+import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { virtualGunzip } from '../../executors/virtual-gunzip.ts';
@@ -29,10 +29,7 @@ export class WorkerServers {
   ignored: readonly FromNode['type'][] = [];
   /** Decides how many copies of a frame between servers arrive. */
   copies = (): number => 1;
-  featureLevel: number = KNOWN_LEVEL;
-  readonly rows = new Map<string, Pick<NodeRow, 'via' | 'boot' | 'session' | 'knownLevel' | 'executors'>>();
-  /** The frames that the servers have sent to each other. */
-  readonly frames: unknown[] = [];
+  readonly rows = new Map<string, Pick<NodeRow, 'via' | 'boot' | 'session' | 'executors'>>();
   #index = 0;
 
   constructor(clock = new VirtualClock()) {
@@ -66,7 +63,7 @@ export class WorkerServers {
   assign(execution: string, input: Json = 'private', node = workerNodeId(WORKER)): ExecuteItem {
     const { session = 0 } = this.rows.get(node) ?? {};
     const fields = { execution, run: 'r', job: 'resize', attempt: 1, fence: ++this.#index, scheduledAtMs: null };
-    const item = { ...fields, executor: 'worker', config: { input }, session, notBeforeMs: 0, startByMs: Infinity };
+    const item = { ...fields, executor: 'worker', config: { input }, session, graceMs: 10_000, startByMs: Infinity };
     this.sendToWorker({ type: 'execute', leader: 's3', items: [item] }, node);
     return item;
   }
@@ -85,12 +82,11 @@ export class WorkerServers {
 
   #start(server: string): WorkerRegistry {
     const send = (to: string, _channel: string, frame: Uint8Array) => {
-      this.frames.push(decodeFrame(frame));
       for (let copies = this.copies(); copies > 0; copies -= 1)
         queueMicrotask(() => this.on(to).onRelay(decodeFrame(frame) as never));
     };
     return new WorkerRegistry({
-      ...{ server, boot: 1, version: '1', knownLevel: 12, clock: this.clock, leaseMs: 5_000, downMs: 7_000 },
+      ...{ server, boot: 1, version: '1', knownLevel: KNOWN_LEVEL, clock: this.clock, leaseMs: 5_000, downMs: 7_000 },
       log: silentLog,
       unpacker: new PayloadUnpacker(virtualGunzip(this.clock)),
       turns: { schedule: queueMicrotask },
@@ -100,7 +96,6 @@ export class WorkerServers {
       toServer() {},
       begun: async (_node, executions) => this.started.filter(({ execution }) => executions.includes(execution)),
       assignees: async () => new Set(),
-      featureLevel: () => this.featureLevel,
       rowOf: (node) => this.rows.get(node),
       onStopProcess(error) {
         throw error;

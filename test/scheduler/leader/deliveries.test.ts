@@ -79,22 +79,18 @@ function assertOrdered(accepted: readonly Request[]): void {
   }
 }
 
-test('a recovery waits for the retry of its failure, also after a failover and at feature level 14', () => {
-  for (const level of [14, 15])
-    for (const hasFailover of [false, true]) {
-      const { server, queue, failOver, got, rows } = setup(({ atMs }) => atMs === 0 && refusal(503));
-      server.machine.state.meta = { ...server.machine.state.meta, featureLevel: level };
-      queue('sync');
-      // At level 14, only the time tells their order.
-      if (level === 14) server.advance(1);
-      queue('sync', 'recovered');
+test('a recovery waits for the retry of its failure, also after a failover', () => {
+  for (const hasFailover of [false, true]) {
+    const { server, queue, failOver, got, rows } = setup(({ atMs }) => atMs === 0 && refusal(503));
+    queue('sync');
+    queue('sync', 'recovered');
 
-      server.advance(SECOND_MS);
-      if (hasFailover) failOver();
-      server.advance(2 * SECOND_MS);
+    server.advance(SECOND_MS);
+    if (hasFailover) failOver();
+    server.advance(2 * SECOND_MS);
 
-      assert.deepEqual([got(), rows('')], [[0, 1], []]);
-    }
+    assert.deepEqual([got(), rows('')], [[0, 1], []]);
+  }
 });
 
 for (const count of [400, 10_000]) {

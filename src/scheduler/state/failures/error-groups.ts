@@ -36,7 +36,7 @@ export interface GroupedError {
 /** The error of a run's last attempt, and the group to which that error belongs. */
 export function errorGroupOf(source: Source, run: RunRow): GroupedError {
   const cause = causeOfFailure(source, run);
-  const pattern = causePattern(cause, true);
+  const pattern = causePattern(cause);
   const [errorId, type] = [groupIdOf(pattern), run.options?.type];
   return { group: type === undefined ? errorId : groupIdOf(pattern, type), errorId, pattern, error: cause.error };
 }
@@ -48,7 +48,7 @@ export function groupIdOf(pattern: string, type?: string): string {
 /** Ignores the run's type, like `errorId`. */
 export function groupOfAttempt(run: RunRow, attempt: ExecutionRow): string {
   const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt));
-  return groupIdOf(causePattern(cause, true));
+  return groupIdOf(causePattern(cause));
 }
 
 /** Counts a failed run in its group, and returns the group's id. */
@@ -60,8 +60,8 @@ export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: R
     const isAllowed = groups.length < max || groups.some((group) => group.error === error && group.type === type);
     return isAllowed ? { error, ...(type !== undefined && { type }) } : undefined;
   };
-  const own = ifAllowed(causePattern(cause, true), DETAILED_GROUPS_MAX) ??
-    ifAllowed(errorPattern(cause.ending, true), GROUPS_MAX) ?? { error: OTHER_ERRORS };
+  const own = ifAllowed(causePattern(cause), DETAILED_GROUPS_MAX) ??
+    ifAllowed(errorPattern(cause.ending), GROUPS_MAX) ?? { error: OTHER_ERRORS };
   const known = groups.find(({ error, type }) => error === own.error && type === own.type);
   const { id = groupIdOf(own.error, own.type), count = 0, firstMs = loggedMs } = known ?? {};
   const others = groups.filter((group) => group !== known);

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { RUN_TARGETS_MAX } from '../../../../src/jobs/placement/placement.ts';
 import { DEFAULT_LIMITS } from '../../../../src/raft/core/state.ts';
 import { Roster } from '../../../../src/scheduler/leader/cache/roster.ts';
-import { withPlacement } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { encodeCommand } from '../../../../src/scheduler/state/model/command.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../../../src/scheduler/state/model/rows.ts';
@@ -34,23 +33,6 @@ test('a job can select nodes by the built-in tags server and version', () => {
   const placed = roster.place(job, 'all', () => 0);
 
   assert.deepEqual(placed, { type: 'placed', targets: [{ node: agent.node, session: agent.session }] });
-});
-
-test('a run with a stored payload skips a node on an older build, even if it has more free slots', () => {
-  const roster = new Roster();
-  const [older, current] = rowsOf('n1', 'n2') as [NodeRow, NodeRow];
-  for (const row of [
-    { ...older, slots: 100, knownLevel: 9 },
-    { ...current, slots: 1, knownLevel: 10 },
-  ]) {
-    roster.register({ ...row, isOpen: true });
-    roster.setLive(row.node, true);
-  }
-  const job = withPlacement(makeJob({}), { storedPayload: { id: 'p', bytes: 70_000 } });
-
-  const placed = roster.placeOne(job, null, () => 0);
-
-  assert.deepEqual(placed, { type: 'placed', targets: [{ node: current.node, session: current.session }] });
 });
 
 test('the explanation of why a job has no available node counts the matching, full and drained nodes', () => {
@@ -154,20 +136,6 @@ test("a deleted job's unstarted attempt frees its slot once the node reports tha
   const placed = roster.place(makeJob({}), 1, () => 0);
 
   assert.equal(placed.type, 'placed');
-});
-
-test('an older node that does not report its used slots gets work', () => {
-  const server = new Server();
-  server.lead();
-  server.hello('n1', { slots: 1 });
-  server.submit({ type: 'put-job', job: makeJob({ name: 'a', schedule: '@manually' }), runOnCreate: false });
-  const { boot, session } = server.node('n1') as NodeRow;
-  const heartbeat = { type: 'heartbeat', node: 'n1', boot, session, outbox: 0, isDraining: false } as const;
-  server.from({ ...heartbeat, ...server.times() });
-
-  server.submit({ type: 'run-job', name: 'a' });
-
-  assert.equal(server.sentTo('n1', 'execute').length, 1);
 });
 
 test('a node that has not yet reported to a new leader counts as silent, not as out of disk space', () => {
