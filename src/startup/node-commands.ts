@@ -7,7 +7,6 @@ import { isJournal, withPriority } from '../base/log/system-journald.ts';
 import { readProxyConfig, setProxy } from '../base/net/system-proxy-settings.ts';
 import { exitWithCode } from '../base/process/system-native-work.ts';
 import type { Log } from '../base/telemetry.ts';
-import { format1Error, isFormat1Directory } from '../scheduler/storage/system-data-format.ts';
 import { releaseReserveToStart } from '../store/system-disk-reserve.ts';
 import { describeSearch, describeUp } from './banners.ts';
 import type { ClusterNode } from './cluster-node.ts';
@@ -15,6 +14,7 @@ import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
 import { asDirectoryError, checkJobDirectory, ownershipWarning } from './directories.ts';
 import { NODE_EXIT_CODES } from './exit-codes.ts';
 import { prepareJobUsers } from './job-users.ts';
+import { migrateData } from './migrate-data.ts';
 import { phases } from './phases.ts';
 import { isNewDirectory, type LocalRequest, putDemoJobs, putSampleJob } from './sample-jobs.ts';
 import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
@@ -80,10 +80,11 @@ export function agentCommand(version: string): Command {
 }
 
 /** The first steps of `dev` and `server`, before their code is loaded. */
-async function prepareServer({ dataDir, threads, logLevel, heldLevel }: ServerSettings): Promise<void> {
+async function prepareServer(settings: ServerSettings): Promise<void> {
+  const { threads, logLevel, heldLevel } = settings;
   if (heldLevel !== null)
     startupLog(logLevel).info(`hold-feature-level is set: the feature level will not be raised above ${heldLevel}`);
-  if (isFormat1Directory(dataDir)) throw format1Error(dataDir);
+  await migrateData(settings, startupLog(logLevel));
   if (threads > 1) (await import('../node/consensus-prestart.ts')).startWorkerEarly();
 }
 

@@ -11,6 +11,7 @@ import { callWithRetry } from '../helpers/call-with-retry.ts';
 import { type DevNode, startNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import type { ApiClient } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
+import { migrateCluster } from '../helpers/migrate-cluster.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import type { Content } from './content.ts';
@@ -30,7 +31,7 @@ export interface ReleasedData {
   readonly needsNats: boolean;
   /** The address of the built-in NATS, if the set uses it. */
   readonly natsAddress: string;
-  /** Starts the nodes with the recorded commands, on free ports, and waits until their jobs are migrated. */
+  /** Migrates an old cluster, starts the nodes with the recorded commands on free ports, and waits for the current defaults. */
   start(natsUrl?: string, environment?: Environment, flags?: readonly string[]): Promise<readonly DevNode[]>;
 }
 
@@ -52,12 +53,18 @@ export async function unpack(name: string, script: 'start' | 'restore' = 'start'
     natsAddress,
     needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
     async start(natsUrl = '', environment = {}, flags = []) {
-      const hasData = commands.some((line) => existsSync(join(folder, /--data-dir (\S+)/.exec(line)?.[1] ?? '')));
+      const hasData = commands.some((line) => existsSync(directoryOf(line, folder)));
+      const servers = commands.filter((line) => line.includes(' server ')).map((line) => directoryOf(line, folder));
+      if (hasData && servers.length > 1) await migrateCluster(servers);
       const nodes = await Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags)));
       if (hasData) await untilMigrated(nodes);
       return nodes;
     },
   };
+}
+
+function directoryOf(line: string, folder: string): string {
+  return join(folder, /--data-dir (\S+)/.exec(line)?.[1] ?? '');
 }
 
 /** Runs a line such as `node dist/src/main.js dev --http-addr 127.0.0.1:22040 --data-dir single`. */

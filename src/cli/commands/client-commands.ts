@@ -22,6 +22,7 @@ const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> =
   notification: async () => (await import('./notification-commands.ts')).notificationCommands(),
   import: async () => (await import('./import/import-commands.ts')).importCommands(),
   audit: async () => (await import('./audit-command.ts')).auditCommand(),
+  migrate: async () => (await import('./cluster/migrate.ts')).migrateCommand(),
   restore: async () => (await import('./backup/restore-command.ts')).restoreCommand(),
   drill: async () => (await import('./backup/drill-command.ts')).drillCommand(),
   token: async () => (await import('./token-commands.ts')).tokenCommands(),

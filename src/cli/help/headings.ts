@@ -8,7 +8,7 @@ export const COMMAND_HEADINGS: Readonly<Record<string, Headings>> = {
     'Run work': ['job', 'queue', 'workflow', 'backfill', 'run', 'exec'],
     'Configure jobs': ['schedule', 'calendar', 'limit', 'secret', 'notification'],
     'Keep jobs in files': ['plan', 'apply', 'rehearse', 'import'],
-    'Operate a cluster': ['health', 'doctor', 'cluster', 'node', 'backup', 'restore', 'drill'],
+    'Operate a cluster': ['health', 'doctor', 'cluster', 'node', 'backup', 'restore', 'drill', 'migrate'],
     'Sign in': ['login', 'logout', 'whoami', 'context'],
     'Control access': ['token', 'join-token', 'session', 'audit'],
   },

@@ -9,6 +9,7 @@ export const COMMAND_SECTIONS: Readonly<Record<Section, readonly string[]>> = {
   'first-job': ['dev'],
   production: ['server'],
   'production#form-a-cluster': ['cluster key', 'cluster token'],
+  'production#open-older-data': ['migrate'],
   'operations#agents-and-join-tokens': ['agent', 'join-token', 'node identities'],
   'operations#revoke-an-agent': ['node revoke'],
   jobs: ['job'],

@@ -30,11 +30,12 @@ export class CheckedStorage implements Storage {
   readonly #storage: Storage;
   /** The batches that `get` may not see yet. */
   readonly #writing = new Set<readonly Write[]>();
-  #writesChecksums = false;
+  #writesChecksums: boolean;
   #lastMeta: { readonly stored: Uint8Array; readonly row: Uint8Array | null } | null = null;
   #damage: DamageError | null = null;
 
-  constructor(storage: Storage) {
+  constructor(storage: Storage, writesChecksums = false) {
+    this.#writesChecksums = writesChecksums;
     this.#storage = storage;
   }
 

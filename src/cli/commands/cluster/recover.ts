@@ -6,7 +6,6 @@ import { CodedError } from '../../../base/errors.ts';
 import { silentLog } from '../../../base/telemetry.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import type { Recovered } from '../../../node/recover-server.ts';
-import { format1Error, isFormat1Directory } from '../../../scheduler/storage/system-data-format.ts';
 import { formatTime } from '../common/output.ts';
 import { fail } from '../common/session.ts';
 import { printOut } from '../common/terminal.ts';
@@ -26,7 +25,8 @@ export function addRecoverCommand(cluster: Command): void {
     .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',
-      '\nFirst make sure that the lost servers are not running. Exits with status 125 if recovery fails.\n' +
+      '\nFirst make sure that the lost servers are not running. Data of an older version is migrated.\n' +
+        'Exits with status 125 if recovery fails.\n' +
         '\nExample:\n  carillon cluster recover --data-dir /var/lib/carillon',
     )
     .action(async (flags: RecoverFlags) => {
@@ -42,7 +42,6 @@ async function recover({ dataDir, json = false, resetClock = false }: RecoverFla
   if (dataDir === undefined)
     throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
   if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
-  if (isFormat1Directory(dataDir)) throw format1Error(dataDir);
   const heldLevel = await heldLevelOfEnvironment();
   const { identity, jobs, loggedMs, woundText, isClockReset } = await recoverDirectory(
     dataDir,
@@ -83,18 +82,21 @@ async function recoverDirectory(
   heldLevel: number | undefined,
   resetsClock: boolean,
 ): Promise<Recovered> {
-  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { openZones }] = await Promise.all([
-    import('../../../node/recover-server.ts'),
-    import('../../../store/system-disk.ts'),
-    import('../../../scheduler/state/model/feature-level.ts'),
-    import('../../../jobs/schedule/time/system-zones.ts'),
-  ]);
+  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { openZones }, { migrateToRecover }] =
+    await Promise.all([
+      import('../../../node/recover-server.ts'),
+      import('../../../store/system-disk.ts'),
+      import('../../../scheduler/state/model/feature-level.ts'),
+      import('../../../jobs/schedule/time/system-zones.ts'),
+      import('../../../migrations/migrate-directory.ts'),
+    ]);
   const disk = await openSystemDisk(directory);
   const mint = (): string => randomBytes(16).toString('hex');
   try {
+    const migrated = await migrateToRecover({ disk, log: silentLog }, resetsClock);
     const levels = { knownLevel: KNOWN_LEVEL, heldLevel };
     const time = { nowMs: Date.now(), zones: openZones(), resetsClock };
-    return await recoverServer({ disk, log: silentLog, version, ...levels, ...time, mint });
+    return { ...(await recoverServer({ disk, log: silentLog, version, ...levels, ...time, mint })), ...migrated };
   } finally {
     await disk.close();
   }
