@@ -1,7 +1,6 @@
 /** Proposes a new cluster's first commands. The leader accepts no client request until `genesis` is applied. */
 
-import type { AskOutcome } from '../../actors/actor.ts';
-import type { RaftAnswer } from '../../raft/model/raft-protocol.ts';
+import { encodeCommand } from '../state/model/command.ts';
 import type { ClusterSettings } from '../state/model/settings.ts';
 import type { Leader } from './leader.ts';
 import { isAppended } from './proposals.ts';
@@ -13,20 +12,21 @@ export interface Genesis {
   readonly firstLevel: { readonly level: number; readonly version: string };
 }
 
-/** The level precedes `genesis` in the log, as an entry of its own, at which a build that is too old stops. */
-export function proposeGenesis(
-  leader: Pick<Leader, 'propose' | 'nowMs'>,
-  { cluster, settings, firstLevel }: Genesis,
-  currentLevel: number,
-  onRejected: () => void,
+const PROPOSE_MS = 5_000;
+const RETRY_MS = 100;
+
+/**
+ * The level must precede every other command in the log, since no server could apply one without it. It needs no timestamp, so
+ * it does not wait for the clocks of a quorum. Retries until leadership changes.
+ */
+export function proposeFirstLevel(
+  leader: Pick<Leader, 'askRaft' | 'after' | 'term'>,
+  firstLevel: Genesis['firstLevel'],
+  onAppended: () => void,
 ): void {
-  const ifAppended = (next: () => void) => (outcome: AskOutcome<RaftAnswer>) =>
-    isAppended(outcome) ? next() : onRejected();
-  const create = (): void =>
-    leader.propose(
-      { type: 'genesis', nowMs: leader.nowMs, cluster, settings },
-      ifAppended(() => {}),
-    );
-  if (currentLevel >= firstLevel.level) return create();
-  leader.propose({ type: 'raise-level', nowMs: leader.nowMs, ...firstLevel }, ifAppended(create));
+  const data = encodeCommand({ type: 'raise-level', nowMs: 0, ...firstLevel });
+  leader.askRaft({ type: 'propose', data, term: leader.term, class: 'internal' }, PROPOSE_MS, (outcome) => {
+    if (isAppended(outcome)) onAppended();
+    else leader.after(RETRY_MS, () => proposeFirstLevel(leader, firstLevel, onAppended));
+  });
 }

@@ -29,7 +29,7 @@ import { LeaderCache, type SweepResult } from './cache/leader-cache.ts';
 import { ClientRequests, type ClientRequestsOptions } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
 import { Firing } from './firing.ts';
-import { type Genesis, proposeGenesis } from './genesis.ts';
+import { type Genesis, proposeFirstLevel } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { LeaderQuarantine } from './leader-quarantine.ts';
 import { Migrator } from './migrator.ts';
@@ -217,6 +217,13 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   }
 
   #onLeadershipChange({ isLeading, term }: LeadingMessage): void {
+    const { state, genesis } = this.#options;
+    const needsLevel = isLeading && state.meta.cluster === '' && state.meta.featureLevel < genesis.firstLevel.level;
+    this.#restart(isLeading && !needsLevel, term);
+    if (needsLevel) proposeFirstLevel(this, genesis.firstLevel, () => this.#restart(true, term));
+  }
+
+  #restart(isLeading: boolean, term: number): void {
     this.#isLeading = isLeading;
     this.term = term;
     this.#epoch += 1;
@@ -247,7 +254,10 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const { state, time, genesis } = this.#options;
     if (state.meta.cluster !== '' || reservations.has('genesis') || !time.isKnown) return;
     reservations.hold('genesis', [], this.#context.clock.monotonic());
-    proposeGenesis(this, genesis, state.meta.featureLevel, () => reservations.release('genesis'));
+    const { cluster, settings } = genesis;
+    this.#proposals.proposeOr({ type: 'genesis', nowMs: this.nowMs, cluster, settings }, () =>
+      reservations.release('genesis'),
+    );
   }
 
   #onEvents(events: readonly StateEvent[]): void {
@@ -261,8 +271,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       else if (event.type === 'purge-left') this.#purge(event.uid);
       else if (event.type === 'restore-complete') this.#restoring.poll();
       // Reload everything: the cache describes the empty cluster before the restore.
-      else if (event.type === 'restored')
-        return this.#onLeadershipChange({ type: 'leading', isLeading: true, term: this.term });
+      else if (event.type === 'restored') return this.#restart(true, this.term);
       this.#report.onEvent(event);
       this.#notifications.onEvent(event);
       this.#dispatcher.onEvent(event);

@@ -30,3 +30,13 @@ test('cluster creation waits until the initial feature level is in the Raft log'
   const { cluster, featureLevel } = server.machine.state.meta;
   assert.deepEqual([cluster, featureLevel], ['test', NEXT_LEVEL]);
 });
+
+test('no session precedes the initial feature level, although a hello is what tells the leader the time', () => {
+  const server = new Server({ firstLevel: NEXT_LEVEL, voters: ['s1', 's2', 's3'] });
+  server.lead();
+
+  server.hello('s2', { isServer: true });
+  server.advance(SECOND_MS);
+
+  assert.deepEqual([server.proposed[0]?.type, server.node('s2')?.isOpen], ['raise-level', true]);
+});
