@@ -26,8 +26,7 @@ export function settle(machine: Machine): void {
 }
 
 /** Creates a dependency graph from jobs by name. A string lists the job's parents; an empty one makes a manual job. */
-export function graph(jobs: Record<string, string | Partial<Job>>) {
-  const machine = machineWithPast();
+export function graph(jobs: Record<string, string | Partial<Job>>, machine = machineWithPast()) {
   const target = machine.node('n1', { slots: 10_000 });
   const put = (name: string, job: string | Partial<Job>) =>
     machine.put({ name, ...(typeof job !== 'string' ? job : job === '' ? {} : { after: job.split(', ') }) });

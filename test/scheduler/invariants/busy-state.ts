@@ -1,7 +1,6 @@
 /** Builds a state with rows of every kind, and with work of every sort under way. */
 import assert from 'node:assert/strict';
 import { HAPPENINGS, type Happening } from '../../../src/jobs/happening.ts';
-import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, ManyRuns } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../../src/scheduler/state/model/state-row.ts';
@@ -34,13 +33,10 @@ function addRecords(machine: Machine): void {
   submit(machine, { type: 'set-record', kind: 'calendar', name: 'bank', value: { closed: ['2026-12-25'] } });
   submit(machine, { type: 'set-record', kind: 'token', name: 'ci', value: { hash: 'h', role: 'admin' } });
   submit(machine, { type: 'set-record', kind: 'secret', name: 'db', value: { sealed: 's' } });
-  if (machine.state.meta.featureLevel > 11)
-    submit(machine, { type: 'set-record', kind: 'sign-out', name: 'ann', value: {} });
-  if (machine.state.meta.featureLevel > 13) {
-    const value = { type: 'slack', target: 'a', on: [], labels: {}, sealed: 's' } as const;
-    submit(machine, { type: 'set-record', kind: 'receiver', name: 'ops', value });
-    submit(machine, { type: 'set-record', kind: 'dismissal', name: 'notifications', value: { isDismissed: true } });
-  }
+  submit(machine, { type: 'set-record', kind: 'sign-out', name: 'ann', value: {} });
+  const value = { type: 'slack', target: 'a', on: [], labels: {}, sealed: 's' } as const;
+  submit(machine, { type: 'set-record', kind: 'receiver', name: 'ops', value });
+  submit(machine, { type: 'set-record', kind: 'dismissal', name: 'notifications', value: { isDismissed: true } });
   submit(machine, { type: 'set-limit', name: 'db', units: 3 });
   submit(machine, { type: 'change-agents', action: 'create-token', token: { id: 't', hash: 'h', tags: {} } });
   for (const number of [1, 2]) {
@@ -73,7 +69,6 @@ function addSchedules(machine: Machine): void {
     machine.nowMs += MINUTE_MS;
     machine.fire(uid);
   }
-  if (machine.state.meta.featureLevel === 11) return;
   const times = [NOON_MS + 30_000, NOON_MS + 90_000];
   submit(machine, { type: 'start-backfill', name: 'report', times, parallel: 1, waitsForWorkflows: false });
   machine.put({ name: 'digests', onPause: 'hold', targets: 1 });
@@ -102,7 +97,6 @@ function addPayloads(machine: Machine): void {
 }
 
 function addCheckpoints(machine: Machine): void {
-  if (!hasFeature(machine.state, 'checkpoints')) return;
   const worker = machine.node('worker', { via: 'n1', tags: { role: 'worker' }, executors: ['worker'] });
   machine.put({ name: 'import', executor: 'worker', executorConfig: {}, tags: { role: 'worker' }, targets: 1 });
   const run = start(machine, 'import');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { addTimer } from '../../../src/scheduler/state/core/timers.ts';
-import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { KIND_NAMES, type KindName, kindOfKey } from '../../../src/scheduler/state/model/row-kinds.ts';
 import type { StateRow } from '../../../src/scheduler/state/model/state-row.ts';
@@ -97,7 +97,7 @@ test('a timer that no row records is detected', () => {
   assert.throws(() => checkState(machine), /timers\/\S+ counts 1 for "index entries", but the other rows give 0/);
 });
 
-for (let featureLevel = FORMAT_2_LEVEL; featureLevel <= KNOWN_LEVEL; featureLevel += 1)
+for (let featureLevel = OLDEST_LEVEL; featureLevel <= KNOWN_LEVEL; featureLevel += 1)
   test(`at feature level ${featureLevel}, the invariants hold at each step of purges and deletions`, {
     slow: true,
   }, () => {

@@ -1,11 +1,11 @@
 /** Which runs below a join of two roots do the same work. */
 import assert from 'node:assert/strict';
-import { levelOf } from '../../../src/base/features.ts';
 import { workOfRun } from '../../../src/scheduler/state/model/owed-work.ts';
 import { findWorkflow } from '../../../src/scheduler/state/model/workflow-views.ts';
 import { isUnderWay } from '../../../src/scheduler/state/workflows/cycles.ts';
 import { test } from '../../helpers/slow.ts';
 import { NOON_MS } from '../machine.ts';
+import { ReleasedMachine } from '../released-machine.ts';
 import { DAY_MS, DIAMOND, graph, HOUR_MS } from '../workflow-graph.ts';
 
 for (const job of ['k', 'last'])
@@ -21,10 +21,9 @@ for (const job of ['k', 'last'])
     assert.equal(workOfRun(machine.state, machine.storedRun(id)).state, 'owed');
   });
 
-test('backfills with inputs repair a join that failed before the level rose', () => {
-  const level = levelOf('join-cycles');
-  const { start, end, machine } = graph({ x: '', y: { inputs: { n: { type: 'number', default: 0 } } }, d: 'x, y' });
-  machine.state.meta = { ...machine.state.meta, featureLevel: level - 1 };
+test('backfills with inputs repair a join that failed before level 15', () => {
+  const machine = new ReleasedMachine(14);
+  const { start, end } = graph({ x: '', y: { inputs: { n: { type: 'number', default: 0 } } }, d: 'x, y' }, machine);
   const backfill = (outcome: 'succeeded' | 'failed') => {
     start('x', { scheduledAtMs: NOON_MS - HOUR_MS });
     start('y', { scheduledAtMs: NOON_MS - HOUR_MS, change: { inputValues: { n: 1 } } });
@@ -32,7 +31,7 @@ test('backfills with inputs repair a join that failed before the level rose', ()
     return end('d', outcome).id;
   };
   const failed = backfill('failed');
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '0.15.0' });
+  machine.upgrade();
 
   const run = backfill('succeeded');
 

@@ -1,7 +1,6 @@
 /** The cases of rule 5 that the model has no events for. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { levelOf } from '../../../src/base/features.ts';
 import { statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import { DAY_MS, DIAMOND, graph, HOUR_MS } from '../workflow-graph.ts';
 
@@ -71,24 +70,19 @@ test('after `after_timeout`, a run of the missing parent and a retry start the j
   assert.equal(view(id).state, 'succeeded');
 });
 
-for (const [level, outcomes] of [
-  [levelOf('owed-joins') - 1, ['waiting', undefined]],
-  [levelOf('owed-joins'), ['missed', true]],
-] as const)
-  test(`at level ${level}, a join is ${outcomes[0]} at the deadline of the wait that it has replaced`, () => {
-    const d = { after: ['x', 'y'], afterTimeoutMs: HOUR_MS, concurrency: 'forbid' } as const;
-    const { machine, start, end, advance, step } = graph({ x: '', y: '', d });
-    machine.state.meta = { ...machine.state.meta, featureLevel: level };
+test('a join is missed at the deadline of the wait that it has replaced', () => {
+  const d = { after: ['x', 'y'], afterTimeoutMs: HOUR_MS, concurrency: 'forbid' } as const;
+  const { start, end, advance, step } = graph({ x: '', y: '', d });
 
-    const ids = ['x', 'y', 'x', 'y', 'x', 'x'].map((name) => {
-      const id = start(name);
-      end(name);
-      advance(0.6 * HOUR_MS);
-      return id;
-    });
-
-    assert.deepEqual([step(ids[5] ?? '', 'd')?.state, step(ids[3] ?? '', 'd')?.isOwed], outcomes);
+  const ids = ['x', 'y', 'x', 'y', 'x', 'x'].map((name) => {
+    const id = start(name);
+    end(name);
+    advance(0.6 * HOUR_MS);
+    return id;
   });
+
+  assert.deepEqual([step(ids[5] ?? '', 'd')?.state, step(ids[3] ?? '', 'd')?.isOwed], ['missed', true]);
+});
 
 for (const remedy of ['the missing parent runs', 'a newer run takes over', 'it is marked'])
   test(`a join that has waited a week for an independent parent is owed until ${remedy}`, () => {

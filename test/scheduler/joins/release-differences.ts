@@ -25,7 +25,7 @@ async function loadReplay(release: string): Promise<typeof Replay> {
   try {
     const [tests, storage] = [join(projectRoot(), 'dist/test'), join(projectRoot(), 'dist/test/store')];
     await cp(tests, join(folder, 'test'), { recursive: true, filter: (path) => path !== storage });
-    // The in-memory storage keeps this checkout's source, because it imports modules that older releases lack.
+    // The in-memory storage keeps this checkout's source, because it imports modules that the release may lack.
     await symlink(storage, join(folder, 'test/store'));
     await symlink(join(release, 'dist/src'), join(folder, 'src'));
     return (await import(pathToFileURL(join(folder, 'test/scheduler/joins/replay.js')).href)).Replay;
@@ -64,10 +64,6 @@ function differencesIn(graph: Graph): Map<string, { count: number; example: stri
   return kinds;
 }
 
-/** Omits `completed_in`, which 0.14 lacks. */
 function factsOf({ steps, owed }: Seen): string[] {
-  return [
-    ...steps.map((step) => (step.includes('continued') ? step : step.replace(/ \S*$/, ''))),
-    ...owed.map((run) => `${run} owed`),
-  ];
+  return [...steps, ...owed.map((run) => `${run} owed`)];
 }

@@ -50,7 +50,7 @@ export function seenInModel(graph: Graph, world: World): Seen {
 const UNDO = new Error('undo');
 
 export class Replay {
-  readonly machine = new Machine();
+  readonly machine: Machine;
   readonly #graph: Graph;
   readonly #target: Target;
   /** The model's names of workflow runs and runs, by ID. */
@@ -58,9 +58,8 @@ export class Replay {
   readonly #runs = new Map<string, string>();
   #day = 0;
 
-  constructor(graph: Graph, level?: number) {
-    const { machine } = this;
-    if (level !== undefined) machine.state.meta = { ...machine.state.meta, featureLevel: level };
+  constructor(graph: Graph, machine = new Machine()) {
+    this.machine = machine;
     this.#graph = graph;
     this.#target = machine.node('n1', { slots: 100 });
     this.#putJobs(Object.entries(graph.parents));

@@ -5,6 +5,7 @@ import type { Job } from '../../../src/jobs/job.ts';
 import { payloadParts } from '../../../src/scheduler/state/events/payload-store.ts';
 import { admitPayload } from '../../../src/scheduler/state/events/stored-payloads.ts';
 import { isBacklogFull } from '../../../src/scheduler/state/limits/backlog-caps.ts';
+import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { cancelActiveRun } from '../../../src/scheduler/state/runs/apply-ends.ts';
@@ -13,15 +14,16 @@ import { shrinkPayloadQuota } from '../../helpers/small-payload-quota.ts';
 import { allRows } from '../invariants/busy-state.ts';
 import { violationsIn } from '../invariants.ts';
 import { type Machine, MINUTE_MS } from '../machine.ts';
+import { ReleasedMachine } from '../released-machine.ts';
 
 const QUOTA = 40;
 const name = 'deploy';
 
 const violationsOf = (machine: Machine) => violationsIn(allRows(machine));
 
-function backlog(context: TestContext, fields: Partial<Job> = {}, level?: number) {
+function backlog(context: TestContext, fields: Partial<Job> = {}) {
   shrinkPayloadQuota(context, QUOTA);
-  const fixture = webhookFixture({ keepRuns: 5_000, ...fields }, level);
+  const fixture = webhookFixture({ keepRuns: 5_000, ...fields });
   const { machine, uid } = fixture;
   let uploads = 0;
   const submit = (terms: Extract<Intent, { type: 'run-job' }>['terms'] = {}) => {
@@ -150,21 +152,33 @@ test('eviction spares a payload that a retry in the same log entry is about to s
   assert.deepEqual([hasPayload(oldest), hasPayload(second)], [true, false]);
 });
 
-test('payloads from below level 17 stay with their active runs and kept failures after the level has risen', (context) => {
-  const { machine, submit, enqueue, end, hasPayload, evictions } = backlog(context, {}, 16);
+test('payloads stored before level 17 stay with their active runs and kept failures', (context) => {
+  shrinkPayloadQuota(context, QUOTA);
+  const machine = new ReleasedMachine(16);
+  machine.node('n1', { knownLevel: KNOWN_LEVEL, slots: 1_000 });
+  const uid = machine.put({ name, targets: 1, keepRuns: 5_000 });
+  const enqueue = (length: number): string[] =>
+    Array.from({ length }, () => {
+      const storedPayload = { id: machine.nextRequest(), bytes: 70_000, upload: { staged: 0, last: btoa('part') } };
+      const result = machine.submit({ type: 'run-job', name, change: { storedPayload } });
+      return result.type === 'run' ? result.run.id : assert.fail(JSON.stringify(result));
+    });
+  const end = (runs: readonly string[], outcome: 'failed' | 'succeeded'): void => {
+    for (const run of runs) machine.finish(`${run}-0-1`, outcome);
+  };
+  const hasPayload = (run: string): boolean =>
+    payloadParts(machine.state, uid, machine.run(run)?.change?.storedPayload?.id ?? '').length > 0;
   const old = enqueue(QUOTA);
-  assert.equal(submit().type, 'refused');
   end(old.slice(0, 10), 'failed');
-  assert.deepEqual(
-    [...machine.rows().keys()].filter((key) => key.startsWith('pinned')),
-    [],
-  );
+  assert.equal(machine.state.get(keys.payloads(uid))?.payloads.length, QUOTA);
 
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 17, version: '0.17.0' });
+  machine.upgrade();
   end(enqueue(QUOTA + 20), 'succeeded');
   end(old.slice(10, 20), 'failed');
 
-  assert.deepEqual([old.every(hasPayload), evictions()[0], violationsOf(machine)], [true, 0, []]);
+  const { evictedFailedPayloads, evictedOtherPayloads } = machine.status(uid);
+  assert.deepEqual([evictedFailedPayloads, evictedOtherPayloads], [0, 20]);
+  assert.deepEqual([old.every(hasPayload), violationsOf(machine)], [true, []]);
   end(old.slice(20), 'succeeded');
   assert.deepEqual([old.slice(0, 20).every(hasPayload), violationsOf(machine)], [true, []]);
 });

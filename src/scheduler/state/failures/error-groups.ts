@@ -18,7 +18,7 @@ export const GROUPS_MAX = 100;
 export const OTHER_ERRORS = 'other errors';
 const ID_LENGTH = 8;
 
-type Source = Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>;
+type Source = Pick<RowSource, 'get'>;
 
 export function causeOfFailure(source: Source, run: RunRow): FailureCause {
   return failureCause(runView(run), lastExecutions(source, run, 1)[0]);

@@ -90,25 +90,22 @@ test('a request that throws is rolled back, gets an error and quarantines its jo
   assert.deepEqual(machine.submit(RUN_FAULTY, 'second'), result, 'a copy of the request gets the same response');
 });
 
-for (const level of [13, 14])
-  test(`at level ${level}, a quarantined job ${level === 13 ? 'accepts' : 'refuses'} a backfill of its queue schedules`, (context) => {
-    const server = new Server();
-    server.machine.state.meta = { ...server.machine.state.meta, featureLevel: level };
-    const { machine, name, submit, saveMany, outageUntil, row, runs } = scheduledQueue({}, server);
-    machine.expectsFailures = true;
-    saveMany(1, { schedule: '0 30 * * * *', catchUp: 'none' });
-    outageUntil('2026-01-01T13:00:00Z');
-    const [range = assert.fail()] = row().fires;
-    const slices = [{ key: 'k0', range, times: [[range.firstMs, 0] as const], nextMs: null }];
-    const backfill = () => [submit({ type: 'backfill-schedules', name, slices, next: null }).type, runs().length];
-    const removeBug = injectBug(context, isRunOf(name));
-    assert.deepEqual(backfill(), ['refused', 0]);
-    removeBug();
+test('a quarantined job refuses a backfill of its queue schedules', (context) => {
+  const { machine, name, submit, saveMany, outageUntil, row, runs } = scheduledQueue({}, new Server());
+  machine.expectsFailures = true;
+  saveMany(1, { schedule: '0 30 * * * *', catchUp: 'none' });
+  outageUntil('2026-01-01T13:00:00Z');
+  const [range = assert.fail()] = row().fires;
+  const slices = [{ key: 'k0', range, times: [[range.firstMs, 0] as const], nextMs: null }];
+  const backfill = () => [submit({ type: 'backfill-schedules', name, slices, next: null }).type, runs().length];
+  const removeBug = injectBug(context, isRunOf(name));
+  assert.deepEqual(backfill(), ['refused', 0]);
+  removeBug();
 
-    assert.deepEqual(backfill(), level === 13 ? ['schedules', 1] : ['refused', 0]);
-    submit({ type: 'unquarantine-job', name });
-    assert.deepEqual(backfill(), ['schedules', 1]);
-  });
+  assert.deepEqual(backfill(), ['refused', 0]);
+  submit({ type: 'unquarantine-job', name });
+  assert.deepEqual(backfill(), ['schedules', 1]);
+});
 
 test('a server that replays the failed log entry after a crash has the same state', (context) => {
   const machine = newMachine();

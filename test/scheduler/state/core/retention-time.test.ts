@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recordGap, retentionTimeMs, retentionTimerMs } from '../../../../src/scheduler/state/core/retention-time.ts';
 import { setShortage } from '../../../../src/scheduler/state/limits/backpressure.ts';
-import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { Machine, NOON_MS } from '../../machine.ts';
 
 const DAY_MS = 86_400_000;
@@ -14,7 +13,7 @@ test('low disk space ends the wait after a gap, which a postponed timer notices 
     retentionTimeMs({ state, loggedMs }),
     retentionTimerMs({ state, loggedMs }, NOON_MS + 1),
   ];
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL, loggedMs: NOON_MS };
+  state.meta = { ...state.meta, loggedMs: NOON_MS };
   recordGap(state, loggedMs, DAY_MS);
   assert.deepEqual(times(), [NOON_MS, loggedMs + 60_000]);
 

@@ -7,11 +7,11 @@ import { test } from 'node:test';
 import { writeSequencedKey } from '../../../../src/jobs/runs/sequenced-key.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
+import { ReleasedMachine } from '../../released-machine.ts';
 
 const producer = '3f1c2a9e-7b40-4c1d-9a55-0e6d8f2b7c31';
 
-function setup() {
-  const machine = new Machine();
+function setup(machine = new Machine()) {
   const put = (name: string) => machine.put({ name, executor: 'worker', executorConfig: {} });
   const uid = put('mail');
   const request = (sequence: number, { name = 'mail', runs = [{}] } = {}) =>
@@ -65,14 +65,12 @@ test('request sequence numbers are tracked per job, and a rejected request does 
   );
 });
 
-test('feature level 11 stores a response for every sequence number, and repeats are still recognised after an upgrade', () => {
-  const { machine, enqueue, countRuns } = setup();
-  const { state } = machine;
-  state.meta = { ...state.meta, featureLevel: 11 };
+test('a request whose response was stored before level 12 is recognised when it is repeated', () => {
+  const machine = new ReleasedMachine(11);
+  const { enqueue, countRuns } = setup(machine);
   const ids = [enqueue(1), enqueue(2)];
-  assert.equal(enqueue(1), ids[0]);
 
-  state.meta = { ...state.meta, featureLevel: 12 };
+  machine.upgrade();
 
   assert.deepEqual([enqueue(2), enqueue(3), countRuns()], [ids[1], enqueue(3), 3]);
 });

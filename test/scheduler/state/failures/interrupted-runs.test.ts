@@ -1,7 +1,6 @@
 /** Runs that a restore or recovery ends are kept failures, whatever their job's retention settings. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { levelOf } from '../../../../src/base/features.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
@@ -13,10 +12,9 @@ import { Machine, MINUTE_MS } from '../../machine.ts';
 const DAY_MS = 24 * 60 * MINUTE_MS;
 const PAYLOAD = { payload: '1', acceptedFor: 'shell' };
 
-function setup(job: Partial<Job>, featureLevel = KNOWN_LEVEL) {
+function setup(job: Partial<Job>) {
   const machine = new Machine();
   const { state } = machine;
-  state.meta = { ...state.meta, featureLevel };
   const node = machine.node('n1', { knownLevel: KNOWN_LEVEL, slots: 100 });
   const uid = machine.put({ timezone: 'Asia/Tokyo', ...job });
   const enqueue = (length: number, change: RunOverrides, terms: EnqueueOptions = {}): string[] =>
@@ -94,12 +92,4 @@ test('other failures keep their own limits between interrupted runs, which expir
   advance(12 * DAY_MS + MINUTE_MS);
 
   assert.deepEqual(counts(), { kept: 0, dropped: 4, expired: 21 });
-});
-
-test('interrupted runs follow the history settings until every server can keep them', () => {
-  const { enqueue, restore, counts } = setup({ keepRuns: 2 }, levelOf('interrupted-runs') - 1);
-
-  restore(enqueue(10, PAYLOAD));
-
-  assert.deepEqual(counts(), { kept: 4, dropped: 6, expired: 0 });
 });

@@ -252,7 +252,7 @@ test('retrying a failed run transfers its `key_for` reservation of the deduplica
   assert.notEqual(enqueue('b', { key: 'k' }), retry);
 });
 
-test('a run that was replayed below feature level 10 is not replayed again after the upgrade', () => {
+test('a run that was replayed before level 10 is not replayed again after the upgrade', () => {
   const machine = new FrozenMachine(9);
   const { enqueue, end, resolveFailures } = setup({}, machine);
   const failed = end(enqueue('a'), 'failed');
@@ -339,22 +339,17 @@ test('failures are counted by error, in a bounded number of groups', () => {
   advance(0);
 });
 
-test("a program's summary decides the error group only below feature level 17", () => {
-  const groups = [16, 17].map((featureLevel) => {
-    const { machine, node, uid, enqueue } = setup();
-    machine.state.meta = { ...machine.state.meta, featureLevel };
-    const run = enqueue('a');
-    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
+test("a program's summary does not decide the error group", () => {
+  const { machine, node, uid, enqueue } = setup();
+  const run = enqueue('a');
+  machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
 
-    machine.finish(`${run}-0-1`, 'failed', {
-      reason: '',
-      exitCode: 2,
-      outputTail: 'Cannot write\nExiting with failure',
-    });
-    return groupsOf(machine.state, uid).map(({ error }) => error);
-  });
+  machine.finish(`${run}-0-1`, 'failed', { reason: '', exitCode: 2, outputTail: 'Cannot write\nExiting with failure' });
 
-  assert.deepEqual(groups, [['exit code 2: Exiting with failure'], ['exit code 2: Cannot write']]);
+  assert.deepEqual(
+    groupsOf(machine.state, uid).map(({ error }) => error),
+    ['exit code 2: Cannot write'],
+  );
 });
 
 test("clearing a job's history removes its kept failures, even while an earlier purge is in progress", {

@@ -12,15 +12,17 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
 import { findWorkflow, stepsOf } from '../../../../src/scheduler/state/model/workflow-views.ts';
 import { claimsAmong, isUndone } from '../../../../src/scheduler/state/workflow-repairs/spare-steps.ts';
+import type { Machine } from '../../machine.ts';
 import { MINUTE_MS, NOON_MS } from '../../machine.ts';
+import { ReleasedMachine } from '../../released-machine.ts';
 import { DAY_MS, graph, HOUR_MS } from '../../workflow-graph.ts';
 
 const TIME = NOON_MS + HOUR_MS;
 const BACKFILL = { type: 'start-backfill', name: 'a', parallel: 1, waitsForWorkflows: false } as const;
 
 /** Job `a` has an active run for `TIME`. */
-function setup(fields: Partial<Job> = {}, children: Record<string, string> = {}) {
-  const fixture = graph({ a: { schedule: '0 13 * * *', timezone: 'UTC', ...fields }, ...children });
+function setup(fields: Partial<Job> = {}, children: Record<string, string> = {}, given?: Machine) {
+  const fixture = graph({ a: { schedule: '0 13 * * *', timezone: 'UTC', ...fields }, ...children }, given);
   const { machine, submit, active, uid } = fixture;
   machine.nowMs = TIME;
   return {
@@ -186,10 +188,9 @@ test('a time that ran and whose run is gone is not skipped as done, but a plain 
   assert.equal(submit({ type: 'run-job', name: 'a', scheduledAtMs: TIME, isMissingOnly: true }).type, 'run');
 });
 
-test('level 13 stores no units, and its failures are still recognised afterwards', () => {
-  const { machine, end, backfill, retry, kept, uid } = setup();
-  const { featureLevel } = machine.state.meta;
-  machine.state.meta = { ...machine.state.meta, featureLevel: 13 };
+test('failures stored before level 14 have no units, and are still recognised', () => {
+  const machine = new ReleasedMachine(13);
+  const { end, backfill, retry, kept, uid } = setup({}, {}, machine);
   const scheduled = end('a', 'failed');
   backfill();
   end('a');
@@ -197,7 +198,7 @@ test('level 13 stores no units, and its failures are still recognised afterwards
   const failed = end('a', 'failed');
   assert.equal(machine.state.get(keys.units(uid('a'))), undefined);
 
-  machine.state.meta = { ...machine.state.meta, featureLevel };
+  machine.upgrade();
   backfill({ city: 'Paris' });
   end('a');
   assert.deepEqual([retry(scheduled), retry(failed), kept()], ['superseded', 'superseded', 0]);
@@ -249,16 +250,15 @@ test('cancelling the retry of repaired work leaves it done', () => {
   assert.deepEqual([kept(), work(failed)], [0, 'done']);
 });
 
-test('a removed retry from level 13 is not taken for a success', () => {
-  const { machine, end, retry, cancel, start, work, missing, active } = setup({ keepRuns: 1, keepResults: 0 });
-  const { featureLevel } = machine.state.meta;
-  machine.state.meta = { ...machine.state.meta, featureLevel: 13 };
+test('a retry that was removed before level 14 is not taken for a success', () => {
+  const machine = new ReleasedMachine(13);
+  const { end, retry, cancel, start, work, missing, active } = setup({ keepRuns: 1, keepResults: 0 }, {}, machine);
   const failed = end('a', 'failed');
   retry(failed);
   cancel();
   start('a');
   end('a');
-  machine.state.meta = { ...machine.state.meta, featureLevel };
+  machine.upgrade();
   assert.deepEqual([work(failed), missing(), active('a')[0]?.isRerun], ['owed', 'run', true]);
 });
 

@@ -124,7 +124,7 @@ test('schedule outcomes older than `keep-fires` are removed, along with old sche
   checkState(machine);
 });
 
-test('a job keeps at most 20,000 rows of schedule outcomes, including rows from an earlier feature level', {
+test('a job keeps at most 20,000 rows of schedule outcomes, including rows stored without a number', {
   slow: true,
 }, () => {
   const machine = new Machine();

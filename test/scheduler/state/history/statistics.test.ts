@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { levelOf } from '../../../../src/base/features.ts';
 import { DAY_MS } from '../../../../src/base/time-units.ts';
 import { dayOf, STATISTICS_DAYS } from '../../../../src/jobs/statistics.ts';
 import { readStatistics } from '../../../../src/scheduler/state/history/read-statistics.ts';
@@ -13,6 +12,7 @@ import {
 } from '../../../../src/scheduler/state/model/statistics-rows.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../machine.ts';
+import { ReleasedMachine } from '../../released-machine.ts';
 import {
   beginOf,
   daysOf,
@@ -194,21 +194,13 @@ test('above the total size, the oldest days of all jobs are dropped a few pages 
   checkState(machine);
 });
 
-test('nothing is counted at feature level 16, and the statistics of older jobs begin with the upgrade', () => {
-  const machine = new Machine();
-  const level = levelOf('job-statistics');
-  machine.state.meta = { ...machine.state.meta, featureLevel: level - 1 };
+test('the statistics of a job stored before level 17 begin with the upgrade', () => {
+  const machine = new ReleasedMachine(16);
   machine.node('n1');
   const uid = machine.put({ targets: 1, schedule: '@every 1h' });
   runDaily(machine, ['job'], 2);
   machine.fire(uid);
-  assert.deepEqual(
-    [machine.status(uid).openDay, machine.state.meta.statistics, pagesOf(machine)],
-    [null, undefined, []],
-  );
-  assert.deepEqual(beginOf(machine, uid), { atMs: machine.nowMs, reason: 'upgrade' });
-
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '0.17.0' });
+  machine.upgrade();
   runDaily(machine, ['job'], 1);
   const newer = machine.put({ name: 'newer' });
 

@@ -319,18 +319,15 @@ test('a child shows whether its parent has failed, is disabled or is missing', (
   );
 });
 
-test('the refusal to delete a parent identifies the child in a field from feature level 13', () => {
-  const results = [12, 13].map((featureLevel) => {
-    const machine = new Machine();
-    machine.state.meta = { ...machine.state.meta, featureLevel };
-    machine.put({ name: 'a' });
-    machine.put({ name: 'b', parentJob: 'a', schedule: '' });
-    return machine.submit({ type: 'delete-job', name: 'a' });
-  });
+test('the refusal to delete a parent identifies the child in a field', () => {
+  const machine = new Machine();
+  machine.put({ name: 'a' });
+  machine.put({ name: 'b', parentJob: 'a', schedule: '' });
+
+  const result = machine.submit({ type: 'delete-job', name: 'a' });
 
   const message = "job 'a' is the parent of 'b': delete its children first";
-  const released = { type: 'refused', code: 'conflict', message };
-  assert.deepEqual(results, [released, { ...released, child: 'b' }]);
+  assert.deepEqual(result, { type: 'refused', code: 'conflict', message, child: 'b' });
 });
 
 test('a child whose ephemeral parent is gone can be toggled, edited and deleted', () => {

@@ -4,14 +4,15 @@ import { test } from 'node:test';
 import { executeItem } from '../../../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
+import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { Machine } from '../../machine.ts';
 
 const JOB = { targets: 1, executorConfig: { command: 'true', env: 'A=secret:set,B=secret:missing' } };
 
-function setup(knownLevel = 8) {
+function setup() {
   const machine = new Machine();
-  machine.node('n1', { knownLevel });
+  machine.node('n1', { knownLevel: KNOWN_LEVEL });
   const value = { sealed: 'as sealed' };
   machine.submit({ type: 'set-record', kind: 'secret', name: 'set', value });
   /** Starts a run, and returns its item in the `execute` message to the node. */
@@ -40,15 +41,6 @@ test('a job saved before secrets existed treats references as plain text until i
   assert.equal(dispatchRun()?.secrets, undefined);
   machine.put(JOB);
   assert.deepEqual(dispatchRun()?.secrets, { set: 'as sealed' });
-});
-
-test('an older node cannot mistake secret references for their values', () => {
-  const { machine, dispatchRun } = setup(7);
-  machine.put(JOB);
-  assert.equal(dispatchRun()?.executor, 'shell with secrets');
-
-  machine.put({ targets: 1 });
-  assert.equal(dispatchRun()?.executor, 'shell');
 });
 
 test("a run's overrides can refer to secrets", () => {

@@ -96,14 +96,12 @@ test('a completed ephemeral job leaves no versions', () => {
   assert.equal(machine.state.has(keys.versions('job')), false);
 });
 
-for (const [featureLevel, minutes, isRecorded] of [
-  [16, 90, true],
-  [16, 0, false],
-  [15, 90, false],
+for (const [minutes, isRecorded] of [
+  [90, true],
+  [0, false],
 ] as const)
-  test(`at level ${featureLevel}, deleting an hourly job after ${minutes} minutes without a run records ${isRecorded ? 'its' : 'no'} due time`, () => {
+  test(`deleting an hourly job after ${minutes} minutes without a run records ${isRecorded ? 'its' : 'no'} due time`, () => {
     const machine = setup();
-    machine.state.meta = { ...machine.state.meta, featureLevel };
     const { nextMs } = machine.status(machine.put({ schedule: '@hourly' }));
     machine.nowMs += minutes * MINUTE_MS;
 

@@ -3,27 +3,27 @@ import { test } from 'node:test';
 import type { Finish } from '../../../../src/jobs/execution.ts';
 import { decodeRow, encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
-import type { EndedRun, RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
+import type { EndedRun } from '../../../../src/scheduler/state/model/run-row.ts';
 import { makeFinish } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
-function succeededRun(featureLevel: number, finish: Partial<Finish>): RunRow {
+function succeededRun(finish: Partial<Finish>): EndedRun {
   const server = leadingServer(1);
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel };
   put(server, { targets: 1 });
   server.submit({ type: 'run-job', name: 'job', change: { payload: '{"é":1}' }, terms: { priority: 3, key: 'k' } });
   server.advance(1, ['n1']);
   const execution = server.sentTo('n1', 'execute')[0]?.items[0]?.execution ?? '';
   machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes: [makeFinish(execution, 'succeeded', finish)] });
-  return findRun(machine.state, execution.slice(0, -'-0-1'.length)) as RunRow;
+  return findRun(machine.state, execution.slice(0, -'-0-1'.length)) as EndedRun;
 }
 
-test('a successful run is stored in fewer bytes from feature level 12, and reads back the same', () => {
+test('a successful run is stored in fewer bytes, and reads back the same', () => {
   for (const finish of [{}, { result: '[1]', outputTail: 'done', outputBytes: 4, startedAtMs: null }]) {
-    const [plain, packed] = [succeededRun(11, finish), succeededRun(12, finish)];
+    const packed = succeededRun(finish);
+    const { isPacked: _isPacked, ...plain } = packed;
 
-    assert.deepEqual(packed, { ...plain, isPacked: true });
+    assert.deepEqual(decodeRow(encodeRow(packed)), { ...plain, isPacked: true });
     assert.match(Buffer.from(encodeRow(plain)).toString(), /^\[2,\{/);
     assert.ok(encodeRow(packed).length < encodeRow(plain).length / 2);
   }

@@ -9,6 +9,7 @@ import { partsOfRun } from '../../../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
 import { DEFAULT_RETRY } from '../../../../src/jobs/runs/retry.ts';
+import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import type { ListedOutcome } from '../../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
@@ -410,25 +411,19 @@ const STORED: RunOverrides = {
   storedPayload: { id: 'p', bytes: 3, upload: { staged: 0, last: 'AAAA' } },
 };
 
-for (const featureLevel of [12, 13]) {
-  const isPassed = featureLevel === 13;
-  test(`at level ${featureLevel}, a run ${isPassed ? 'passes' : 'waits behind'} a stored payload that no agent can receive`, () => {
-    const server = setup();
-    server.machine.state.meta = { ...server.machine.state.meta, featureLevel };
-    put(server, { name: 'mixed' });
-    const [first, large, small] = enqueue(server, 'mixed', [{}, { change: STORED }, { change: SMALL }]);
+test('a run with a stored payload waits in a lane of its own', () => {
+  const server = setup();
+  put(server, { name: 'mixed' });
 
-    finish(server);
+  enqueue(server, 'mixed', [{}, { change: STORED }, { change: SMALL }]);
 
-    assert.deepEqual(startedRuns(server), isPassed ? [first, small] : [first]);
-    assert.equal(blocker(server, large), 'executor');
-    checkState(server.machine);
-  });
-}
+  assert.equal(server.machine.state.meta.lanes, 2);
+  checkState(server.machine);
+});
 
 test('a waiting run keeps its position when an update gives it a stored payload', () => {
   const server = setup();
-  server.hello('n2', { slots: 1, knownLevel: 10, tags: { build: 'new' } });
+  server.hello('n2', { slots: 1, knownLevel: KNOWN_LEVEL, tags: { build: 'new' } });
   put(server, { name: 'mixed', tags: { build: 'new' } });
   const runs = enqueue(
     server,
@@ -446,7 +441,7 @@ test('a waiting run keeps its position when an update gives it a stored payload'
 
 test('the runs of one list start in order, however their payloads are stored', () => {
   const server = setup();
-  server.hello('n2', { slots: 1, knownLevel: 10, tags: { build: 'new' } });
+  server.hello('n2', { slots: 1, knownLevel: KNOWN_LEVEL, tags: { build: 'new' } });
   put(server, { name: 'mixed', tags: { build: 'new' } });
   const runs = enqueue(
     server,

@@ -105,7 +105,7 @@ test('the failure history is complete since the latest failure that expired by a
   assert.deepEqual(completeSince(), [12, 2]);
 });
 
-test('the history does not claim to contain failures that were dropped below feature level 7', () => {
+test('the history does not claim to contain failures that were dropped before level 7', () => {
   const machine = new FrozenMachine(6);
   const { retainedMinutes, completeSince, runMore } = runAll({ keepRuns: 2 }, '-+-++', machine);
   const before = [retainedMinutes(), completeSince()];

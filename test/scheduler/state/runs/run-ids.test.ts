@@ -56,7 +56,7 @@ test('creating a row never overwrites one, whether it is cached or only on disk'
   assert.throws(create, /already exists/);
 });
 
-test('a job whose run IDs collided below feature level 10 recovers after an upgrade, in whatever order the runs end', () => {
+test('a job whose run IDs collided before level 10 recovers after an upgrade, in whatever order the runs end', () => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const machine = new FrozenMachine(9);
     machine.node('n1');

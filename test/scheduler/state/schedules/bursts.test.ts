@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { workerExecutorName } from '../../../../src/jobs/placement/node-executors.ts';
+import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import type { QueueSchedule } from '../../../../src/scheduler/state/model/schedule-rows.ts';
 import { checkState } from '../../invariants.ts';
 import { makeJob, SECOND_MS } from '../../machine.ts';
@@ -15,7 +16,7 @@ function burst(slots: number, schedules: readonly Partial<QueueSchedule>[] = [{}
   const queue = scheduledQueue(QUEUE);
   const { server, name } = queue;
   server.advance(2 * SECOND_MS);
-  server.hello('w', { via: 'host', knownLevel: 13, slots, executors: [workerExecutorName(name)] });
+  server.hello('w', { via: 'host', knownLevel: KNOWN_LEVEL, slots, executors: [workerExecutorName(name)] });
   server.advance(200);
   queue.save(schedules.map((own, at) => ({ key: `k${at}`, timing: { schedule: '3 * * * * *' }, change, ...own })));
   return {
@@ -37,15 +38,6 @@ test('due schedules fill the free slots without a further entry, and their other
   );
   assert.equal(orders().length, server.commands('end-delays').length);
   checkState(machine);
-});
-
-test('below feature level 13, a separate entry assigns the runs, and each has a full order', () => {
-  const { server, machine, orders } = burst(3);
-  machine.state.meta = { ...machine.state.meta, featureLevel: 12 };
-
-  server.advance(SECOND_MS);
-
-  assert.deepEqual([server.commands('assign').length, orders().length], [1, 3]);
 });
 
 test('runs with different scheduled times do not share an order', () => {

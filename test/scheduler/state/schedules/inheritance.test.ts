@@ -87,12 +87,3 @@ test('overdue times of one step do not overlap either', () => {
 
   assert.deepEqual(fireHistory(), ['ran 1 02T07:00', 'skipped:overlap 2 03T07:00']);
 });
-
-test('inherit is refused below its feature level', () => {
-  const { submit, name, machine } = setup();
-  machine.state.meta = { ...machine.state.meta, featureLevel: 12 };
-
-  const result = submit({ type: 'put-schedules', name, schedules: [{ key: 'k0', timing: INHERITING }] });
-
-  assert.match(JSON.stringify(result), /with inherit are available once all servers are upgraded/);
-});

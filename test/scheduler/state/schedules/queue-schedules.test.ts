@@ -76,14 +76,12 @@ test('saving a schedule replaces all its fields, saving it unchanged does nothin
   checkState(machine);
 });
 
-test("a queue schedule is rejected if the cluster's feature level is too low or the calendar is unknown", () => {
-  const { submit, name, machine, row } = scheduledQueue();
-  const save = (timing = MINUTELY) =>
+test('a queue schedule is rejected if its calendar is unknown', () => {
+  const { submit, name, row } = scheduledQueue();
+  const save = (timing: typeof MINUTELY) =>
     JSON.stringify(submit({ type: 'put-schedules', name, schedules: [{ key: 'k0', timing }] }));
 
   assert.match(save({ ...MINUTELY, calendars: ['none'] }), /there is no calendar 'none'/);
-  machine.state.meta = { ...machine.state.meta, featureLevel: 11 };
-  assert.match(save(), /once all servers are upgraded/);
   assert.equal(row(), undefined);
 });
 
