@@ -5,7 +5,6 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { unpackFrozenServer } from './frozen-server.mjs';
 import { ARCHIVE, MANIFEST, UNPACKED, unpackReplayers } from './replayer-archive.mjs';
 
 /** `web` is compiled for the tests that import it. `build-web.mjs` builds the UI itself. */
@@ -46,7 +45,6 @@ process.stderr.write('compiling Carillon …\n');
 if (!isOutputIntact) rmSync('dist', { recursive: true, force: true });
 const isFullBuild = !changed.every(isSource);
 if (isFullBuild && PINNED.some((file) => existsSync(file))) unpackReplayers();
-if (isFullBuild && existsSync('format-1')) unpackFrozenServer();
 const tsc = fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url));
 const needsTypes = existsSync(TYPES) && (isFullBuild || changed.some((file) => file.startsWith('src/')));
 const types = needsTypes ? run(tsc, '--project', TYPES, '--incremental', '--tsBuildInfoFile', BUILD_INFO) : [0];
@@ -100,7 +98,7 @@ function compileStarter() {
 /** Removes the output of deleted sources, which the compiler leaves behind. */
 function removeOrphans() {
   for (const file of filesIn('dist')) {
-    if (file.startsWith(`${UNPACKED}/`) || file.startsWith('dist/format-1/')) continue;
+    if (file.startsWith(`${UNPACKED}/`)) continue;
     const source = /^dist\/(.+)\.(?:js|js\.map|d\.ts)$/.exec(file)?.[1];
     if (source !== undefined && !existsSync(`${source}.ts`)) rmSync(file);
   }

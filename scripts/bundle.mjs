@@ -19,11 +19,7 @@ export const LEVEL_FILE = 'classic-level.node';
 /** Writes the bundle to `folder`, and returns the directories of the bundled packages. */
 export async function bundle(folder) {
   const build = await rolldown({
-    input: {
-      ...Object.fromEntries(ENTRIES.map((file) => [basename(file, '.js'), file])),
-      // The frozen server imports it too.
-      'classic-level': 'node_modules/classic-level/index.js',
-    },
+    input: Object.fromEntries(ENTRIES.map((file) => [basename(file, '.js'), file])),
     platform: 'node',
     // An optional dependency of piscina. Carillon sets the priority of whole processes instead.
     external: '@napi-rs/nice',

@@ -1,12 +1,10 @@
 // `npm run dev [-- flags of carillon dev]`: recompiles on every change, and restarts the node if there are no errors.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { unpackFrozenServer } from './frozen-server.mjs';
 import { unpackReplayers } from './replayer-archive.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const flags = process.argv.slice(2);
-unpackFrozenServer();
 unpackReplayers();
 
 const compiler = spawn(process.execPath, ['node_modules/typescript/bin/tsc', '--watch', '--preserveWatchOutput'], {

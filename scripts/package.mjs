@@ -8,9 +8,9 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle, LEVEL_FILE } from './bundle.mjs';
 import { bashCompletion, manualPage } from './command-help.mjs';
-import { UNPACKED } from './frozen-server.mjs';
 import { addNatsServer } from './nats-server.mjs';
 import { installPackagedNode } from './prerequisites.mjs';
+import { UNPACKED } from './replayer-archive.mjs';
 import { makeDebianPackage, makeRpm } from './system-packages.mjs';
 
 /** Per architecture: the toolchain triple, its names in packages, Debian's libatomic package and the LevelDB add-on. */
@@ -51,13 +51,13 @@ cpSync(`node_modules/classic-level/prebuilds/${platform.level}`, `${folder}/dist
 const starter = `${folder}/dist/starter-linux-${architecture}`;
 run(`${platform.triple}-gcc`, '-O2', '-s', '-static', '-o', starter, 'src/executors/shell/starter.c');
 cpSync('web/dist', `${folder}/web/dist`, { recursive: true, filter: (file) => !file.endsWith('/built') });
-cpSync('dist/replayers', `${folder}/dist/replayers`, { recursive: true });
+cpSync(UNPACKED, `${folder}/${UNPACKED}`, { recursive: true });
 writeJson(`${folder}/package.json`, { name, version, description, license, type: 'module' });
 cpSync('deploy/package/carillon', `${folder}/bin/carillon`);
 const nats = addNatsServer({ folder: `${folder}/nats-server`, version: config.nats, architecture });
 const browserParts = ['web/dist', 'web/dist/manual'].flatMap((site) => readJson(`${site}/licences.json`));
 const parts = [...addNode(), ...nats, ...packages.map(addLicence), ...browserParts];
-writeJson(`${folder}/sbom.json`, billOfMaterials([...parts, ...addFrozenServer()]));
+writeJson(`${folder}/sbom.json`, billOfMaterials(parts));
 if (isProgramOnly) {
   cpSync('LICENSE', `${folder}/LICENSE`);
   console.log(folder);
@@ -130,22 +130,6 @@ function addLicence(from) {
   const licences = readdirSync(from).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
   for (const file of licences) writeFileSync(`${to}/${file}`, readFileSync(`${from}/${file}`));
   return { name, version, identifier: license };
-}
-
-/** Its only import, `classic-level`, resolves to the program's bundled copy, which matches the native add-on. */
-function addFrozenServer() {
-  cpSync(UNPACKED, `${folder}/${UNPACKED}`, { recursive: true });
-  const level = `${folder}/node_modules/classic-level`;
-  writeJson(`${level}/package.json`, { ...readJson(`${level}/package.json`), type: 'module', exports: './index.js' });
-  writeFileSync(
-    `${level}/index.js`,
-    "import level from '../../dist/classic-level.js';\nexport const { ClassicLevel } = level;\n",
-  );
-  return readJson(`${UNPACKED}/packages.json`).map(({ name, version, license }) => ({
-    name,
-    version,
-    identifier: license,
-  }));
 }
 
 /** Returns the SBOM in CycloneDX format. */

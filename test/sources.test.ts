@@ -17,7 +17,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['dispatcher', 'calls', 'backup'],
   ['api'],
   ['monitoring', 'streams'],
-  ['client', 'node', 'format-1'],
+  ['client', 'node'],
   ['migrations'],
   ['startup'],
   ['cli'],
@@ -112,7 +112,7 @@ test('only entry points use Math.random', () => {
   );
 });
 
-test('only transitions.ts and the data migration call `storeRun` from outside the run store', () => {
+test('only transitions.ts and the restore of format-1 rows call `storeRun` from outside the run store', () => {
   const callers = SOURCES.filter(
     ({ path, text }) => !path.includes('/format-1/') && /\bstoreRun\(/.test(withoutComments(text)),
   );

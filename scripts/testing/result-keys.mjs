@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 /** These files count only for the tests that refer to them. All others are the product. */
 const NOT_PRODUCT =
   /^((test|bench|docs|examples|deploy|scripts(?!\/build|\/manual)|\.ci|\.github)\/|[^/]+\.(md|out|txt)$)/;
-const BUILT_PRODUCT = ['dist/src', 'dist/format-1', 'dist/replayers', 'web/dist'];
+const BUILT_PRODUCT = ['dist/src', 'dist/replayers', 'web/dist'];
 const NOT_BUILT_PRODUCT = /\.map$|\/built$|^web\/dist\/manual\//;
 /** The runners list many tests without depending on them. */
 const RUNNER = /^scripts\/(test\.mjs|testing\/(?!test-bundle))/;

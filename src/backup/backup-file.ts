@@ -7,7 +7,7 @@ import { kindOfKey } from '../scheduler/state/model/row-kinds.ts';
 import type { JobRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { BackupEnd, BackupHead, BackupItem, BackupOutput, BackupRow } from './backup-format.ts';
 import { readBackup } from './read-backup.ts';
-import { needsParts, RestoreCheck } from './restorable.ts';
+import { RestoreCheck } from './restorable.ts';
 import { readBytes } from './system-backup-location.ts';
 
 export type { BackupHead, BackupOutput, BackupRow } from './backup-format.ts';
@@ -15,8 +15,6 @@ export type { BackupHead, BackupOutput, BackupRow } from './backup-format.ts';
 export interface Backup {
   readonly head: BackupHead;
   readonly end: BackupEnd;
-  /** Whether a row is too large for one step of a restore. */
-  readonly hasLargeRows: boolean;
   /** Throws `invalid` if a full restore would reject a row. */
   assertRestorable(): void;
   /** Each call reads again from the first row. */
@@ -29,14 +27,12 @@ export interface Backup {
 export async function openBackup(path: string): Promise<Backup> {
   let head: BackupHead | undefined;
   let end: BackupEnd | undefined;
-  let hasLargeRows = false;
   if (path === '-') throw new CodedError('invalid', 'a backup is read twice, so give the name of a file, not -');
   const check = new RestoreCheck();
   for await (const items of readBackupFile(path)) {
     check.add(items);
     for (const item of items) {
       if (item.type === 'head') head = item.head;
-      if (item.type === 'row') hasLargeRows ||= needsParts(item.row);
       if (item.type === 'end') end = item.end;
     }
   }
@@ -46,7 +42,6 @@ export async function openBackup(path: string): Promise<Backup> {
   return {
     head,
     end,
-    hasLargeRows,
     assertRestorable: () => check.assertRestorable(path),
     rows: () => pick(path, sha256, (item) => (item.type === 'row' ? item.row : undefined)),
     outputs: () => pick(path, sha256, (item) => (item.type === 'output' ? item.output : undefined)),

@@ -33,8 +33,6 @@ export interface RunChoice extends Pick<Loss, 'purge' | 'fates'> {
   readonly restored?: readonly BackupState[];
   /** The one among them whose runs were restored without their later updates. */
   readonly outdated?: BackupState | undefined;
-  /** Whether the cluster knows `isSettled` and `original`. Otherwise settled runs return as missed. */
-  readonly canSkip?: boolean;
   /** The job still exists, and may have reused the IDs of the lost runs. */
   readonly isRollback?: boolean;
 }
@@ -84,7 +82,7 @@ function dueTimeOf({ phase, beginsMs, linedUpMs, createdMs }: RunRow): number {
 function lostRun(
   state: BackupState,
   run: RunRow,
-  { purge, fates, restored = [], outdated, canSkip, isRollback }: RunChoice,
+  { purge, fates, restored = [], outdated, isRollback }: RunChoice,
 ): RestoredRun | undefined {
   if (purge && (hasEnded(run) || run.phase === 'running' || (purge.only ?? run.phase) !== run.phase)) return undefined;
   const isUpdated = isUpdatedSince(outdated, run);
@@ -93,7 +91,7 @@ function lostRun(
   const found = restoredRun(state, latest);
   if (found === undefined) return undefined;
   const fate = fates?.of(run.id);
-  if (fate === 'settled' && canSkip)
+  if (fate === 'settled')
     return { phase: 'missed', cause: found.cause, dueMs: 0, scheduledAtMs: null, isSettled: true };
   // A backfill or a workflow retry can do a run's work without mentioning the run.
   const mayBeRepaired = purge !== undefined && (run.scheduledAtMs !== null || run.workflow !== undefined);
@@ -103,7 +101,7 @@ function lostRun(
   const isResumed = latest.checkpoints && run.targets <= 1 && hasSameInput(run.change, latest.change);
   const checkpoint = isResumed ? checkpointOf(state, run, 0) : undefined;
   const saved = definedFields({ checkpoint: checkpoint?.data, checkpointMayHaveSecret: checkpoint?.mayHaveSecret });
-  return { ...found, ...saved, ...(isUncertain && INTERRUPTED), ...(canSkip && !isRollback && { original: run.id }) };
+  return { ...found, ...saved, ...(isUncertain && INTERRUPTED), ...(!isRollback && { original: run.id }) };
 }
 
 function isUpdatedSince(earlier: BackupState | undefined, run: RunRow): boolean {

@@ -48,7 +48,7 @@ function check(written: BackupEnd, found: BackupEnd): void {
   if (!isRight) throw damaged();
 }
 
-/** Servers before 0.9.0 could take a backup in the middle of a restore. */
+/** A backup from before 0.9.0 may hold an unfinished restore. */
 function checkWhole({ key, value }: BackupRow): void {
   if (key === keys.meta && isPartial(decodeRow<MetaRow>(Buffer.from(value))))
     throw new CodedError('invalid', PARTIAL_BACKUP_MESSAGE);

@@ -7,7 +7,7 @@
 import { CodedError } from '../base/errors.ts';
 import { DEFAULT_LIMITS, ENTRY_HEADROOM_BYTES } from '../raft/core/state.ts';
 import { parseBackupRow } from '../scheduler/state/cluster/restore.ts';
-import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { RestoredRow, RowPart } from '../scheduler/state/model/meta-fields.ts';
 import { readRow } from '../scheduler/state/model/row-bytes.ts';
 import { kindOfKey } from '../scheduler/state/model/row-kinds.ts';
@@ -40,14 +40,9 @@ export function canCheckRows({ featureLevel }: BackupHead): boolean {
   return featureLevel <= KNOWN_LEVEL;
 }
 
-/** A frozen server that has halted for the switch reports the first level of format 2, but has the rows of format 1. */
-export function levelOfRows({ featureLevel, dataFormat }: BackupHead): number {
-  return featureLevel === FORMAT_2_LEVEL && dataFormat === undefined ? featureLevel - 1 : featureLevel;
-}
-
-/** Whether the row stands for an unfinished attempt. In format 1, each of them has an `open/` row. */
-export function isOpenAttempt({ dataFormat }: BackupHead, { key, value }: BackupRow): boolean {
-  if (dataFormat === undefined || !value.includes('"state":"assigned"')) return kindOfKey(key) === 'open';
+/** Whether a row of data format 2 stands for an unfinished attempt. */
+export function isOpenAttempt({ key, value }: BackupRow): boolean {
+  if (!value.includes('"state":"assigned"')) return kindOfKey(key) === 'open';
   const written = parseBackupRow(value);
   const row = typeof written === 'string' ? undefined : readRow(written);
   const attempt = row?.type === 'run' ? row.attempt : row;

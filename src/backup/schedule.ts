@@ -195,7 +195,7 @@ export class BackupSchedule {
     await this.#verify(backup, signal);
     const { name, bytes } = backup;
     const stored = await this.#list();
-    // An older version, or a store without conditional writes, lets another cluster replace the file.
+    // A store without conditional writes lets another cluster replace the file.
     if (!stored.some((own) => own.name === name)) throw new NameTakenError(name);
     this.#collisions = 0;
     this.#newest = backup;

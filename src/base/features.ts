@@ -17,6 +17,7 @@ export const FEATURES = {
   checkpoints: [17, 'Checkpoints, which a handler saves for the next attempt of its run'],
   'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],
   'cluster-problems': [14, "Notifications about the cluster's own problems"],
+  'converted-backups': [18, 'The CLI converts a backup in data format 1, and the servers refuse unconverted rows'],
   'corrected-defaults': [18, 'One set of defaults, with the previous meaning written into stored jobs'],
   'day-cycles': [17, 'Schedules of several days or weeks that keep their local time'],
   'deletion-gaps': [16, 'A deletion records the oldest scheduled time that was due but had no run'],

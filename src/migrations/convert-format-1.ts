@@ -1,5 +1,7 @@
-/** Converts a state from data format 1 to format 2 with the pinned converters. The result depends only on the old rows. */
-import type { Storage } from '../store/storage.ts';
+/** Converts states and backups from data format 1 to format 2. The result depends only on the old rows. */
+import { promisify } from 'node:util';
+import { messageOf } from '../base/errors.ts';
+import type { Row, Storage } from '../store/storage.ts';
 import { loadFormat1Replayer, loadLevel17Replayer, SWITCH_LEVEL } from './replayers.ts';
 
 /**
@@ -36,4 +38,26 @@ export async function convertFormat1(
   }
   writer.state.meta = { ...writer.state.meta, featureLevel: SWITCH_LEVEL };
   await writer.flush();
+}
+
+/** Adds the next rows of a backup to `destination`. Call it for each batch, in key order, starting with an empty storage. */
+export async function convertBackupRows(
+  rows: readonly Row[],
+  destination: Storage,
+  report: (key: string, problem: string) => void,
+): Promise<void> {
+  const converter = await loadLevel17Replayer();
+  // Each batch has its own state, so no cache outlives it.
+  const state = converter.openState(destination);
+  for (const { key, value } of rows) {
+    try {
+      const row = converter.decodeRow(value);
+      if (row.type !== 'meta') converter.restoreOldRow(state, key, row);
+      else state.meta = { ...converter.convertMeta({ state, events: [] }, row), featureLevel: SWITCH_LEVEL };
+    } catch (error) {
+      // If the storage has failed, so does the flush.
+      report(key, `cannot be converted from data format 1 (${messageOf(error)})`);
+    }
+  }
+  await promisify(state.flush.bind(state))();
 }

@@ -1,38 +1,91 @@
-/**
- * Data format 1 is the storage layout of earlier releases. `FrozenMachine` runs the state machine of such a release.
- */
+/** Backups in data format 1, whose rows `FrozenMachine` writes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BackupHead } from '../../src/backup/backup-format.ts';
-import { isOpenAttempt, levelOfRows, whyUnrestorable } from '../../src/backup/restorable.ts';
-import { backupRowsOf } from '../format-1/old-state.ts';
+import { convertBackup } from '../../src/backup/converted-backup.ts';
+import { isOpenAttempt, whyUnrestorable } from '../../src/backup/restorable.ts';
+import type { RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
+import { backupOf, newStorage, sendRows, unconvertedBackupOf } from '../migrations/format-1-state.ts';
 import { FrozenMachine } from '../scheduler/frozen-machine.ts';
+import { Machine, makeCall } from '../scheduler/machine.ts';
 
-test('a backup from a server that has halted for the switch to data format 2 is restored as format 1', () => {
-  const heads = [{ featureLevel: 9 }, { featureLevel: 11 }, { featureLevel: 11, dataFormat: 2 }] as BackupHead[];
+const REMEDY = /data format 1.*restore it into a new cluster with the command line of this version/;
+const RESTORE = { type: 'restore', backup: 'b1' } as const;
 
-  assert.deepEqual(heads.map(levelOfRows), [9, 10, 11]);
-});
-
-test('backup rows in data formats 1 and 2 are restorable, and contain the same number of unfinished attempts', () => {
+/** It has two unfinished attempts. */
+function oldCluster(): FrozenMachine {
   const machine = new FrozenMachine(10);
   for (const node of ['n1', 'n2', 'n3']) machine.node(node);
   machine.put({ targets: 3 });
   const started = machine.submit({ type: 'run-job', name: 'job' });
   assert.ok(started.type === 'run');
   machine.finish(`${started.run.id}-1-1`, 'succeeded');
-  machine.submit({
-    type: 'run-jobs',
-    name: 'job',
-    runs: Array(2).fill({ terms: { concurrencyKey: 'a' } }),
-    isLast: true,
-  });
+  const runs = Array(2).fill({ terms: { concurrencyKey: 'a' } });
+  machine.submit({ type: 'run-jobs', name: 'job', runs, isLast: true });
+  return machine;
+}
 
-  for (const head of [{}, { dataFormat: 2 }] as BackupHead[]) {
-    if (head.dataFormat === 2) machine.convert();
-    const rows = backupRowsOf(machine).map(([key, row]) => ({ key, value: JSON.stringify(row) }));
+test('a converted backup has restorable rows of format 2, its unfinished attempts, and an identity of its own', async () => {
+  const backup = backupOf(oldCluster());
 
-    assert.deepEqual(rows.filter(whyUnrestorable), []);
-    assert.equal(rows.filter((row) => isOpenAttempt(head, row)).length, 2);
+  const { head, end, rows } = await convertBackup(backup, newStorage());
+
+  const all = (await Array.fromAsync(rows())).flat();
+  assert.deepEqual([head.dataFormat, head.featureLevel, end.rows], [2, 11, all.length]);
+  assert.notEqual(end.sha256, backup.end.sha256);
+  assert.deepEqual(all.filter(whyUnrestorable), []);
+  assert.equal(all.filter(isOpenAttempt).length, 2);
+});
+
+test('a backup from a server that had halted for the switch to data format 2 is converted, although it reports level 11', async () => {
+  const machine = oldCluster();
+  const expected = await convertBackup(backupOf(machine), newStorage());
+  machine.state.meta = { ...machine.state.meta, featureLevel: 11 };
+
+  const converted = await convertBackup(backupOf(machine), newStorage());
+
+  assert.deepEqual(await Array.fromAsync(converted.rows()), await Array.fromAsync(expected.rows()));
+});
+
+test('the conversion of a backup fails at a row that it cannot convert', async () => {
+  async function* rows() {
+    yield [{ key: 'status/broken', value: '[9,{"type":"status"}]' }];
   }
+
+  const converting = convertBackup({ ...backupOf(oldCluster()), rows }, newStorage());
+
+  await assert.rejects(converting, { code: 'invalid', message: /the row "status\/broken" cannot be converted/ });
+});
+
+test('at level 18, the leader refuses unconverted rows without a log entry, whichever level they claim', async () => {
+  const { level, rows } = await unconvertedBackupOf(oldCluster());
+  const machine = new Machine();
+
+  const honest = machine.submit({ ...RESTORE, step: 'begin', level, version: '' });
+  const entries = machine.log.length;
+  machine.submit({ ...RESTORE, step: 'begin', level: 11, version: '' });
+  const mislabelled = machine.submit({ ...RESTORE, step: 'rows', rows });
+
+  for (const result of [honest, mislabelled]) assert.match(result.type === 'refused' ? result.message : '', REMEDY);
+  assert.deepEqual([entries, machine.log.length], [0, 1]);
+});
+
+test('steps with unconverted rows that were built at level 17 are refused when they are applied at level 18', async () => {
+  const { level, rows } = await unconvertedBackupOf(oldCluster());
+  const machine = new Machine();
+  machine.state.meta = { ...machine.state.meta, featureLevel: 17 };
+  sendRows(machine, { level, rows: [] });
+  const steps: RestoreStep[] = [
+    { backup: 'b1', step: 'begin', level, version: '' },
+    { backup: 'b1', step: 'rows', rows: rows.filter(([key]) => key.startsWith('job/')) },
+    { backup: 'b1', step: 'part', key: 'job/x', index: 0, count: 2, data: '' },
+  ];
+  const { nowMs } = machine;
+  machine.apply({ type: 'raise-level', nowMs, level: 18, version: '' });
+
+  for (const step of steps) {
+    const { request } = makeCall({ type: 'restore', ...step }, machine.nextRequest());
+    assert.match(JSON.stringify(machine.apply({ type: 'restore', ...step, nowMs, request })), REMEDY, step.step);
+  }
+
+  assert.equal(machine.state.meta.restoring?.rows, 0);
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
@@ -30,22 +30,11 @@ test('every link and deploy/ path in the packaged docs points to an existing fil
   assert.deepEqual(new Set(missing), new Set(['deploy/secrets', 'deploy/secrets/api-token']));
 });
 
-test('the SBOM and the licence notices cover each dependency of the bundled previous-release server', { skip }, (t) => {
-  const root = mkdtempSync(join(tmpdir(), 'carillon-files-'));
-  t.after(() => rmSync(root, { recursive: true, force: true }));
-  const read = (path: string) => readFileSync(join(root, 'usr/lib/carillon/package', path), 'utf8');
-  const label = ({ name, version }: { name: string; version: string }) => `${name} ${version}`;
+test('the package contains the replayers that old data needs', { skip }, () => {
+  const listing = execFileSync('dpkg-deb', ['--contents', file ?? ''], { encoding: 'utf8' });
 
-  execFileSync('dpkg-deb', ['--extract', file ?? '', root]);
-
-  const bundledPackages: string[] = JSON.parse(read('dist/format-1/packages.json')).map(label);
-  const sbomEntries: string[] = JSON.parse(read('sbom.json')).components.map(label);
-  const notices = read('dist/format-1/LICENSES.txt');
-  assert.notEqual(bundledPackages.length, 0);
-  for (const name of bundledPackages) {
-    assert.equal(sbomEntries.filter((entry) => entry === name).length, 1, `SBOM entries of ${name}`);
-    assert.ok(notices.includes(`== ${name} `), `no notice for ${name}`);
-  }
+  for (const name of ['format-1', 'level-17'])
+    assert.ok(listing.includes(`/usr/lib/carillon/package/dist/replayers/${name}.js\n`), name);
 });
 
 test('on a Debian without Node, the package runs a job, upgrades during a run, and uninstalls cleanly', {

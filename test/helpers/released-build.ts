@@ -50,7 +50,10 @@ async function build(commit: string, folder: string): Promise<void> {
   // As in a full build, the starter is optional. Without it, shell runs cost twice the CPU time.
   const starter = `dist/${STARTER}-${process.platform}-${process.arch}`;
   await run('cc', ['-O2', '-static', '-o', starter, `${STARTER}.c`], options).catch(() => {});
-  if (!existsSync(join(folder, 'format-1/server.tar.gz'))) return;
-  await mkdir(join(folder, 'dist/format-1'));
-  await run('tar', ['-xzf', 'format-1/server.tar.gz', '-C', 'dist/format-1'], options);
+  // A release carries the code for older data in one of these archives.
+  for (const archive of ['format-1/server.tar.gz', 'replayers/replayers.tar.gz']) {
+    if (!existsSync(join(folder, archive))) continue;
+    await mkdir(join(folder, 'dist', dirname(archive)));
+    await run('tar', ['-xzf', archive, '-C', join('dist', dirname(archive))], options);
+  }
 }

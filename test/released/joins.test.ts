@@ -1,6 +1,6 @@
 /**
  * Joins that were half finished at feature level 9, whose rows `log.test.ts` shows to be those of 9c52d5a6. A join is a
- * job that waits for several parents. `FrozenMachine` is the previous release's state machine.
+ * job that waits for several parents. `FrozenMachine` runs the pinned state machine of data format 1.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

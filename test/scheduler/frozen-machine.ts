@@ -12,11 +12,10 @@ import { level17 } from './released-machine.ts';
 
 const format1 = await loadFormat1Replayer();
 
-/** After `upgrade`, it applies commands with the current code. It cannot replay its log. */
+/** After `upgrade`, it applies commands with today's code. It cannot replay its log. */
 export class FrozenMachine extends Machine {
   /** Below level 10, run IDs derive from it. */
   #requestId = '';
-  readonly flushedKeys: string[] = [];
 
   constructor(level: number) {
     super();
@@ -34,11 +33,6 @@ export class FrozenMachine extends Machine {
     return super.submit(intent, requestId, callId, retryOf);
   }
 
-  override flush(): void {
-    for (const key of this.state.unflushedKeys()) this.flushedKeys.push(key);
-    super.flush();
-  }
-
   /** Decodes the stored rows with the current code, whose encoder recognises only its own default values. */
   override rows(): Map<string, StateRow> {
     const { state } = this;
@@ -49,7 +43,7 @@ export class FrozenMachine extends Machine {
     return rows;
   }
 
-  /** Applies what the frozen leader proposes before the switch. */
+  /** Applies what a migration applies before the conversion. */
   raiseToLevel10(): void {
     const rows = [...this.rows().values()];
     const waits = rows.filter((row) => row.type === 'wait').sort((left, right) => right.fromMs - left.fromMs);

@@ -42,9 +42,13 @@ export class ReleasedMachine extends Machine {
   /** Raises the level to 17 as 0.17 does, and then to `level` with today's `apply`. */
   upgrade(level = 17): void {
     this.apply({ type: 'raise-level', nowMs: this.nowMs, level: 17, version: '0.17.0' });
+    this.openWithCurrentRules();
+    if (level > 17) this.apply({ type: 'raise-level', nowMs: this.nowMs, level, version: '' });
+  }
+
+  openWithCurrentRules(): void {
     this.flush();
     this.state = new State(this.state.storage, NEXT_LEVEL);
     this.#isUpgraded = true;
-    if (level > 17) this.apply({ type: 'raise-level', nowMs: this.nowMs, level, version: '' });
   }
 }

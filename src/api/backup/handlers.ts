@@ -4,7 +4,6 @@ import { backupName } from '../../backup/backup-store.ts';
 import { needsParts, ROW_PARTS_MAX, STEP_BYTES, whyUnrestorable } from '../../backup/restorable.ts';
 import { packBackup } from '../../backup/state-items.ts';
 import { CodedError } from '../../base/errors.ts';
-import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -81,9 +80,6 @@ async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promi
   const step = readStep(parseBody(request.body));
   // For a level that this build does not know, the state machine's refusal gives the required version.
   if (step.step === 'begin' && step.level <= KNOWN_LEVEL) await requireFeatureLevel(context, 'this backup', step.level);
-  if (step.step === 'begin' && step.keepsWaiting)
-    await requireFeatureLevel(context, 'keep_waiting', levelOf('kept-backlog'));
-  if (step.step === 'part') await requireFeatureLevel(context, 'rows in parts', levelOf('row-parts'));
   const result = await submit(context, request, { type: 'restore', ...step }, { body: sha256Hex(request.body) });
   const { after, rows, isDone } = expectResult(result, 'restore').progress;
   return { status: 200, headers: {}, body: { after, rows, done: isDone } };

@@ -27,11 +27,7 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     expectResult(await submit(context, request, { type: 'stage-payload', name, ...step.part }, { body }), 'noted');
     return restoresOf({});
   }
-  const { knownRetries, runs, isLast, backupMs } = step.restore;
-  if (knownRetries !== undefined || runs.some(({ original, isSettled }) => (original ?? isSettled) !== undefined))
-    await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
-  if (runs.some(({ checkpoint }) => checkpoint !== undefined))
-    await requireFeatureLevel(context, 'restoring checkpoints', levelOf('checkpoints'));
+  const { runs, isLast, backupMs } = step.restore;
   if (runs.some(({ change }) => change?.isByOperator !== undefined))
     await requireFeatureLevel(context, "restoring an operator's overrides", levelOf('corrected-defaults'));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });

@@ -3,12 +3,10 @@ import { promisify } from 'node:util';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Entry } from '../../raft/model/raft-protocol.ts';
-import { apply } from '../../scheduler/state/apply.ts';
 import { HASH_KEY } from '../../scheduler/state/core/overlay.ts';
-import { State } from '../../scheduler/state/core/state.ts';
+import { readMeta, type State } from '../../scheduler/state/core/state.ts';
 import type { Command } from '../../scheduler/state/model/command.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
-import { commandOf } from '../../scheduler/storage/entry-command.ts';
 import type { Storage } from '../../store/storage.ts';
 import type { BackupHead } from '../backup-format.ts';
 import { readBackup } from '../read-backup.ts';
@@ -16,6 +14,7 @@ import { packBackup, stateItems } from '../state-items.ts';
 import { loadRows } from '../verify/load-rows.ts';
 import { putRows } from '../verify/scratch.ts';
 import { BrokenLog, readLog } from './read-log.ts';
+import { CURRENT_RULES, needsCurrentRules, rulesFor } from './replay-rules.ts';
 import type { Span } from './span.ts';
 import { type Base, pathOf } from './timeline.ts';
 
@@ -36,7 +35,7 @@ export interface ReplayOptions {
 }
 
 export interface Replayed {
-  /** Flushed to its storage. */
+  /** Flushed to its storage. It may belong to a replayer, so only read it. */
   readonly state: State;
   readonly base: BackupHead;
   /** Why the replay ended before its target. */
@@ -65,7 +64,9 @@ export async function replay(span: Span, target: ReplayTarget, options: ReplayOp
 /** Like `replay`, but stops at a missing or damaged segment. */
 export async function replayAvailable(span: Span, target: ReplayTarget, options: ReplayOptions): Promise<Replayed> {
   const { untilMs = Infinity, untilIndex = Infinity } = target;
-  const { state, base } = await loadNewest(span, target, options);
+  const { storage, base } = await loadNewest(span, target, options);
+  let rules = await rulesFor(readMeta(storage));
+  let state = rules.openState(storage);
   const lastIndex = Math.min(untilIndex, span.bases[basesFor(span, target).length]?.index ?? span.lastIndex);
   let [entries, bytes] = [0, 0];
   const flush = (): Promise<void> => {
@@ -79,11 +80,15 @@ export async function replayAvailable(span: Span, target: ReplayTarget, options:
   try {
     for await (const segment of readLog(span.timeline, base.index, lastIndex))
       for (const entry of segment) {
-        const command = commandOf(state, entry);
+        if (needsCurrentRules(rules, state, entry)) {
+          await flush();
+          [rules, state] = [CURRENT_RULES, CURRENT_RULES.openState(storage)];
+        }
+        const command = rules.commandOf(state, entry);
         if (command === 'format-1') throw new BrokenLog(`entry ${entry.index} is in data format 1`);
         if ((command?.nowMs ?? 0) > untilMs) return { state, base };
         if (options.beforeEntry !== undefined) await options.beforeEntry({ state, base }, entry, command);
-        const events = apply(state, entry, command);
+        const events = rules.apply(state, entry, command);
         options.onEvents?.(entry.index, events);
         entries += 1;
         bytes += entry.data.length;
@@ -112,7 +117,11 @@ export function basesFor(
   );
 }
 
-async function loadNewest(span: Span, target: ReplayTarget, options: ReplayOptions): Promise<Replayed> {
+async function loadNewest(
+  span: Span,
+  target: ReplayTarget,
+  options: ReplayOptions,
+): Promise<{ readonly storage: Storage; readonly base: BackupHead }> {
   let problem: string | undefined;
   for (const file of basesFor(span, target).slice(-BASES_MAX).reverse()) {
     if (problem !== undefined) options.warn(`${problem}; trying an earlier base backup`);
@@ -125,7 +134,7 @@ async function loadNewest(span: Span, target: ReplayTarget, options: ReplayOptio
       if (base.uuid !== span.timeline.name.uuid || base.index !== file.index)
         throw new Error('it does not match its name');
       await putRows(storage, [{ key: HASH_KEY, value: Buffer.from(String(base.rowHash)) }]);
-      return { state: new State(storage), base };
+      return { storage, base };
     } catch (error) {
       problem = `${pathOf(file)}: ${messageOf(error)}`;
     }

@@ -80,7 +80,7 @@ export class RunFates {
     // The live job has its own record of its restores.
     if (uid === this.#liveUid || source.split('+')[0] !== restoreSourceOf(this.#row)) return;
     this.wasRestored = true;
-    // Older versions of the command line send the original ID only for a purged run.
+    // An archived restore may lack the original IDs of its runs.
     this.#hasUnnamedRestore ||= runs.some(({ original, isSettled }) => (original ?? isSettled) === undefined);
   }
 

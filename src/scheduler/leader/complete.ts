@@ -13,7 +13,7 @@ import { RUN_TARGETS_MAX } from '../../jobs/placement/placement.ts';
 import { describeTypes } from '../../jobs/placement/worker-types.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
 import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
-import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
+import { isRestoring, RESTORING_MESSAGE, whyUnconverted } from '../state/cluster/restore.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import { REUSED_ID, storedResponse } from '../state/core/idempotency.ts';
 import { isKnownWrite } from '../state/core/writes.ts';
@@ -108,6 +108,12 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
         (row) => row.name === intent.name && row.revokedMs === undefined && !row.isRetired,
       );
       return command({ ...intent, nowMs, request, namesakes: named.slice(0, NAMES_MAX).map(({ node }) => node) });
+    }
+    case 'restore': {
+      const message = whyUnconverted(state, intent);
+      if (message === undefined) return command({ ...intent, nowMs, request });
+      // Not logged: the level never decreases, so no copy of the request can succeed.
+      return { type: 'result', result: { type: 'refused', code: 'conflict', message } };
     }
     case 'set-settings':
       return command({ type: 'set-settings', nowMs, request, settings: intent.settings });

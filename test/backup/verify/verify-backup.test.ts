@@ -5,15 +5,14 @@ import { verifyBackup } from '../../../src/backup/verify/verify-backup.ts';
 import { HASH_KEY } from '../../../src/scheduler/state/core/overlay.ts';
 import { encodeRow } from '../../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import { newDisk } from '../../format-1/old-state.ts';
+import { newStorage } from '../../migrations/format-1-state.ts';
 import { FrozenMachine } from '../../scheduler/frozen-machine.ts';
 import { allRows, busyState } from '../../scheduler/invariants/busy-state.ts';
 import { rowsOf } from '../../scheduler/invariants.ts';
 import { backupItems } from './backup-items.ts';
 
 function verify(items: AsyncIterable<readonly BackupItem[]>, { jobsMax = Infinity, countersMax = Infinity } = {}) {
-  const disk = newDisk();
-  return verifyBackup(items, { openStorage: (name) => disk.openStorage(name), jobsMax, countersMax });
+  return verifyBackup(items, { openStorage: async () => newStorage(), jobsMax, countersMax });
 }
 
 test('the result is the same if the counters do not fit in memory', async () => {

@@ -14,7 +14,7 @@ import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { verifiedMeta, verifiedRow } from '../../../scheduler/storage/row-checksum.ts';
 import { findStateToSave, POINTER_FILE } from '../../../scheduler/storage/state-names.ts';
-import { isFormat1Directory } from '../../../scheduler/storage/system-data-format.ts';
+import { format1Error, isFormat1Directory } from '../../../scheduler/storage/system-data-format.ts';
 import { noteBadBlocks } from '../../../scheduler/storage/verify.ts';
 import { isCorruptionError } from '../../../store/open-error.ts';
 import type { Row, ScanRange, StorageSnapshot } from '../../../store/storage.ts';
@@ -26,7 +26,8 @@ const DAMAGED: Uint8Array = new Uint8Array(0);
 
 export async function directoryBackup(directory: string, version: string, warn: Warn): Promise<ClientFile> {
   const isDataDirectory = ['node.json', POINTER_FILE].some((file) => existsSync(join(directory, file)));
-  if (!isDataDirectory || isFormat1Directory(directory)) throw noStateError(directory);
+  if (!isDataDirectory) throw noStateError(directory);
+  if (isFormat1Directory(directory)) throw format1Error(directory);
   const disk = await openSystemDisk(directory);
   try {
     const [identity, name] = [await readIdentity(disk).catch(ignoreDamage), await findStateToSave(disk)];
@@ -62,7 +63,7 @@ function ignoreDamage(error: unknown): undefined {
 }
 
 function noStateError(directory: string): CodedError {
-  return new CodedError('invalid', `--data-dir ${directory}: not the data directory of a server with data format 2`);
+  return new CodedError('invalid', `--data-dir ${directory}: not the data directory of a server`);
 }
 
 /** Keeps the keys of damaged rows, because a short page would end the scan. */

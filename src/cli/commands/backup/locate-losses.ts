@@ -8,13 +8,12 @@ import { openBackup } from '../../../backup/backup-file.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import { undoPurgeCommand } from '../../../jobs/runs/undo-purge.ts';
 import { findStatus } from '../../../scheduler/state/core/apply-context.ts';
-import { hasFeature } from '../../../scheduler/state/model/feature-level.ts';
 import { UNKNOWN_RETRIES } from '../../../scheduler/state/model/job-restore.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
-import { undoPurgeCommand } from '../../../jobs/runs/undo-purge.ts';
 import { type ArchiveFlags, isArchive } from './backup-argument.ts';
 import {
   LAG_POLL_MS,
@@ -25,6 +24,9 @@ import {
   untilDeletionShipped,
   withReplays,
 } from './replay-archive.ts';
+
+/** An archived state below this level does not count the retries of purged runs. */
+const COUNTED_RETRIES_LEVEL = 16;
 
 export interface LossRequest extends ArchiveFlags {
   readonly argument: string;
@@ -191,7 +193,7 @@ async function findLossesSince(
         'conflict',
         `${problem}, so it cannot show which purged runs were retried later: try again when it is complete`,
       );
-    const isCounted = appliedIndex >= presentIndex || (isLive && hasFeature(end.state, 'lost-runs'));
+    const isCounted = appliedIndex >= presentIndex || (isLive && end.state.meta.featureLevel >= COUNTED_RETRIES_LEVEL);
     const retries = isLive ? (findStatus(end.state, liveUid)?.purge?.retries ?? 0) : undefined;
     found.set(name, { ...loss, knownRetries: isCounted ? retries : UNKNOWN_RETRIES });
   }

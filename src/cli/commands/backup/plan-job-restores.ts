@@ -7,7 +7,6 @@ import { INTERRUPTED, sortedRuns, sortJobRuns } from '../../../backup/job-runs.t
 import { loadRows } from '../../../backup/verify/load-rows.ts';
 import { cachedRows, pagesOf } from '../../../backup/verify/scratch.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { levelOf } from '../../../base/features.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
@@ -96,15 +95,7 @@ export async function restoreNamedJobs(
 
 async function checkCluster({ ask, client }: Session): Promise<AnswerOf<'cluster'>> {
   if (!/^https?:/i.test(client.url)) throw new CodedError('invalid', "--job requires a server's http:// address");
-  const cluster = answerOf(await ask({ operation: 'cluster' }));
-  requireLevel(cluster, '--job', levelOf('job-restores'));
-  return cluster;
-}
-
-function requireLevel(cluster: AnswerOf<'cluster'>, what: string, level: number): void {
-  if (cluster.feature_level >= level) return;
-  const why = cluster.level_issues?.join('; ') ?? 'upgrade all servers first';
-  throw new CodedError('conflict', `${what} needs feature level ${level}: ${why}`);
+  return answerOf(await ask({ operation: 'cluster' }));
 }
 
 async function readTarget(session: Session, name: string): Promise<Target> {
@@ -116,7 +107,7 @@ async function readTarget(session: Session, name: string): Promise<Target> {
   const deletedMs = deletions[0] && Date.parse(deletions[0].deleted_at ?? '');
   const items = restores?.items ?? [];
   const restoredStates = items.flatMap(({ source, done, backup_index: index, latest_payloads: isLatest = false }) =>
-    done && index !== undefined ? { origin: source.split('+')[0] ?? '', index, hasLatestPayloads: isLatest } : [],
+    done ? { origin: source.split('+')[0] ?? '', index, hasLatestPayloads: isLatest } : [],
   );
   const hasRestore = items.length > 0 || live?.displayname.startsWith(PLACEHOLDER_PREFIX) === true;
   const progress = { hasRestore, restores: items, restoredStates, hasKeptPosition: restores?.kept_position === true };
@@ -148,7 +139,6 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
   if (row === undefined)
     throw new CodedError('not-found', `the backup has no job ${name}: carillon backup show --jobs lists its jobs`);
   const { purge } = loss;
-  if (purge !== undefined) requireLevel(cluster, 'undoing a purge', levelOf('lost-runs'));
   const isIntact = purge === undefined && live?.uid === row.uid && Date.parse(live.created_at) === row.createdMs;
   const rollback = isIntact ? await planning.findRollback() : undefined;
   if (isIntact && rollback === undefined) throw notDeleted(session, name);
@@ -161,8 +151,7 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
       'conflict',
       `job ${name} has been created again: --merge pauses it and adds the backup's runs and schedules, and --replace also restores its definition`,
     );
-  // Older servers do not report the index.
-  const doneIndex = Math.max(0, ...earlier.map(({ done, backup_index: index = Infinity }) => (done ? index : 0)));
+  const doneIndex = Math.max(0, ...earlier.map(({ done, backup_index: index }) => (done ? index : 0)));
   let isDone = doneIndex >= backup.head.index;
   // A purged run has also returned if the job was restored from a state before the purge.
   const before = restoredStates.filter((one) => one.origin === lostJob && one.index <= backup.head.index);
@@ -177,10 +166,9 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     session.warn(`job ${name} was restored from an earlier state, and any later runs are not added: ${error.message}`);
     isDone = true;
   }
-  const canSkip = cluster.feature_level >= levelOf('lost-runs');
   const isOutdated = before.some((one) => one.index === restoredIndex && !one.hasLatestPayloads);
   const outdated = isOutdated ? restored.at(-1) : undefined;
-  const choice = { ...loss, restored, outdated, canSkip, isRollback: rollback !== undefined };
+  const choice = { ...loss, restored, outdated, isRollback: rollback !== undefined };
   const own = statusRow(state, row.uid).restores ?? [];
   if (!isDone) {
     const doubts = await sortJobRuns(state, row.uid, { rows, sorted }, choice);
@@ -206,7 +194,7 @@ async function planJob(planning: Planning, target: Target, loss: Loss): Promise<
     cause: purge ? 'purge' : rollback ? 'rollback' : 'deletion',
     knownRetries: loss.knownRetries,
     partsOf: (id) => loss.fates?.partsOf(id) ?? payloadParts(state, uid, id),
-    hasLatestPayloads: loss.fates?.hasLatestPayloads === true && cluster.feature_level >= levelOf('faithful-restores'),
+    hasLatestPayloads: loss.fates?.hasLatestPayloads === true,
     source: doneIndex === 0 ? origin : `${origin}+${doneIndex}`,
     reachesDeletion:
       purge !== undefined || (loss.reachesDeletion && isOwn && isLatestDeletion(session, row, own, deletions)),

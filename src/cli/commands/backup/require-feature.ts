@@ -3,7 +3,7 @@ import { type Feature, levelOf } from '../../../base/features.ts';
 import { answerOf } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 
-/** Older servers would reject a part only after the restore has begun, and ignore an unknown field. */
+/** Checks before anything is sent, because a server without the feature would ignore its field. */
 export async function requireFeature(ask: Ask, feature: Feature, problem: string): Promise<void> {
   const { feature_level: level, level_issues: issues } = answerOf(await ask({ operation: 'cluster' }));
   if (level >= levelOf(feature)) return;

@@ -2,8 +2,9 @@
 
 import { Command } from 'commander';
 import { rejectEmptySelectors } from '../../../api/selectors.ts';
-import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
-import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restorable.ts';
+import { type BackupRow, openBackup } from '../../../backup/backup-file.ts';
+import type { BackupRows } from '../../../backup/converted-backup.ts';
+import { isOpenAttempt, restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
@@ -18,7 +19,6 @@ import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, collect, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { addArchiveOptions, openBackupArgument } from './backup-argument.ts';
-import { requireFeature } from './require-feature.ts';
 import { requireNewCluster, usedCluster } from './require-new-cluster.ts';
 import type { JobRestoreFlags } from './restore-job.ts';
 import { startEmpty } from './start-empty.ts';
@@ -130,11 +130,20 @@ async function restoreEach(
   return 0;
 }
 
-export async function restoreAll(
-  session: Session,
-  { head, end, rows, hasLargeRows }: Backup,
-  keepsWaiting: boolean,
-): Promise<void> {
+export async function restoreAll(session: Session, backup: BackupRows, keepsWaiting: boolean): Promise<void> {
+  if (backup.head.dataFormat === 2) return sendBackup(session, backup, keepsWaiting);
+  // Only a conversion loads LevelDB.
+  const [{ convertBackup }, { withTemporaryStorages }] = await Promise.all([
+    import('../../../backup/converted-backup.ts'),
+    import('./temporary-storages.ts'),
+  ]);
+  session.note('converting the backup from data format 1');
+  await withTemporaryStorages(async (openStorage) =>
+    sendBackup(session, await convertBackup(backup, await openStorage('converted')), keepsWaiting),
+  );
+}
+
+async function sendBackup(session: Session, { head, end, rows }: BackupRows, keepsWaiting: boolean): Promise<void> {
   const { isJson, note, print, retryPolicy } = session;
   const backup = end.sha256;
   const ask: Ask = retrying(session.ask, retryPolicy);
@@ -142,16 +151,10 @@ export async function restoreAll(
     const reply = await ask({ operation: 'restore', body: JSON.stringify({ backup, ...step }) });
     return answerOf(reply);
   };
-  if (hasLargeRows)
-    await whenFormed(() =>
-      requireFeature(ask, 'row-parts', 'the backup has rows that are too large for these servers'),
-    );
-  if (keepsWaiting)
-    await whenFormed(() => requireFeature(ask, 'kept-backlog', 'these servers do not support --keep-waiting'));
   const startedMs = performance.now();
   const begin = {
     step: 'begin',
-    level: levelOfRows(head),
+    level: head.featureLevel,
     version: head.version,
     ...(keepsWaiting && { keep_waiting: true }),
   };
@@ -171,7 +174,7 @@ export async function restoreAll(
         else if (key === keys.meta)
           pauseOfAll = decodeRow<MetaRow>(Buffer.from(value)).pauses?.find(({ label }) => label === null);
         hasAgents ||= kindOfKey(key) === 'agent';
-        if (isOpenAttempt(head, { key, value })) counts.open += 1;
+        if (isOpenAttempt({ key, value })) counts.open += 1;
       }
       yield batch;
     }
@@ -232,10 +235,7 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
     try {
       return await ask();
     } catch (error) {
-      // Servers before 0.10.0 send only the sentence.
-      const isForming =
-        error instanceof CodedError &&
-        (error.reason === 'upgrade-pending' || error.message.includes('not every server knows'));
+      const isForming = error instanceof CodedError && error.reason === 'upgrade-pending';
       if (!isForming || error.message.includes('hold-feature-level') || performance.now() > untilMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, 500));
     }

@@ -38,7 +38,7 @@ export function warnOfDoubts({ warn }: Session, evidence: Evidence): void {
 /** Runs can reach the live job twice: from their own job, and from a later one into which they were once restored. */
 function mayHaveCopies({ row, own, live }: Evidence): boolean {
   const inherited = own.map(({ source }) => readSource(source).createdMs);
-  return live.some(({ source, runs, skipped = 0 }) => {
+  return live.some(({ source, runs, skipped }) => {
     const { createdMs, isDeletion } = readSource(source);
     return isDeletion && runs > skipped && (createdMs > row.createdMs || inherited.includes(createdMs));
   });

@@ -6,9 +6,9 @@
  */
 
 import type { Backup } from '../../../backup/backup-file.ts';
-import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import type { Pause } from '../../../jobs/pause.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { keptStatisticsOf } from '../../../scheduler/state/history/kept-statistics.ts';
 import { mayHaveRun, placeholderName, type RestoredRun } from '../../../scheduler/state/model/job-restore.ts';
@@ -25,7 +25,7 @@ import {
   restoreDependencies,
   warnAboutDefinition,
 } from './restore-definition.ts';
-import { type EarlierPause, findPause, keepPauseReason, noteResume } from './restore-pause.ts';
+import { findPause, keepPauseReason, noteResume } from './restore-pause.ts';
 import { type RestoreProgress, RunSender } from './restore-runs.ts';
 import { restoreSchedules } from './restore-schedules.ts';
 import { startEmpty } from './start-empty.ts';
@@ -78,7 +78,7 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
   if (flags.yes !== true && isInteractive()) await confirm(`Restore job ${name}?`, `job ${name} was not restored`);
   await startEmpty(session);
   const pause = findPause(plan, plan.backup, plan.cluster);
-  const { runs: sent, missed, skipped = 0 } = await restore(session, plan, flags, pause);
+  const { runs: sent, missed, skipped } = await restore(session, plan, flags, pause);
   const runs = sent - skipped;
   if (skipped > 0) note(`omitted ${pluralize(skipped, 'run')} whose work has been done, retried or restored since`);
   report(
@@ -138,7 +138,7 @@ async function restore(
   session: Session,
   plan: Plan,
   flags: JobRestoreFlags,
-  pause: EarlierPause | undefined,
+  pause: Pause | undefined,
 ): Promise<RestoreProgress> {
   const { backup, reachesDeletion, state, row, live, isMerged, source, knownRetries } = plan;
   const { replace: isReplacing = false, keepWaiting = false } = flags;
@@ -167,7 +167,7 @@ async function restore(
   const isDefining = live === undefined || isReplacing || live.displayname === placeholderName(row);
   const sender = senderTo(uid);
   const { streamCursor: cursor, streamLedger: ledger, startedRuns } = statusRow(state, row.uid);
-  const statistics = plan.cluster.feature_level >= levelOf('job-statistics') && keptStatisticsOf(state, row);
+  const statistics = keptStatisticsOf(state, row);
   await sender.send({
     reachesDeletion,
     ...(statistics && { statistics }),

@@ -20,7 +20,7 @@ import type { JobRow, MetaRow } from '../../../scheduler/state/model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/settings.ts';
 import type { RowAt, StateRow } from '../../../scheduler/state/model/state-row.ts';
 import { fetchList } from '../common/pages.ts';
-import { type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
+import { type Document, itemsOf, type Session } from '../common/session.ts';
 import { pauseOf } from '../job/carry-over-pauses.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
@@ -145,16 +145,14 @@ export async function restoreLimits(
 ): Promise<void> {
   if (limits.length === 0) return;
   const { ask, print, isJson } = session;
-  const known = new Map(itemsOf(await ask({ operation: 'limits' })).map((limit) => [limit.name, limit.rate]));
+  const known = new Set(itemsOf(await ask({ operation: 'limits' })).map(({ name }) => name));
   for (const { name, units, rate } of limits) {
     const isKept = known.has(name) && !isReplacing;
-    // Clear an existing rate explicitly, but only if there is one: older clusters do not support rates.
-    const none = known.get(name) === undefined ? undefined : 'none';
     if (!isKept)
       await ask({
         operation: 'limit-set',
         name,
-        query: definedFields({ units: String(units), rate: rate ? writeRate(rate) : none }),
+        query: { units: String(units), rate: rate ? writeRate(rate) : 'none' },
       });
     if (!isJson) print(`limit ${name} ${isKept ? 'already exists and was kept' : `has ${units} units`}\n`);
   }

@@ -2,7 +2,6 @@
 
 import type { Pause as PauseJson } from '../../../api/common-schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
-import { levelOf } from '../../../base/features.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { hasPauseEnded, PAUSE_REASON_MAX, type Pause, pausesOf, reasonSuffix } from '../../../jobs/pause.ts';
@@ -13,17 +12,12 @@ import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
 import type { LostJob } from './restore-definition.ts';
 
-export interface EarlierPause extends Pause {
-  /** Below feature level 17, a pause with another reason would not protect the restored runs from `start_within`. */
-  readonly canKeep: boolean;
-}
-
 /** Returns the longest of the job's pauses that the restore would replace or omit. */
 export function findPause(
   { state, row, live, cause, deletions }: LostJob,
   backup: Backup,
   cluster: AnswerOf<'cluster'>,
-): EarlierPause | undefined {
+): Pause | undefined {
   // In the same cluster, a shared pause is still in effect, or has been ended on purpose.
   const shared = backup.head.uuid === cluster.uuid && cause !== 'rollback' ? [] : (state.meta.pauses ?? []);
   const deletion = deletions.findLast(({ deleted_at: at = '' }) => Date.parse(at) >= backup.head.loggedMs);
@@ -38,8 +32,7 @@ export function findPause(
     ),
   );
   if (pause === null) return undefined;
-  const reason = pause.reason.replace(KEPT_PAUSE_PREFIX, '');
-  return { ...pause, reason, canKeep: cluster.feature_level >= levelOf('faithful-restores') };
+  return { ...pause, reason: pause.reason.replace(KEPT_PAUSE_PREFIX, '') };
 }
 
 function ownPause(paused: PauseJson | null | undefined): readonly Pause[] {
@@ -49,8 +42,8 @@ function ownPause(paused: PauseJson | null | undefined): readonly Pause[] {
 }
 
 /** Call it right after the first step, so that an interruption does not lose the pause. The hold stays. */
-export async function keepPauseReason({ ask }: Session, name: string, pause: EarlierPause | undefined): Promise<void> {
-  if (pause?.canKeep) await ask({ operation: 'pause', name, query: { reason: keptReason(pause) } });
+export async function keepPauseReason({ ask }: Session, name: string, pause: Pause | undefined): Promise<void> {
+  if (pause !== undefined) await ask({ operation: 'pause', name, query: { reason: keptReason(pause) } });
 }
 
 function keptReason({ reason }: Pause): string {
@@ -60,7 +53,7 @@ function keptReason({ reason }: Pause): string {
 }
 
 /** The restore's pause has no end, so that no restored run starts before an operator has looked at it. */
-export function noteResume({ note, warn, where }: Session, name: string, pause: EarlierPause | undefined): void {
+export function noteResume({ note, warn, where }: Session, name: string, pause: Pause | undefined): void {
   const command = `carillon job resume ${name}${where}`;
   if (pause === undefined) return note(`to let it run: ${command}`);
   const until = pause.untilMs === null ? '' : ` until ${formatTime(pause.untilMs)}`;

@@ -18,7 +18,7 @@ import { convertMeta } from '../format-1/convert-rows.ts';
 import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../format-1/old-rows.ts';
 import { restoreOldRow } from '../format-1/restore-rows.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
-import { FORMAT_2_LEVEL, migrationAt, type WrittenRow } from '../model/feature-level.ts';
+import { FORMAT_2_LEVEL, hasFeature, migrationAt, type WrittenRow } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
@@ -99,7 +99,9 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
 export const RESTORING_MESSAGE =
   'a backup is being restored, and the cluster changes and runs nothing until that is done';
 
-/** Released command lines do not know `levelOfRows`. */
+const UNCONVERTED_MESSAGE =
+  'the backup is in data format 1, which the servers no longer convert: restore it into a new cluster with the command line of this version';
+
 const MISLABELLED_MESSAGE =
   'the backup was taken during the switch to data format 2: restore it into a new cluster with the command line of this version';
 
@@ -121,8 +123,27 @@ export function parseBackupRow(text: string): WrittenRow | string {
   }
 }
 
+/**
+ * Returns why the step is refused if it belongs to an unconverted backup. Below level 18, the command line of 0.17 may send
+ * those, and `../format-1/` converts their rows. That folder goes with this gate.
+ */
+export function whyUnconverted(state: State, step: RestoreStep): string | undefined {
+  if (!hasFeature(state, 'converted-backups') || step.step === 'end') return undefined;
+  const isUnconverted =
+    step.step === 'begin'
+      ? step.level < FORMAT_2_LEVEL
+      : state.meta.restoring?.isFormat1 === true || (step.step === 'rows' && hasFormat1Rows(step.rows));
+  return isUnconverted ? UNCONVERTED_MESSAGE : undefined;
+}
+
+function hasFormat1Rows(rows: readonly RestoredRow[]): boolean {
+  return rows.some(([key, [, row]]) => isOnlyInFormat1(key, row));
+}
+
 export function restore(applying: ApplyContext, command: RestoreStep): Applied {
   const { state } = applying;
+  const unconverted = whyUnconverted(state, command);
+  if (unconverted !== undefined) return refused('conflict', unconverted);
   const { backup } = command;
   const { restoring, restored } = state.meta;
   if (restoring === undefined && restored?.backup === backup && command.step !== 'begin') return progress(state);
@@ -166,8 +187,7 @@ function restoreRows(applying: ApplyContext, command: { readonly rows: readonly 
   const { state } = applying;
   const { restoring } = state.meta;
   if (command.rows.some(isOfPartialState)) return refused('conflict', PARTIAL_BACKUP_MESSAGE);
-  if (restoring?.isFormat1 !== true && command.rows.some(([key, [, row]]) => isOnlyInFormat1(key, row as object)))
-    return refused('conflict', MISLABELLED_MESSAGE);
+  if (restoring?.isFormat1 !== true && hasFormat1Rows(command.rows)) return refused('conflict', MISLABELLED_MESSAGE);
   dropParts(state);
   for (const row of command.rows) restoreRow(applying, row);
   return progress(state);

@@ -1,17 +1,14 @@
-/**
- * Converts the format-1 rows that need no other row, for the switch and for restores. The result never depends on the
- * order of the calls, or on earlier versions of a row. Counters are not copied: `storeRun` and `addTimer` keep them.
- */
+/** Converts the format-1 rows that need no other row. Counters are not copied: `storeRun` and `addTimer` keep them. */
 
 import { parseRunId, uidFromKey } from '../../../jobs/ids.ts';
 import type { RunEnd } from '../../../jobs/run.ts';
 import type { Writing } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { addTimer, removeTimer } from '../core/timers.ts';
+import { addTimer } from '../core/timers.ts';
 import type { SerialQueueRow } from '../model/queue-rows.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
 import type { FinishedRow, MetaRow } from '../model/rows.ts';
-import { historyEntry, historyText } from '../model/run-history.ts';
+import { historyText } from '../model/run-history.ts';
 import type { StateRow } from '../model/state-row.ts';
 import { NEW_STATUS, type StatusRow } from '../model/status-row.ts';
 import type { JoinRow, TriggerRow } from '../model/workflow-rows.ts';
@@ -21,18 +18,17 @@ import { storeJoin, storeTrigger, storeTriggerList } from './convert-workflows.t
 import { type OldLine, type OldMeta, type OldRow, type OldStatus, prefixOf } from './old-rows.ts';
 
 /** Old indexes, whose replacements follow from the runs. */
-export const DERIVED: ReadonlySet<string> = new Set(['lane', 'behind', 'ended', 'deadline']);
+const DERIVED: ReadonlySet<string> = new Set(['lane', 'behind', 'ended', 'deadline']);
 
-/** Stores what becomes of a row other than `meta`, a run or a wait. Without `old`, removes that again. */
-export function storeOldRow(writing: Writing, key: string, old: OldRow | undefined): void {
+/** Stores what becomes of a row other than `meta`, a run or a wait. */
+export function storeOldRow(writing: Writing, key: string, old: OldRow): void {
   const { state } = writing;
   const prefix = prefixOf(key);
   if (DERIVED.has(prefix)) return;
-  if (prefix === 'later') storeTimer(writing, key, old !== undefined);
-  else if (prefix === 'finished') storeInHistory(state, key, old as FinishedRow | undefined);
-  else if (prefix === 'trigger') storeTrigger(writing, key, old as TriggerRow | undefined);
-  else if (prefix === 'join') storeJoin(writing, key, old as JoinRow | undefined);
-  else if (old === undefined) state.delete(key);
+  if (prefix === 'later') storeTimer(writing, key);
+  else if (prefix === 'finished') storeInHistory(state, key, old as FinishedRow);
+  else if (prefix === 'trigger') storeTrigger(writing, key, old as TriggerRow);
+  else if (prefix === 'join') storeJoin(writing, key, old as JoinRow);
   else if (old.type === 'status')
     state.put(key, convertStatus(old, state.get(key as KeyOfKind<'status'>) ?? NEW_STATUS));
   else state.put(key, convertRow(old));
@@ -55,17 +51,15 @@ export function uidInKey(key: string): string {
   return uidFromKey(key.split('/')[1] as string) as string;
 }
 
-function storeTimer(writing: Writing, key: string, exists: boolean): void {
+function storeTimer(writing: Writing, key: string): void {
   const [, atMs, ...parts] = key.split('/');
   const id = parts.join('/');
-  if (parseRunId(id) === undefined) (exists ? addTimer : removeTimer)(writing, id, Number(atMs));
+  if (parseRunId(id) === undefined) addTimer(writing, id, Number(atMs));
 }
 
-function storeInHistory(state: State, key: string, old: FinishedRow | undefined): void {
-  const [uid, number] = [uidInKey(key), Number(key.slice(key.lastIndexOf('/') + 1))];
-  const before = historyEntry(state, uid, number);
-  if (before !== undefined) state.index(keys.history(uid)).delete(historyText(before));
-  if (old !== undefined) state.index(keys.history(uid)).add(historyText({ number, run: old.run }));
+function storeInHistory(state: State, key: string, { run }: FinishedRow): void {
+  const number = Number(key.slice(key.lastIndexOf('/') + 1));
+  state.index(keys.history(uidInKey(key))).add(historyText({ number, run }));
 }
 
 function convertStatus(old: OldStatus, counted: StatusRow): StatusRow {
@@ -108,7 +102,7 @@ function withNewOverrides<Row extends { readonly change?: OldOverrides }>(old: R
 }
 
 /** Format 1 did not record whether the runs behind a key need other nodes, so any of them may. */
-export function convertLine({ turn, others = [], first, started, timerMs }: OldLine): SerialQueueRow {
+function convertLine({ turn, others = [], first, started, timerMs }: OldLine): SerialQueueRow {
   return {
     type: 'line',
     turns: turn === undefined ? [] : [turn, ...others],

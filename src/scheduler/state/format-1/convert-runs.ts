@@ -38,7 +38,7 @@ export function convertRun(old: OldRun, attempt: ExecutionRow | undefined): RunR
   return Object.assign(run, optional, phaseOf(old)) as RunRow;
 }
 
-export function isBehindKey({ state, isBehind, beginsMs, line }: OldRun): boolean {
+function isBehindKey({ state, isBehind, beginsMs, line }: OldRun): boolean {
   return state === 'delayed' && line !== undefined && (isBehind === true || beginsMs === NEVER_MS);
 }
 

@@ -1,6 +1,6 @@
 /**
- * Converts the rows of a format-1 backup inside `apply`. They arrive in key order, so a run is built in steps, and the
- * state itself has all that a later step needs:
+ * Converts the rows of a format-1 backup inside `apply`, until the level has `converted-backups`. They arrive in key
+ * order, so a run is built in steps, and the state itself has all that a later step needs:
  *
  *   execution/ ──► held/ ──► job/ ──► open/ ──► run/ (takes its attempt) ──► status/ (queues it) ──► wait/
  */

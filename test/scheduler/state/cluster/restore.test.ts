@@ -16,7 +16,7 @@ import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
 import { findSchedule } from '../../../../src/scheduler/state/model/schedule-lookup.ts';
 import type { ScheduleRow } from '../../../../src/scheduler/state/model/schedule-rows.ts';
 import type { StateRow } from '../../../../src/scheduler/state/model/state-row.ts';
-import { backupRowsOf } from '../../../format-1/old-state.ts';
+import { convertedBackupOf, unconvertedBackupOf } from '../../../migrations/format-1-state.ts';
 import { FrozenMachine } from '../../frozen-machine.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL, NOON_MS, SECOND_MS } from '../../machine.ts';
@@ -253,7 +253,7 @@ test('a backup taken while a job was being purged can be restored', () => {
   assert.match(JSON.stringify(repeated), /was restored from this backup already/);
 });
 
-test("a backup from a lower feature level is restored at the new cluster's level", () => {
+test("a backup from a lower feature level is restored at the new cluster's level", async () => {
   for (const level of [1, 4, 6, 7]) {
     const oldCluster = new FrozenMachine(level);
     const target = oldCluster.node('n1');
@@ -262,11 +262,11 @@ test("a backup from a lower feature level is restored at the new cluster's level
     oldCluster.nowMs += MINUTE_MS;
     for (const job of [uid, deletedId]) oldCluster.fire(job, [target]);
     oldCluster.submit({ type: 'delete-job', name: 'gone' });
-    const rows = backupRowsOf(oldCluster);
+    const { level: convertedLevel, rows } = await convertedBackupOf(oldCluster);
     const server = clusterFormedAt(oldCluster.nowMs + MINUTE_MS);
 
     for (const step of [
-      { ...BEGIN, level },
+      { ...BEGIN, level: convertedLevel },
       { backup, step: 'rows', rows },
       { backup, step: 'end' },
     ] as const)
@@ -290,10 +290,11 @@ function enqueue(machine: Machine, ...options: EnqueueOptions[]): string[] {
 }
 
 /** Restores the rows into a new cluster, two minutes later. */
-function restoredFrom(machine: FrozenMachine): Server {
+async function restoredFrom(machine: FrozenMachine): Promise<Server> {
+  const { level, rows } = await convertedBackupOf(machine);
   const server = clusterFormedAt(machine.nowMs + 2 * MINUTE_MS);
-  submitStep(server, { ...BEGIN, level: machine.state.meta.featureLevel });
-  submitStep(server, { backup, step: 'rows', rows: backupRowsOf(machine) });
+  submitStep(server, { ...BEGIN, level });
+  submitStep(server, { backup, step: 'rows', rows });
   submitStep(server, { backup, step: 'end' });
   server.advance(5 * SECOND_MS, ['n2']);
   return server;
@@ -320,7 +321,7 @@ test('a delayed run that was started early after the backup is restored with its
   assert.deepEqual([restored.phase, restored.beginsMs], ['delayed', beginsMs]);
 });
 
-test('restoring a feature level 9 backup ends its waiting, retrying and overdue runs, and keeps runs that are due later', () => {
+test('restoring a feature level 9 backup ends its waiting, retrying and overdue runs, and keeps runs that are due later', async () => {
   const oldCluster = new FrozenMachine(9);
   const targets = [oldCluster.node('n1')];
   const uid = oldCluster.put({ targets: 1, retries: 1 });
@@ -333,7 +334,7 @@ test('restoring a feature level 9 backup ends its waiting, retrying and overdue 
   assert.deepEqual(phases, Array(4).fill(undefined));
   assert.equal(due.filter((run) => oldCluster.state.has(keys.later(NEVER_MS, run))).length, 2);
 
-  const server = restoredFrom(oldCluster);
+  const server = await restoredFrom(oldCluster);
 
   const { machine } = server;
   for (const run of due) assert.deepEqual([machine.run(run)?.state, machine.run(run)?.reason], ['missed', 'restored']);
@@ -345,27 +346,29 @@ test('restoring a feature level 9 backup ends its waiting, retrying and overdue 
   checkState(machine);
 });
 
-test('restoring a feature level 9 backup repairs the orphaned wait rows and wrong wait count left by run ID collisions', () => {
+test('restoring a feature level 9 backup repairs the orphaned wait rows and wrong wait count left by run ID collisions', async () => {
   const oldCluster = new FrozenMachine(9);
   const uid = oldCluster.put();
   const [deletedId = '', intact = ''] = enqueue(oldCluster, {}, {});
   oldCluster.state.delete(keys.run(...partsOfRun(deletedId)));
   oldCluster.state.meta = { ...oldCluster.state.meta, waits: 3 };
 
-  const { machine } = restoredFrom(oldCluster);
+  const { machine } = await restoredFrom(oldCluster);
 
   assert.deepEqual([machine.state.meta.waits, machine.state.has(keys.wait(deletedId, null))], [0, false]);
   assert.deepEqual([machine.run(intact)?.state, machine.status(uid).quarantine], ['missed', null]);
 });
 
-test('a restore rejects rows in backup format 1 that are declared as format 2', () => {
+test('at level 17, a restore rejects rows in backup format 1 that are declared as format 2', async () => {
   const oldCluster = new FrozenMachine(10);
   oldCluster.put();
   enqueue(oldCluster, {});
   const server = clusterFormedAt(oldCluster.nowMs);
+  server.machine.state.meta = { ...server.machine.state.meta, featureLevel: 17 };
+  const { rows } = await unconvertedBackupOf(oldCluster);
 
-  submitStep(server, BEGIN);
-  const refused = submitStep(server, { backup, step: 'rows', rows: backupRowsOf(oldCluster) });
+  submitStep(server, { ...BEGIN, level: 11 });
+  const refused = submitStep(server, { backup, step: 'rows', rows });
 
   assert.match(JSON.stringify(refused), /taken during the switch to data format 2/);
   assert.equal(server.machine.uid('job'), undefined);

@@ -4,13 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HASH_KEY } from '../../../../src/scheduler/state/core/overlay.ts';
-import { storeTriggerList } from '../../../../src/scheduler/state/format-1/convert-workflows.ts';
-import type { RestoredRow } from '../../../../src/scheduler/state/model/meta-fields.ts';
-import { FrozenMachine } from '../../frozen-machine.ts';
-import { checkState } from '../../invariants.ts';
-import { Machine } from '../../machine.ts';
-import { settle } from '../../workflow-graph.ts';
+import { FrozenMachine } from '../scheduler/frozen-machine.ts';
+import { checkState } from '../scheduler/invariants.ts';
+import { Machine } from '../scheduler/machine.ts';
+import { settle } from '../scheduler/workflow-graph.ts';
+import { convertedBackupOf, sendRows } from './format-1-state.ts';
 
 function startRun(machine: Machine, name: string): string {
   const result = machine.submit({ type: 'run-job', name });
@@ -50,30 +48,17 @@ for (const level of [9, 10])
     checkState(machine);
   });
 
-test('restoring a format-1 backup records its pending dependency triggers as missed', () => {
+test('restoring a format-1 backup records its pending dependency triggers as missed', async () => {
   const { machine: oldMachine, children } = withPendingTriggers(10, 1);
-  const stored = [...oldMachine.stored()].filter(([key]) => key !== HASH_KEY);
-  const rows = stored.map(([key, value]): RestoredRow => [key, JSON.parse(Buffer.from(value).toString())]);
   const machine = new Machine();
   machine.nowMs += 1_000;
-  const restore = { type: 'restore', backup: 'b1' } as const;
 
-  machine.submit({ ...restore, step: 'begin', level: 10, version: '' });
-  machine.submit({ ...restore, step: 'rows', rows });
-  machine.submit({ ...restore, step: 'end' });
+  sendRows(machine, await convertedBackupOf(oldMachine));
+  machine.submit({ type: 'restore', backup: 'b1', step: 'end' });
   machine.apply({ type: 'end-restore', nowMs: machine.nowMs });
   settle(machine);
 
   assert.deepEqual(machine.fireHistory(children.at(-1) as string), ['missed:restored 1 12:00:01']);
-});
-
-test('the storage migration stores nothing once all pending dependency triggers have been processed', () => {
-  const machine = new Machine();
-  const before = [...machine.rows().keys()];
-
-  for (const first of [3, 4, 5]) storeTriggerList({ state: machine.state, events: [] }, { first, next: 5 });
-
-  assert.deepEqual([[...machine.rows().keys()], machine.state.meta.later], [before, 0]);
 });
 
 test('deleting a job with several parents ends its workflow step that has been waiting for a parent since before the conversion', () => {

@@ -1,9 +1,9 @@
 /**
- * Converts random states from storage format 1 to format 2: incrementally, in one pass, and by restoring a backup. In
- * format 1, a `line` row heads a linked list of queued runs, and an `open` row marks an unfinished attempt.
+ * Converts random states from storage format 1 to format 2: by a migration, in the backup reader, and in `apply` at
+ * level 17, which must give the same rows as 0.17. In format 1,
+ * a `line` row heads a linked list of queued runs, and an `open` row marks an unfinished attempt.
  */
 import assert from 'node:assert/strict';
-import { convertState, Draft } from '../../src/format-1/conversion.ts';
 import { uidInKey } from '../../src/scheduler/state/format-1/convert-rows.ts';
 import type { OldRow, OldRun } from '../../src/scheduler/state/format-1/old-rows.ts';
 import { assignedAttempts } from '../../src/scheduler/state/history/large-run.ts';
@@ -16,10 +16,11 @@ import { testRandom } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
 import { test } from '../helpers/slow.ts';
 import { checkState } from '../scheduler/invariants.ts';
-import { type Machine, MINUTE_MS } from '../scheduler/machine.ts';
+import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
+import { ReleasedMachine } from '../scheduler/released-machine.ts';
 import { timersIn, waitsIn } from '../scheduler/row-lists.ts';
-import { newDisk, oldStateOf, restoredFrom, storedIn } from './old-state.ts';
-import { OldWorkload } from './old-workload.ts';
+import { convertedBackupOf, migratedHash, sendRows, unconvertedBackupOf } from './format-1-state.ts';
+import { OldWorkload } from './format-1-workload.ts';
 
 const LEVELS = [10, 9, 10, 10, 9, 8, 10, 2];
 const random = testRandom();
@@ -27,36 +28,32 @@ const random = testRandom();
 for (let round = 0; round < casesBySize(16); round += 1) {
   const [level, seed] = [LEVELS[round % LEVELS.length] as number, Math.floor(random() * 1e9)];
 
-  test(`all ways to convert a random workload at feature level ${level} give the same state, and its runs then finish (seed ${seed})`, {
+  test(`all ways to convert a random workload at feature level ${level} keep the same runs, which then finish (seed ${seed})`, {
     slow: true,
   }, async () => {
     const workload = new OldWorkload(level, seed);
-    workload.work(30);
-    const liveState = oldStateOf(workload, () => void (workload.random() < 0.01 && workload.work(1)));
-    const [haltedState, incrementalDisk, onePassDisk] = [oldStateOf(workload), newDisk(), newDisk()];
-
-    const draft = new Draft(incrementalDisk, 1);
-    liveState.takeChangedKeys();
-    await draft.write(liveState, () => {});
-    for (let update = 0; update < 4; update += 1) {
-      if (update === 2 && level < 10 && seed % 2 === 0) workload.raiseToLevel10();
-      workload.work(8);
-      await draft.update(liveState, liveState.takeChangedKeys() ?? []);
-    }
+    workload.work(46);
+    if (level < 10 && seed % 2 === 0) workload.raiseToLevel10();
+    workload.work(16);
     const isRemoving = level >= 9 && round % 3 === 0;
     if (isRemoving) workload.removeMany();
-    assert.equal(await draft.update(haltedState, haltedState.takeChangedKeys() ?? []), true);
-    const incrementalRows = await storedIn(incrementalDisk, await draft.finish(haltedState));
-    const onePassRows = await storedIn(onePassDisk, await convertState(haltedState, onePassDisk, () => {}));
-    const [before, restored] = [workload.oldRows(), restoredFrom(workload)];
+    const [before, hash, restored] = [workload.oldRows(), await migratedHash(workload), new Machine()];
+    const [atLevel17, released] = [new Machine(), new ReleasedMachine(17)];
+    atLevel17.state.meta = { ...atLevel17.state.meta, featureLevel: 17 };
+    for (const machine of [restored, atLevel17, released]) machine.nowMs = workload.nowMs;
+
+    sendRows(restored, await convertedBackupOf(workload));
+    for (const machine of [atLevel17, released]) sendRows(machine, await unconvertedBackupOf(workload));
     workload.convert();
 
-    for (const key of Object.keys({ ...incrementalRows, ...onePassRows }))
-      assert.equal(incrementalRows[key], onePassRows[key], key);
-    assert.equal(String(workload.state.rowHash()), onePassRows['hash']);
+    assert.equal(workload.state.rowHash(), hash);
+    assert.deepEqual(
+      [atLevel17.state.rowHash(), atLevel17.state.meta],
+      [released.state.rowHash(), released.state.meta],
+    );
     // The other invariants hold only once a deleted job's rows are gone.
     if (!isRemoving) checkState(workload);
-    for (const machine of [workload, restored]) assertSameRuns(before, machine);
+    for (const machine of [workload, restored, atLevel17]) assertSameRuns(before, machine);
     assertSameOrder(before, workload);
     runToEnd(workload);
     checkState(workload);

@@ -1,5 +1,5 @@
 /**
- * A random workload for the state machine of an earlier ("frozen") release, which writes storage format 1. It simulates
+ * A random workload for the pinned state machine of data format 1. It simulates
  * clients, nodes and the leader. `open` rows are unfinished attempts, and `later` rows are timers.
  */
 import { type Random, seededRandom } from '../../src/base/random.ts';

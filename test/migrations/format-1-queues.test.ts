@@ -4,13 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { convertState } from '../../src/format-1/conversion.ts';
 import { hashKey, partsOfRun } from '../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { FrozenMachine } from '../scheduler/frozen-machine.ts';
 import { checkState } from '../scheduler/invariants.ts';
-import { newDisk, oldStateOf, storedIn } from './old-state.ts';
+import { migratedHash } from './format-1-state.ts';
 
 const KEYED = { concurrencyKey: 'a' };
 
@@ -29,11 +28,10 @@ function queueWith(options: readonly EnqueueOptions[], level = 10) {
 }
 
 /** Converts, and fires the timers that are due. */
-async function switchFormat(machine: FrozenMachine): Promise<void> {
-  const [disk, { nowMs }] = [newDisk(), machine];
-  const stored = await storedIn(disk, await convertState(oldStateOf(machine), disk, () => {}));
+async function convert(machine: FrozenMachine): Promise<void> {
+  const [hash, { nowMs }] = [await migratedHash(machine), machine];
   machine.convert();
-  assert.equal(String(machine.state.rowHash()), stored['hash']);
+  assert.equal(machine.state.rowHash(), hash);
   machine.apply({
     type: 'end-delays',
     nowMs,
@@ -47,18 +45,18 @@ for (const level of [9, 10])
     machine.nowMs += 10;
     machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: runs.slice(1).reverse() });
 
-    await switchFormat(machine);
+    await convert(machine);
     machine.submit({ type: 'stop-run', run: runs[0] as string });
 
     assert.deepEqual(waitsOn(), [undefined, 'key', 'slot']);
     checkState(machine);
   });
 
-test('a per-key concurrency limit raised just before the format switch applies to all keys afterwards', async () => {
+test('a per-key concurrency limit raised just before the conversion applies to all keys afterwards', async () => {
   const { machine, waitsOn } = queueWith([KEYED, KEYED, { concurrencyKey: 'b' }, { concurrencyKey: 'b' }]);
   machine.put({ keyConcurrency: 2 });
 
-  await switchFormat(machine);
+  await convert(machine);
 
   assert.deepEqual(waitsOn(), Array(4).fill('slot'));
   checkState(machine);
@@ -69,7 +67,7 @@ test("conversion unblocks a concurrency key held by a missing run, and recreates
   machine.state.delete(keys.run(...partsOfRun(runs[0] as string)));
   machine.state.delete(keys.wait(runs[2] as string, null));
 
-  await switchFormat(machine);
+  await convert(machine);
 
   assert.deepEqual(waitsOn(), [undefined, 'slot', 'slot']);
   // Only its batch still counts the missing run.
@@ -82,7 +80,7 @@ for (const only of ['waiting', 'delayed', null] as const)
     machine.submit({ type: 'purge-queue', name: 'job', only });
     machine.submit({ type: 'run-jobs', name: 'job', runs: [{}], isLast: true });
 
-    await switchFormat(machine);
+    await convert(machine);
     assert.deepEqual(machine.state.meta.purging, [uid]);
     for (let step = 0; step < 3; step += 1) machine.apply({ type: 'continue-purge', nowMs: machine.nowMs, uid });
 
@@ -105,7 +103,7 @@ test("a deduplication key still reserved by a finished run keeps its expiry time
   });
   machine.finish(`${run}-0-1`, 'succeeded');
 
-  await switchFormat(machine);
+  await convert(machine);
 
   assert.equal(machine.state.get(keys.key(uid, hashKey('x')))?.ended?.phase, 'succeeded');
   assert.equal(new Map(machine.timers()).get(`${uid}-k${hashKey('x')}`), machine.nowMs + 60_000);
