@@ -14,7 +14,7 @@ export async function convertFormat1(
   destination: Storage,
   onProgress?: (rows: number) => void,
 ): Promise<void> {
-  const [format1, converter] = await Promise.all([loadFormat1Replayer(), loadLevel17Replayer()]);
+  const [format1, converter] = [loadFormat1Replayer(), loadLevel17Replayer()];
   const old = format1.readRows(source);
   const writer = converter.openWriter(old, destination);
   // At most one entry per concurrency key.
@@ -46,7 +46,7 @@ export async function convertBackupRows(
   destination: Storage,
   report: (key: string, problem: string) => void,
 ): Promise<void> {
-  const converter = await loadLevel17Replayer();
+  const converter = loadLevel17Replayer();
   // Each batch has its own state, so no cache outlives it.
   const state = converter.openState(destination);
   for (const { key, value } of rows) {

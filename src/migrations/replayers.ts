@@ -2,7 +2,7 @@
  * Loads the replayers: pinned builds of earlier state machines, which apply old log entries by the rules that wrote them
  * (`replayers/README.md`). Their code cannot change. If an imported type changes, adapt the values in this file.
  */
-import { pathToFileURL } from 'node:url';
+import { createRequire } from 'node:module';
 import { CodedError } from '../base/errors.ts';
 import { packageFile } from '../base/process/system-package.ts';
 import type { Entry } from '../raft/model/raft-protocol.ts';
@@ -92,8 +92,8 @@ export interface ConversionWriter {
   flush(): Promise<void>;
 }
 
-export async function loadFormat1Replayer(): Promise<Format1Replayer> {
-  const pinned = await load<
+export function loadFormat1Replayer(): Format1Replayer {
+  const pinned = load<
     Omit<Format1Replayer, 'openState' | 'readRows'> & {
       readonly State: new (storage: PinnedStorage, knownLevel: number) => Format1State;
       oldState(storage: PinnedStorage): Format1Rows;
@@ -106,8 +106,8 @@ export async function loadFormat1Replayer(): Promise<Format1Replayer> {
   };
 }
 
-export async function loadLevel17Replayer(): Promise<Level17Replayer> {
-  const pinned = await load<
+export function loadLevel17Replayer(): Level17Replayer {
+  const pinned = load<
     Omit<Level17Replayer, 'openState' | 'openWriter'> & {
       readonly State: new (storage: PinnedStorage) => State;
       readonly BatchWriter: new (source: Pick<Format1Rows, 'get'>, destination: PinnedStorage) => ConversionWriter;
@@ -120,8 +120,8 @@ export async function loadLevel17Replayer(): Promise<Level17Replayer> {
   };
 }
 
-async function load<Exports>(name: string): Promise<Exports> {
-  const pinned = await import(pathToFileURL(packageFile(`dist/replayers/${name}.js`)).href);
+function load<Exports>(name: string): Exports {
+  const pinned = createRequire(import.meta.url)(packageFile(`dist/replayers/${name}.js`));
   // Callers then handle a replayer's errors like this program's own.
   Object.setPrototypeOf(pinned.CodedError.prototype, CodedError.prototype);
   return pinned;

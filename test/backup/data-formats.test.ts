@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { convertBackup } from '../../src/backup/converted-backup.ts';
 import { isOpenAttempt, whyUnrestorable } from '../../src/backup/restorable.ts';
 import type { RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
-import { backupOf, newStorage, sendRows, unconvertedBackupOf } from '../migrations/format-1-state.ts';
+import { allRows, backupOf, newStorage, sendRows, unconvertedBackupOf } from '../migrations/format-1-state.ts';
 import { FrozenMachine } from '../scheduler/frozen-machine.ts';
 import { Machine, makeCall } from '../scheduler/machine.ts';
 
@@ -27,9 +27,9 @@ function oldCluster(): FrozenMachine {
 test('a converted backup has restorable rows of format 2, its unfinished attempts, and an identity of its own', async () => {
   const backup = backupOf(oldCluster());
 
-  const { head, end, rows } = await convertBackup(backup, newStorage());
+  const converted = await convertBackup(backup, newStorage());
 
-  const all = (await Array.fromAsync(rows())).flat();
+  const [{ head, end }, all] = [converted, await allRows(converted)];
   assert.deepEqual([head.dataFormat, head.featureLevel, end.rows], [2, 11, all.length]);
   assert.notEqual(end.sha256, backup.end.sha256);
   assert.deepEqual(all.filter(whyUnrestorable), []);
@@ -43,7 +43,7 @@ test('a backup from a server that had halted for the switch to data format 2 is 
 
   const converted = await convertBackup(backupOf(machine), newStorage());
 
-  assert.deepEqual(await Array.fromAsync(converted.rows()), await Array.fromAsync(expected.rows()));
+  assert.deepEqual(await allRows(converted), await allRows(expected));
 });
 
 test('the conversion of a backup fails at a row that it cannot convert', async () => {

@@ -39,8 +39,8 @@ test("rows that do not match their hash fail the conversion, with this program's
   assert.equal(error.code, 'storage-failed');
 });
 
-test('a replayer can apply the entry that raises the level to the oldest supported one; if not, pin the next release', async () => {
-  const newest = await loadLevel17Replayer();
+test('a replayer can apply the entry that raises the level to the oldest supported one; if not, pin the next release', () => {
+  const newest = loadLevel17Replayer();
   const state = newest.openState(newStorage());
 
   newest.apply(state, { index: 1, term: 1 }, { type: 'raise-level', nowMs: 0, level: OLDEST_LEVEL, version: '' });

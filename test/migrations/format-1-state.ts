@@ -1,6 +1,6 @@
 /** Converts the rows of a `FrozenMachine`, which are in data format 1, as a migration and as a restore do. */
 import assert from 'node:assert/strict';
-import type { BackupEnd, BackupHead } from '../../src/backup/backup-format.ts';
+import type { BackupEnd, BackupHead, BackupRow } from '../../src/backup/backup-format.ts';
 import { type BackupRows, convertBackup } from '../../src/backup/converted-backup.ts';
 import { putRows } from '../../src/backup/verify/scratch.ts';
 import { convertFormat1 } from '../../src/migrations/convert-format-1.ts';
@@ -60,9 +60,15 @@ export async function convertedBackupOf(machine: FrozenMachine): Promise<SentBac
   return asSent(await convertBackup(backupOf(machine), newStorage()));
 }
 
-async function asSent({ head, rows }: BackupRows): Promise<SentBackup> {
-  const all = (await Array.fromAsync(rows())).flat();
-  return { level: head.featureLevel, rows: all.map(({ key, value }) => [key, JSON.parse(value)]) };
+export async function allRows({ rows }: BackupRows): Promise<readonly BackupRow[]> {
+  const all: BackupRow[] = [];
+  for await (const batch of rows()) all.push(...batch);
+  return all;
+}
+
+async function asSent(backup: BackupRows): Promise<SentBackup> {
+  const rows = await allRows(backup);
+  return { level: backup.head.featureLevel, rows: rows.map(({ key, value }) => [key, JSON.parse(value)]) };
 }
 
 /** Sends all rows to a new cluster, in overlapping steps, but does not end the restore. */

@@ -11,10 +11,10 @@ import { projectRoot } from '../helpers/project-root.ts';
 async function backUp(release: string) {
   const folder = await temporaryDirectory();
   execFileSync('tar', ['xzf', join(projectRoot(), `test/released/data-${release}-single.tgz`), '-C', folder]);
-  const identity = readdirSync(folder, { recursive: true, encoding: 'utf8' }).find((path) =>
-    path.endsWith('/node.json'),
+  const journal = readdirSync(folder, { recursive: true, encoding: 'utf8' }).find((path) =>
+    path.endsWith('/log.journal'),
   );
-  const [file, directory] = [join(folder, 'jobs.gz'), join(folder, dirname(identity ?? assert.fail('no directory')))];
+  const [file, directory] = [join(folder, 'jobs.gz'), join(folder, dirname(journal ?? assert.fail('no directory')))];
   return { file, ...(await carillon(['backup', file, '--jobs-only', '--data-dir', directory])) };
 }
 

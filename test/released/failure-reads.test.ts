@@ -10,7 +10,7 @@ import { readLogs, replay } from './replay.ts';
 for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00', 'a4a1ec50', '841d5fd0'])
   test(`the indexes find the same failures as a full scan in the data of ${build}`, async () => {
     const isFormat1 = build === 'a339be8' || build === '5c8facfa';
-    const machine = await (isFormat1 ? loadFormat1Replayer() : loadLevel17Replayer());
+    const machine = isFormat1 ? loadFormat1Replayer() : loadLevel17Replayer();
     let matches = 0;
 
     for (const log of readLogs(build)) {

@@ -16,7 +16,7 @@ import { projectRoot } from '../helpers/project-root.ts';
 import { conversionHash } from './conversion-hash.ts';
 import { readLogs, replay, type StateMachine } from './replay.ts';
 
-const [format1, level17] = await Promise.all([loadFormat1Replayer(), loadLevel17Replayer()]);
+const [format1, level17] = [loadFormat1Replayer(), loadLevel17Replayer()];
 
 /** By build, log and entry: the row hash that b9ba543a gives when it converts the state after that entry. */
 const CONVERSIONS: Record<string, Record<number, number>[]> = JSON.parse(

@@ -10,7 +10,7 @@ import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import { Machine } from './machine.ts';
 import { level17 } from './released-machine.ts';
 
-const format1 = await loadFormat1Replayer();
+const format1 = loadFormat1Replayer();
 
 /** After `upgrade`, it applies commands with today's code. It cannot replay its log. */
 export class FrozenMachine extends Machine {

@@ -6,7 +6,7 @@ import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import { Machine, NEXT_LEVEL } from './machine.ts';
 
-export const level17 = await loadLevel17Replayer();
+export const level17 = loadLevel17Replayer();
 
 /** Commands are built by today's leader. After `upgrade`, today's `apply` takes over. It cannot replay its log. */
 export class ReleasedMachine extends Machine {

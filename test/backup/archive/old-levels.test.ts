@@ -16,6 +16,7 @@ import type { Command } from '../../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { temporaryDirectory } from '../../helpers/dev-node.ts';
 import { newStorage } from '../../migrations/format-1-state.ts';
+import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { ReleasedMachine } from '../../scheduler/released-machine.ts';
 
 const OPTIONS: ReplayOptions = { openStorage: async () => newStorage(), onProgress() {}, warn: assert.fail };
@@ -49,8 +50,8 @@ class OldCluster extends ReleasedMachine {
     this.moments.clear();
   }
 
-  enqueue(name: string): string {
-    const result = this.submit({ type: 'run-job', name });
+  enqueue(name: string, delayMs?: number): string {
+    const result = this.submit({ type: 'run-job', name, ...(delayMs && { terms: { delayMs } }) });
     return result.type === 'run' ? result.run.id : assert.fail(JSON.stringify(result));
   }
 
@@ -76,6 +77,7 @@ class OldCluster extends ReleasedMachine {
 function clusterAt(level: number): OldCluster {
   const cluster = new OldCluster(level);
   cluster.apply({ type: 'genesis', nowMs: cluster.nowMs, cluster: 'shop', settings: cluster.state.meta.settings });
+  cluster.node('n1');
   cluster.put({ name: 'mail' });
   cluster.takeBase();
   return cluster;
@@ -92,7 +94,6 @@ async function assertReplays(cluster: OldCluster): Promise<void> {
 for (const level of [15, 16])
   test(`an archive that crosses from level ${level} through 17 into 18 replays to the cluster's rows at every entry`, async () => {
     const cluster = clusterAt(level);
-    cluster.node('n1');
     const work = (): void => cluster.finish(`${cluster.enqueue('mail')}-0-1`, 'failed');
     work();
     cluster.upgrade();
@@ -115,9 +116,9 @@ test("an archive whose base precedes a new cluster's first command replays to le
   await assertReplays(cluster);
 });
 
-test('a job that was deleted at level 16 is found with its waiting run, in an archive that ends at level 18', async () => {
+test('a job that was deleted at level 16 is found with its delayed run, in an archive that ends at level 18', async () => {
   const cluster = clusterAt(16);
-  cluster.enqueue('mail');
+  cluster.enqueue('mail', MINUTE_MS);
   const [index, hash] = [cluster.index, cluster.state.rowHash()];
   cluster.submit({ type: 'delete-job', name: 'mail' });
   cluster.upgrade(18);
@@ -132,7 +133,7 @@ test('a job that was deleted at level 16 is found with its waiting run, in an ar
 
 test('the runs that a purge removed at level 16 are followed through retries at levels 16 and 18', async () => {
   const cluster = clusterAt(16);
-  const runs = [1, 2, 3].map(() => cluster.enqueue('mail'));
+  const runs = [1, 2, 3].map(() => cluster.enqueue('mail', MINUTE_MS));
   const [untilIndex, liveUid] = [cluster.index, cluster.uid('mail')];
   const retry = (run = ''): void =>
     assert.equal(cluster.submit({ type: 'run-job', name: 'mail' }, undefined, undefined, run).type, 'run');
