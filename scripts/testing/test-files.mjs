@@ -3,8 +3,16 @@
 import { describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
+// Files load one at a time. Otherwise those that wait for the same top-level `await` would all add their tests to the
+// suite of the first, which may have finished by then.
+let loaded = Promise.resolve();
 for (const file of process.argv.slice(2)) {
   describe(file, async () => {
-    await import(pathToFileURL(file).href);
+    const load = () => import(pathToFileURL(file).href);
+    const own = loaded.then(load, load);
+    loaded = own;
+    await own;
+    // Tests start only once all files are loaded, so that their mocks cannot affect another file's setup.
+    await loaded.catch(() => {});
   });
 }
