@@ -6,6 +6,9 @@
  *
  *   hello ──► open-session ──► welcome     leave ──► close-session ──► left     long gone ──► forget-nodes
  *   heartbeat ──► welcome, if the lease needs renewing     silent ──► close-session
+ *
+ * A node older than the previous release gets no session. If it already has one, it gets no new work, and keeps its lease only
+ * until its running attempts have ended.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -18,6 +21,7 @@ import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Command, type Target } from '../scheduler/state/model/command.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
+import { OLDEST_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { episodesOf, findEpisode } from '../scheduler/state/notifications/cluster-problems.ts';
@@ -66,6 +70,7 @@ const LIVE_MS = 2_500;
 const AWAITED_MS = 1_500;
 const OPENING_MS = 1_000;
 const LOSSES_PER_MINUTE = 20;
+const REFUSALS_PER_MINUTE = 4;
 /** Minimum interval between proposals for one `leave`. The node repeats it every 200 ms and waits for 1.5 s. */
 const LEAVE_RETRY_MS = 450;
 /** How long a node stays listed after it has left or failed (as in Serf). */
@@ -93,6 +98,7 @@ export class Sessions {
 
   /** Rate-limited, because a long NATS outage closes all sessions at once. */
   readonly #lossLog: Pick<Log, 'warn'>;
+  readonly #refusalLog: Pick<Log, 'warn'>;
   #silencedMs = 0;
   /** The highest boot number that each server has reported to this leader. */
   readonly #serverBoots = new Map<string, number>();
@@ -100,6 +106,7 @@ export class Sessions {
   constructor(options: SessionsOptions) {
     this.#options = options;
     this.#lossLog = rateLimited(options.log, options.clock, LOSSES_PER_MINUTE);
+    this.#refusalLog = rateLimited(options.log, options.clock, REFUSALS_PER_MINUTE);
     this.#detector = new FailureDetector({ liveMs: LIVE_MS, awaitedMs: AWAITED_MS, downMs: options.downMs });
   }
 
@@ -126,6 +133,8 @@ export class Sessions {
     if (row !== undefined && (row.boot > boot || hasLeftForGood(row, boot))) return;
     const isOpen = row?.isOpen === true && row.boot === boot;
     if (isOpen && this.#isClosing(row)) return;
+    // Before it counts as heard, or the session of its previous process would never expire.
+    if (!isOpen && isTooOld(message)) return this.#refuse(message);
     this.#recordStatus(message);
     if (!isOpen) return this.#open(message, message);
     this.#recordExecutors(row, message, message.slots);
@@ -136,6 +145,7 @@ export class Sessions {
     const { node, boot, sentAtMs } = message;
     const row = this.row(node);
     if (row === undefined || row.boot !== boot || hasLeftForGood(row, boot) || this.#isClosing(row)) return;
+    if (!row.isOpen && isTooOld(row)) return this.#refuse(row);
     this.#recordStatus(message);
     if (!row.isOpen) return this.#open(row, message);
     this.#recordExecutors(row, message);
@@ -205,9 +215,10 @@ export class Sessions {
   closed({ node, session, hasLeft }: EventOf<'session-closed'>): void {
     this.#closing.delete(node);
     const peer = this.#nameOf(node);
-    if (hasLeft) this.#options.log.info('session closed: the node has left', { peer });
-    else this.#lossLog.warn('session closed: the node was silent for too long', { peer });
     const row = this.row(node);
+    if (hasLeft) this.#options.log.info('session closed: the node has left', { peer });
+    else if (row !== undefined && isTooOld(row)) this.#refuse(row);
+    else this.#lossLog.warn('session closed: the node was silent for too long', { peer });
     if (hasLeft && row?.session === session) this.#sendLeft(node, row.boot, session);
   }
 
@@ -231,7 +242,7 @@ export class Sessions {
   }
 
   isLive(row: NodeRow): boolean {
-    return this.isPresent(row) && !this.#full.has(row.node) && !this.#away.has(row.node);
+    return this.isPresent(row) && !this.#full.has(row.node) && !this.#away.has(row.node) && !isTooOld(row);
   }
 
   /** Whether the node is reachable and not about to stop. */
@@ -277,8 +288,9 @@ export class Sessions {
     for (const row of rows) {
       const closing = this.#closing.get(row.node);
       const isClosing = closing?.session === row.session;
+      const isRefused = isTooOld(row) && !busy.has(row.node) && this.isPresent(row);
       // An earlier `close-session` may have been dropped, so propose it again.
-      if (!row.isOpen || !(isClosing || this.#detector.isDown(row.node, nowMs))) continue;
+      if (!row.isOpen || !(isClosing || isRefused || this.#detector.isDown(row.node, nowMs))) continue;
       if (busy.has(row.node) || idleLeft-- > 0) this.#close(row, isClosing && closing.hasLeft);
     }
   }
@@ -321,6 +333,12 @@ export class Sessions {
     else this.#away.delete(node);
     if (isDraining) this.#draining.set(node, boot);
     else if (this.#draining.get(node) !== boot) this.#draining.delete(node);
+  }
+
+  #refuse({ node, name, version }: Pick<NodeRow, 'node' | 'name' | 'version'>): void {
+    const remedy = `upgrade it to version 0.${OLDEST_LEVEL} or newer, and remove a lower hold-feature-level`;
+    this.#refusalLog.warn(`a node is too old, and gets no work: ${remedy}`, { peer: name, version });
+    this.#options.toNode(node, { type: 'refused-upgrade-this-node' });
   }
 
   #open(
@@ -413,6 +431,11 @@ export class Sessions {
   get #nowMs(): number {
     return this.#options.time.stampMs(this.#options.state.meta.loggedMs);
   }
+}
+
+/** A worker's session follows that of its server. */
+function isTooOld({ knownLevel = 1, via }: Pick<NodeRow, 'knownLevel' | 'via'>): boolean {
+  return knownLevel < OLDEST_LEVEL && via === undefined;
 }
 
 /** Whether this incarnation has left permanently, in which case any message from it is a delayed one. */

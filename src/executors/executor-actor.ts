@@ -58,6 +58,8 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
         return this.#onBeacon(message.leader, message.term);
       case 'welcome':
         return this.#onWelcome(message);
+      case 'refused-upgrade-this-node':
+        return this.#membership.refused();
       case 'left':
         return this.#membership.left(message);
       case 'execute':

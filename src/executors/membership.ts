@@ -7,7 +7,9 @@
  */
 import type { ActorContext, Reply } from '../actors/actor.ts';
 import { JumpGuard } from '../base/jump-guard.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
 import { SuspendDetector } from '../base/suspend-detector.ts';
+import type { Log } from '../base/telemetry.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import { KEPT_JOBS_PER_HEARTBEAT, type NodeState, type ToNode } from './protocol.ts';
@@ -16,6 +18,7 @@ import { SessionLease } from './session-lease.ts';
 const LEAVE_RESEND_MS = 200;
 /** How long to wait for the leader to confirm `leave`. The process then exits anyway, and the session expires. */
 const LEAVE_TIMEOUT_MS = 1_500;
+const REFUSALS_PER_MINUTE = 1;
 
 export interface Load {
   readonly held: number;
@@ -31,6 +34,7 @@ export class Membership {
   readonly #jumpGuard: JumpGuard;
   readonly #lease: SessionLease;
   readonly #sleep = new SuspendDetector();
+  readonly #refusalLog: Pick<Log, 'warn'>;
   #isDraining = false;
   #shortage: Shortage | null = null;
   /** The jobs with kept output that the current round of heartbeats has yet to list. */
@@ -49,6 +53,7 @@ export class Membership {
     this.#options = options;
     this.#context = context;
     this.#isIdle = isIdle;
+    this.#refusalLog = rateLimited(context.log, context.clock, REFUSALS_PER_MINUTE);
     this.#jumpGuard = new JumpGuard(context.clock);
     this.#lease = new SessionLease({ boot: options.boot, leaseMs: options.leaseMs ?? 5_000 });
     this.pollDiskSpace();
@@ -145,6 +150,12 @@ export class Membership {
     }
     this.#sendLeave();
     this.#context.after(LEAVE_RESEND_MS, { type: 'leave-again' });
+  }
+
+  refused(): void {
+    this.#refusalLog.warn(
+      'the leader refuses this node, because it is too old: install the version that the servers run',
+    );
   }
 
   left({ boot, session }: Extract<ToNode, { type: 'left' }>): void {

@@ -80,6 +80,8 @@ export type ToNode =
       readonly executions: readonly { readonly execution: string; readonly session: number }[];
     }
   /** Response to `leave`: a committed entry has closed the session, or it was already closed. */
+  /** The node is too old for the leader. A build that does not know this type logs its name, which is therefore the remedy. */
+  | { readonly type: 'refused-upgrade-this-node' }
   | { readonly type: 'left'; readonly boot: number; readonly session: number }
   /** Those of a heartbeat's `keptJobs` that no longer exist. */
   | { readonly type: 'jobs-deleted'; readonly uids: readonly string[] }
@@ -115,8 +117,8 @@ export interface NodeFacts {
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
   readonly version: string;
-  /** The highest feature level (version of the replicated state machine) that the build supports. Default 1. */
-  readonly knownLevel?: number;
+  /** The highest feature level (version of the replicated state machine) that the build supports. */
+  readonly knownLevel: number;
   readonly address: string;
   /** ID of the server that proxies this node's messages in both directions. Absent if it connects directly. */
   readonly via?: string;

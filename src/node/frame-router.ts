@@ -127,6 +127,7 @@ const WORK: Handlers<
   reconcile: toExecutor,
   'jobs-deleted': toExecutor,
   left: toExecutor,
+  'refused-upgrade-this-node': toExecutor,
   acknowledge: toExecutor,
   'output-stored': toExecutor,
   'part-wanted': toExecutor,

@@ -1,6 +1,7 @@
 /** The leader's side of the node protocol: sessions, leases, dispatching attempts and recording their results. */
 import assert from 'node:assert/strict';
 import type { Job } from '../../src/jobs/job.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { test } from '../helpers/slow.ts';
 import { MINUTE_MS, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
@@ -54,6 +55,7 @@ test("the leader's `welcome` reply echoes the send time of the message that it a
     tags: {},
     slots: 8,
     version: '',
+    knownLevel: KNOWN_LEVEL,
     address: '',
     isDraining: false,
   };
@@ -415,6 +417,7 @@ test('a burst of new sessions causes a bounded number of node scans', () => {
       tags: {},
       slots: 1,
       version: '',
+      knownLevel: KNOWN_LEVEL,
       address: '',
       isDraining: false,
       sentAtMs: 0,

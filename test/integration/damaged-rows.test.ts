@@ -14,11 +14,11 @@ import { scanRows, write } from '../suites/storage-calls.ts';
 const WORD = 'QZ8317XW';
 
 /** Returns a restarted server, whose rows are in a table file and not in memory. */
-async function restartedAfter(fill: (node: DevNode) => Promise<unknown>, environment = {}): Promise<DevNode> {
-  const first = await startDevNode({ environment });
+async function restartedAfter(fill: (node: DevNode) => Promise<unknown>): Promise<DevNode> {
+  const first = await startDevNode();
   await fill(first);
   await first.stop();
-  return startDevNode({ directory: first.directory, environment });
+  return startDevNode({ directory: first.directory });
 }
 
 async function flipBit({ directory }: DevNode): Promise<void> {
@@ -37,15 +37,13 @@ async function enqueue(node: DevNode): Promise<void> {
   assert.ok((await node.call('POST', '/v1/jobs/mail/runs', { body: { runs } })).status < 300);
 }
 
-test('a command that was damaged after a clean shutdown is repaired before it runs, also while the level is held', async () => {
-  const environment = { CARILLON_HOLD_FEATURE_LEVEL: '13' };
+test('a command that was damaged after a clean shutdown is repaired before it runs', async () => {
   const body = { name: 'pay', schedule: '@manually', command: `echo ${WORD}` };
-  const stopped = await restartedAfter((node) => node.call('POST', '/v1/jobs', { body }), environment);
-  assert.equal((await stopped.call('GET', '/v1/cluster')).body['feature_level'], 13);
+  const stopped = await restartedAfter((node) => node.call('POST', '/v1/jobs', { body }));
   await stopped.stop();
   await flipBit(stopped);
 
-  const node = await startDevNode({ directory: stopped.directory, environment });
+  const node = await startDevNode({ directory: stopped.directory });
 
   assert.match((await node.cli('job', 'run', 'pay')).out, new RegExp(WORD));
   assert.match(node.log(), /does not match its checksum/);

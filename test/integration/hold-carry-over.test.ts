@@ -1,6 +1,7 @@
 /** Holds that move between clusters. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { carillon } from '../cli/cli.ts';
 import { type DevNodeOptions, startDevNode } from '../helpers/dev-node.ts';
 
@@ -20,7 +21,7 @@ test('an exported hold still holds runs, under a longer shared pause and at a he
   await source.cli('job pause --label team=labelled');
   const { text: exported } = await source.call('GET', '/v1/jobs?consistent=true');
 
-  for (const args of [[], ['--hold-feature-level', '13']]) {
+  for (const args of [[], ['--hold-feature-level', String(OLDEST_LEVEL)]]) {
     const target = await start(t, { args });
     assert.equal((await target.cli('job put -', exported)).code, 0);
     await target.cli('job resume --label team=labelled');

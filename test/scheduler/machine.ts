@@ -28,7 +28,7 @@ import {
   type Target,
 } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result, Submission, WriteCall } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, FireRow, JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
@@ -212,7 +212,7 @@ export class Machine {
       slots = 8,
       version = '',
       executors,
-      knownLevel,
+      knownLevel = OLDEST_LEVEL,
       machine,
       via,
     } = changes;
@@ -223,7 +223,7 @@ export class Machine {
       nowMs,
       ...nodeFields,
       ...(executors === undefined ? {} : { executors }),
-      ...(knownLevel === undefined ? {} : { knownLevel }),
+      knownLevel,
       ...(machine === undefined ? {} : { machine }),
       ...(via === undefined ? {} : { via }),
     });

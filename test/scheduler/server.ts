@@ -355,7 +355,7 @@ export class Server {
     } = {},
   ): void {
     const defaults = { name: node, boot: 1, slots: 8, tags: {}, isServer: false, isDraining: false };
-    const nodeFields = { node, version: '0.2.0', address: '', ...defaults, ...changes };
+    const nodeFields = { node, version: '0.2.0', knownLevel: OLDEST_LEVEL, address: '', ...defaults, ...changes };
     this.from({ type: 'hello', ...nodeFields, ...this.times() });
     this.advance(0);
   }

@@ -1,4 +1,5 @@
 /** What someone who controls an agent's machine cannot do. The test uses the credentials of a real agent, `web`. */
+
 import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,6 +18,7 @@ import { encodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { Channel } from '../../../src/cluster/transport/transport.ts';
 import { outputMessage } from '../../../src/executors/protocol.ts';
 import { UNKNOWN_FINISH } from '../../../src/jobs/execution.ts';
+import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { createSeed, publicKeyOf } from '../../../src/startup/agents/agent-credentials.ts';
 import { account } from '../../../src/startup/nats-logins.ts';
 import { CLUSTER, credentialsOf, startForAgents } from '../../helpers/agent-identities.ts';
@@ -61,7 +63,7 @@ const send = (channel: 'report' | 'exec', message: { type: string } & Record<str
 const hello = (claims: object = {}) => ({
   ...{ type: 'hello', node: web.nodeId, boot, name: 'web', isServer: false, tags: {}, slots: 4, version: '1' },
   ...{
-    knownLevel: 10,
+    knownLevel: KNOWN_LEVEL,
     address: '',
     isDraining: false,
     sentAtMs: 1,
