@@ -2,7 +2,7 @@
 import { askPromise } from '../actors/ask.ts';
 import type { ActorSystem, Turns } from '../actors/system.ts';
 import type { HealthView } from '../api/backend.ts';
-import type { KnownServer } from '../api/cluster/reads.ts';
+import type { WaitingServer } from '../api/cluster/reads.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
@@ -82,7 +82,7 @@ export interface Platform {
   /** Reports why one of the consensus thread's NATS connections is down, or null once it has reconnected. */
   readonly onNatsProblem?: (purpose: string, problem: string | null) => void;
   /** Returns the discovered servers that have not joined a cluster yet. */
-  readonly waitingServers?: () => readonly KnownServer[];
+  readonly waitingServers?: () => readonly WaitingServer[];
   /** Returns the name that a node, including this one, has announced. */
   readonly heardName?: (node: string) => string | undefined;
   /** Returns the `hold-feature-level` that another server has announced. */

@@ -1,6 +1,6 @@
 /** Start-up shared by `server` and `agent`: opens the data directory, connects to NATS, and joins the cluster. */
 import { resolve } from 'node:path';
-import type { KnownServer } from '../api/cluster/reads.ts';
+import type { WaitingServer } from '../api/cluster/reads.ts';
 import type { Check } from '../api/health-checks.ts';
 import { CodedError } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
@@ -242,7 +242,7 @@ function whileIsolated(clock: SystemClock, search: () => void): () => void {
 
 const ISOLATION_POLL_MS = 1_000;
 
-export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly KnownServer[] {
+export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly WaitingServer[] {
   return presence.peers
     .heardWithin(WAITING_SEEN_MS, nowMs)
     .filter(({ here }) => here.isServer && here.stage === 'forming' && here.clusterUuid === null)

@@ -150,7 +150,7 @@ function pickKnown({ known }: KnownServers, name: string): KnownServer {
 function pickWaiting({ waiting, level }: KnownServers, name: string): KnownServer {
   const start = `start it first, like any server but with an empty data directory (--node-name ${shown(name)})`;
   const found = pick(waiting, name, `does not wait for this cluster: ${start}`, 'waiting now');
-  const { knownLevel = 1 } = found;
+  const { knownLevel } = found;
   if (level.featureLevel > knownLevel) {
     const needed = neededBuild(level, knownLevel);
     throw new CodedError('conflict', `${shown(name)} runs a build of carillon that is too old: ${needed}`);
@@ -171,7 +171,12 @@ function nameTakenError({ waiting }: KnownServers, { name, node }: KnownServer):
 }
 
 /** Finds a server by name, or by an ID prefix as shown in logs. */
-function pick(servers: readonly KnownServer[], name: string, what: string, listed: string): KnownServer {
+function pick<Server extends KnownServer>(
+  servers: readonly Server[],
+  name: string,
+  what: string,
+  listed: string,
+): Server {
   const named = servers.filter((server) => server.name === name);
   const found = named.length > 0 ? named : name.length >= 8 ? servers.filter(({ node }) => node.startsWith(name)) : [];
   const [first, second] = found;

@@ -14,15 +14,18 @@ export interface KnownServer {
   readonly node: string;
   /** '' if unknown. */
   readonly name: string;
-  /** For a server waiting to be added: the highest feature level that its build supports. Defaults to 1. */
-  readonly knownLevel?: number;
+}
+
+export interface WaitingServer extends KnownServer {
+  /** The highest feature level that its build supports. */
+  readonly knownLevel: number;
 }
 
 export interface KnownServers {
   /** Members of the Raft configuration. */
   readonly known: readonly KnownServer[];
   /** Servers with an empty data directory and this cluster's name, waiting to be added. */
-  readonly waiting: readonly KnownServer[];
+  readonly waiting: readonly WaitingServer[];
   readonly level: ClusterLevel;
 }
 
@@ -30,7 +33,7 @@ export interface ClusterSources {
   /** Node IDs in this server's current Raft configuration. */
   readonly servers: () => readonly string[];
   /** Discovered servers that belong to no cluster. */
-  readonly waitingServers: () => readonly KnownServer[];
+  readonly waitingServers: () => readonly WaitingServer[];
   /** Returns the name that a server has announced. Used until its node record is stored, as in a new cluster. */
   readonly heardName: (node: string) => string | undefined;
   /** Returns a server's `hold-feature-level`. */

@@ -30,6 +30,6 @@ export function isDroppedFieldWarning(warning: string): boolean {
   return GATED_FIELDS.some(({ json }) => warning.startsWith(`${json} ${NOT_STORED} `));
 }
 
-export function notStoredWarning(context: ApiContext, field: string, level: number): string {
+function notStoredWarning(context: ApiContext, field: string, level: number): string {
   return `${field} ${NOT_STORED} ${untilLevel(context, level)}; save the job again after the upgrade`;
 }
