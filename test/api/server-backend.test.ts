@@ -310,8 +310,8 @@ test('after `refreshFacts()`, `facts()` lists the live nodes that have slots, wi
   assert.equal(before, null);
   assert.deepEqual(backend.cluster.facts().executors, executors);
   assert.deepEqual(backend.cluster.facts().nodes, [
-    { isServer: false, knownLevel: 1, tags: { dc: 'x', server: 'false', version: '0.1.0' }, executors },
-    { isServer: true, knownLevel: 1, tags: { server: 'true', version: '0.1.0' }, executors },
+    { isServer: false, tags: { dc: 'x', server: 'false', version: '0.1.0' }, executors },
+    { isServer: true, tags: { server: 'true', version: '0.1.0' }, executors },
   ]);
 });
 
