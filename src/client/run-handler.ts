@@ -55,6 +55,7 @@ export async function runHandler<Payload, Result>(
     parents: [],
     again: false,
     timeout_ms: timeout,
+    lease_ms: null,
     last_attempt: isLastAttempt,
     retries_used: retriesUsed ?? 0,
     enqueued_ms: (enqueuedAt ?? new Date()).getTime(),

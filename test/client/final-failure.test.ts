@@ -5,6 +5,7 @@ import { type Handler, isFinalFailure, NonRetryableError } from '../../src/clien
 import { runHandler } from '../../src/client/testing.ts';
 import { Attempt } from '../../src/client/work/attempt.ts';
 import type { Task } from '../../src/client/work/port.ts';
+import { TASK } from './work/task.ts';
 
 test('a failure is final if it rules out a retry or the attempt is the last, and a snooze never is', async () => {
   const cases: readonly (readonly [Handler, boolean, boolean])[] = [
@@ -37,17 +38,9 @@ test('a failure is final if it rules out a retry or the attempt is the last, and
 
 test('the error of a last attempt is final after a timeout, but not after a hand-back', async () => {
   const task: Task = {
-    job: 'mail',
-    run: 'r',
-    execution: 'e',
-    attempt: 1,
-    fence: 1,
-    scheduled_at: null,
-    parents: [],
+    ...TASK,
     again: true,
-    timeout_ms: null,
     last_attempt: true,
-    input: null,
   };
   const stops: readonly ((attempt: Attempt) => void)[] = [
     (attempt) => attempt.abort(),

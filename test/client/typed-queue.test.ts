@@ -204,10 +204,8 @@ test('`runHandler` sets the type, the used retries and the enqueue time, and rep
     facts,
   );
   const { delayMs, exact } = await runHandler(exactly, null);
-  const { error } = await runHandler(exactly, null, { enqueuedAt: null });
 
   assert.deepEqual([result, delayMs, exact], [['a', 2, new Date(5).toJSON()], 60_000, true]);
-  assert.match(String(error), /exact.*upgrade the cluster to 0\.17/);
 });
 
 test('a fake cluster refuses to update or postpone a run with a request of another type', async () => {

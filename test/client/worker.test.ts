@@ -13,13 +13,13 @@ import type { Work } from '../../src/client/work/handler.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { WORKER_TIMEOUT_MS } from '../../src/jobs/execution.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
+import { TASK } from './work/task.ts';
 
 type Report = NonNullable<WrittenWorkerCall['runs']>[number];
 
 /** Runs `attempts` attempts on a worker, and returns what it reported to the server. */
 async function collectReports(attempts: number, work: Work): Promise<ReadonlyMap<string, Report>> {
-  const task = { run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null, parents: [], again: false };
-  const start = Array.from({ length: attempts }, (_, index) => ({ ...task, execution: `e${index}`, timeout_ms: null }));
+  const start = Array.from({ length: attempts }, (_, index) => ({ ...TASK, execution: `e${index}` }));
   const reports = new Map<string, Report>();
   const outputs = new Map<string, string>();
   let isClosed = false;
@@ -73,7 +73,7 @@ test("requests stay within the server's body limit, however large the outputs an
 });
 
 test('a worker with at-least-once attempts fails over from an unresponsive server in time to renew its lease', async () => {
-  const task = { run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null, parents: [], again: true };
+  const task = { ...TASK, again: true };
   const validMs = 7_000;
   const requestTimeoutsMs: number[] = [];
   const call = async ({ runs = [] }: WrittenWorkerCall, timeoutMs: number): Promise<WrittenWorkerAnswer> => {
@@ -81,7 +81,7 @@ test('a worker with at-least-once attempts fails over from an unresponsive serve
     if (runs.length > 0) requestTimeoutsMs.push(timeoutMs);
     const done = runs.flatMap(({ ended, execution }) => (ended === true ? [execution] : []));
     if (done.length > 0) void worker.close();
-    return { place: 's.1', start: [{ ...task, execution: 'e', timeout_ms: null }], stop: [], done, valid_ms: validMs };
+    return { place: 's.1', start: [task], stop: [], done, valid_ms: validMs };
   };
   const worker = new Worker({ call, note: () => {} }, 'a', () => {}, {});
 
@@ -110,7 +110,6 @@ test('a long poll times out early enough for the next one to renew the default l
 });
 
 test('a stale response does not abort an attempt that has already finished', async () => {
-  const task = { run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null, parents: [], again: false };
   let signal: AbortSignal | undefined;
   let reportCount = 0;
   const call = async ({ runs = [] }: WrittenWorkerCall): Promise<WrittenWorkerAnswer> => {
@@ -119,7 +118,7 @@ test('a stale response does not abort an attempt that has already finished', asy
     if (isEnded) reportCount += 1;
     const [stop, done] = [reportCount === 1 ? ['e'] : [], isEnded && reportCount === 2 ? ['e'] : []];
     if (done.length > 0) void worker.close();
-    return { place: 's.1', start: [{ ...task, execution: 'e', timeout_ms: null }], stop, done, valid_ms: 10_000 };
+    return { place: 's.1', start: [TASK], stop, done, valid_ms: 10_000 };
   };
   const work: Work = (_input, context) => {
     signal = context.signal;
@@ -132,7 +131,6 @@ test('a stale response does not abort an attempt that has already finished', asy
 });
 
 test('output is sent in batches while a long poll is open', async () => {
-  const task = { run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null, parents: [], again: false };
   const server = new EventEmitter();
   const outputs: string[] = [];
   const call = async ({ runs = [], wait }: WrittenWorkerCall): Promise<WrittenWorkerAnswer> => {
@@ -145,7 +143,7 @@ test('output is sent in batches while a long poll is open', async () => {
     if (outputs.length > 0) server.emit('heard');
     const done = runs.flatMap(({ ended, execution }) => (ended === true ? [execution] : []));
     if (done.length > 0) void worker.close();
-    return { place: 's.1', start: [{ ...task, execution: 'e', timeout_ms: null }], stop: [], done, valid_ms: 10_000 };
+    return { place: 's.1', start: [TASK], stop: [], done, valid_ms: 10_000 };
   };
   const work: Work = async (_input, { log }) => {
     await once(server, 'listens');
@@ -182,11 +180,6 @@ test('a worker finishes closing only after all its requests are answered', async
 
   assert.deepEqual([pendingAfterClose, pendingRequests], [0, 0]);
 });
-
-const TASK = {
-  ...{ execution: 'e', run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null },
-  ...{ parents: [], again: false, timeout_ms: null },
-};
 
 /** Closes an idle worker whose very last request is answered with `task`. Returns what the worker reports about it. */
 async function closeWith(task: WrittenWorkerAnswer['start'][number]): Promise<readonly Report[]> {

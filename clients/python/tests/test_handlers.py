@@ -45,7 +45,15 @@ class HandlerTest(unittest.TestCase):
         self.assertEqual([percent for percent, _ in outcome.progress], [40, 100, None])
 
     def test_a_context_has_the_workflow_run_and_the_batch(self):
-        task = {"run": "r", "execution": "e", "job": "a", "attempt": 1, "fence": 1}
+        task = {
+            "run": "r",
+            "execution": "e",
+            "job": "a",
+            "attempt": 1,
+            "fence": 1,
+            "enqueued_ms": 1,
+            "max_result_bytes": 1,
+        }
         times = {"logical_time": "2026-11-30T23:30:00Z", "logical_date": "2026-12-01"}
         counts = {"runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1, "refused": 5, "newer": 0}
         sent = {"workflow": {"id": "w", **times, "inputs": {"a": "1.10"}}, "batch": {"id": "m1", "job": "b", **counts}}

@@ -125,19 +125,17 @@ const WORK = object(
     retries: optional(integer('the `retries` of the run, or else of its job')),
     last_attempt: optional(bool('`true`: no retry follows if this attempt fails')),
     retries_used: optional(integer('how many retries the run has used; absent if none. Snoozes use none')),
-    enqueued_ms: optional(integer('when the run was enqueued, in milliseconds since the epoch')),
+    enqueued_ms: integer('when the run was enqueued, in milliseconds since the epoch'),
     event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     grace_ms: optional(integer("the job's `grace`, if the worker has set `kills`")),
-    max_result_bytes: optional(integer('the largest result, as JSON, that the worker may send; default: 65536')),
+    max_result_bytes: integer('the largest result, as JSON, that the worker may send'),
     again: bool(
       '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',
     ),
-    lease_ms: optional(
-      orNull(
-        integer(
-          "the job's `lease`: each response with a positive `valid_ms` lets the attempt continue for this long after the request was sent",
-        ),
+    lease_ms: orNull(
+      integer(
+        "the job's `lease`: each response with a positive `valid_ms` lets the attempt continue for this long after the request was sent",
       ),
     ),
   },

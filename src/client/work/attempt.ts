@@ -5,7 +5,7 @@ import type { HandBack } from '../../api/workers/definitions.ts';
 import { messageOf } from '../../base/errors.ts';
 import { losslessJson } from '../../base/json/lossless-json.ts';
 import { type AttemptFailure, failWork, isAttemptFailure, snoozeWork } from '../../executors/attempt-failure.ts';
-import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
+import { keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { oncePerKind, type Warn, type Warning, warnOfProgress } from '../warnings.ts';
@@ -92,9 +92,8 @@ export class Attempt {
     let end: string;
     try {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
-      const bytesMax = task.max_result_bytes ?? INLINE_RESULT_BYTES_MAX;
       const { result, note } =
-        returned === undefined ? NO_RESULT : keepResult(() => losslessJson(returned, 'result'), bytesMax);
+        returned === undefined ? NO_RESULT : keepResult(() => losslessJson(returned, 'result'), task.max_result_bytes);
       this.#print(note);
       end = result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
     } catch (error) {
@@ -218,7 +217,7 @@ export class Attempt {
       timeout: task.timeout_ms,
       isLastAttempt: task.last_attempt === true,
       retriesUsed: task.retries_used ?? 0,
-      enqueuedAt: task.enqueued_ms === undefined ? null : new Date(task.enqueued_ms),
+      enqueuedAt: new Date(task.enqueued_ms),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);

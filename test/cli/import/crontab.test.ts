@@ -299,7 +299,7 @@ test('a highlighted notice does not hide the comment above it, and still counts 
   assert.equal(jobOf('# Touch\n# *** DO NOT REMOVE ***\n30 2 * * * cd /srv\n')['name'], 'touch-do-not-remove');
 });
 
-test('a job that is named after its comment keeps the name that earlier releases gave it', () => {
+test('a job that is named after its comment has a stable name', () => {
   assert.equal(jobOf('# === CHECKS ===\n# Touch\n30 2 * * * cd /srv\n')['name'], 'checks-touch');
 });
 

@@ -10,15 +10,15 @@ import type { Handler, HandlerContext, Work, WorkContext } from '../../../src/cl
 import type { Task } from '../../../src/client/work/port.ts';
 import { Worker } from '../../../src/client/worker.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { TASK } from './task.ts';
 
 const NO_LEADER = new CodedError('no-leader', 'there is no leader');
 const ENDED = new CodedError('conflict', 'the attempt is over', { reason: 'attempt-ended' });
-const TASK = { execution: 'e', run: 'r', job: 'a', attempt: 1, fence: 7, scheduled_at: null, input: null, parents: [] };
 
 /** Starts an attempt whose handler the test ends. `events` has the requests to save, and the reported end. */
-async function startAttempt(changes: Partial<Task> = { enqueued_ms: 1 }) {
+async function startAttempt(changes: Partial<Task> = {}) {
   const clock = new VirtualClock(0);
-  const task = { ...TASK, again: false, timeout_ms: null, lease_ms: null, ...changes };
+  const task = { ...TASK, fence: 7, ...changes };
   const server = { events: [] as string[], output: '', failure: undefined as Error | undefined, isSilent: false };
   const sleep = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
   const call = async ({ runs = [] }: WrittenWorkerCall): Promise<WrittenWorkerAnswer> => {
@@ -94,7 +94,7 @@ test('an awaited save is written at once, and those that follow share the next r
 });
 
 test('an awaited save is repeated during a failover, and fails after five minutes', async () => {
-  const { server, events, advance, awaitSave } = await startAttempt({ enqueued_ms: 1 });
+  const { server, events, advance, awaitSave } = await startAttempt();
   server.failure = NO_LEADER;
   awaitSave(1);
   await advance(1_000);
@@ -124,7 +124,7 @@ test('once the attempt has lost its run, awaited saves fail, and nothing more is
 });
 
 test('an awaited save fails soon after the lease has expired', async () => {
-  const { server, events, advance, awaitSave } = await startAttempt({ enqueued_ms: 1, again: true });
+  const { server, events, advance, awaitSave } = await startAttempt({ again: true });
   Object.assign(server, { failure: NO_LEADER, isSilent: true });
 
   awaitSave(1);

@@ -12,8 +12,9 @@ import type { Client } from '../../../src/client/client.ts';
 import { workerPort } from '../../../src/client/work/client-port.ts';
 import { Worker } from '../../../src/client/worker.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { TASK } from './task.ts';
 
-const TASK = { execution: 'e', run: 'r', job: 'mail', attempt: 1, input: 1, parents: [], again: false };
+const MAIL_TASK = { ...TASK, job: 'mail', input: 1 };
 
 /** The attempt ends during an outage of two seconds, in which every request gets this response. */
 async function runDuringOutage(status: number, text: string) {
@@ -29,7 +30,7 @@ async function runDuringOutage(status: number, text: string) {
     const finishedRuns = runs.filter((run) => run.ended);
     results.push(...finishedRuns.map(({ result }) => result));
     const done = finishedRuns.map(({ execution }) => execution);
-    const response = { place: 's.1', start: place === null ? [TASK] : [], stop: [], done, valid_ms: 15_000 };
+    const response = { place: 's.1', start: place === null ? [MAIL_TASK] : [], stop: [], done, valid_ms: 15_000 };
     return { status: 200, text: JSON.stringify(response), header };
   };
   const client = { url: 'http://proxy', names: { url: 'url', token: '' }, call } as Client;

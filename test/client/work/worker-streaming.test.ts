@@ -12,12 +12,12 @@ import type { Work, WorkContext } from '../../../src/client/work/handler.ts';
 import type { Heartbeat, StreamListener, WorkerPort } from '../../../src/client/work/port.ts';
 import { Worker } from '../../../src/client/worker.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { TASK } from './task.ts';
 
 const EMPTY_RESPONSE = { place: 's.1', start: [], stop: [], done: [], valid_ms: 7_000 };
 
 function task(execution: string, again = false) {
-  const fields = { run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null, parents: [] };
-  return { execution, ...fields, again, timeout_ms: null, lease_ms: null };
+  return { ...TASK, execution, again };
 }
 
 class FakeStream {

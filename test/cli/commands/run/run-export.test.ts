@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { RunExport } from '../../../../src/jobs/runs/run-export.ts';
 import { makeRuns } from '../../../api/repairs/failing-queue.ts';
 import { test } from '../../../helpers/slow.ts';
 import { virtualCli } from '../../virtual-cli.ts';
@@ -46,14 +45,6 @@ test('a CSV export has the last error of a run that waits to retry', async () =>
   const [, row = ''] = linesOf(await ok('run list --job mail --format csv'));
 
   assert.match(row, /,retrying,.*,exit code 1,Error: no route to db1$/);
-});
-
-test('a CSV export from a server of an earlier version has the exception or the last line', () => {
-  const items = [{ last_line: 'at main', exception: 'Error: no disk' }, { last_line: 'exiting now' }];
-
-  const csv = new RunExport({ format: 'csv', hasPayloads: false }).write(JSON.stringify({ items }));
-
-  assert.match(csv, /,Error: no disk\r\n,+exiting now\r\n$/);
 });
 
 test('on request, exports and JSON lists have whole payloads and headers, with exact numbers', async () => {
