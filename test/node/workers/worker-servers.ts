@@ -63,7 +63,8 @@ export class WorkerServers {
   assign(execution: string, input: Json = 'private', node = workerNodeId(WORKER)): ExecuteItem {
     const { session = 0 } = this.rows.get(node) ?? {};
     const fields = { execution, run: 'r', job: 'resize', attempt: 1, fence: ++this.#index, scheduledAtMs: null };
-    const item = { ...fields, executor: 'worker', config: { input }, session, graceMs: 10_000, startByMs: Infinity };
+    const times = { graceMs: 10_000, startByMs: Infinity, enqueuedMs: 1 };
+    const item = { ...fields, ...times, executor: 'worker', config: { input }, session };
     this.sendToWorker({ type: 'execute', leader: 's3', items: [item] }, node);
     return item;
   }

@@ -28,7 +28,7 @@ import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import type { JobRow } from '../../../scheduler/state/model/rows.ts';
 import type { JobRestore } from '../../../scheduler/state/model/status-row.ts';
 import type { Storage } from '../../../store/storage.ts';
-import { askIfSupported } from '../common/ask-if-supported.ts';
+import { askIfFound } from '../common/ask-if-found.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import { isArchive, openBackupArgument } from './backup-argument.ts';
 import { locateLosses, locateRollback, notDeleted, type Rollback } from './locate-losses.ts';
@@ -100,9 +100,9 @@ async function checkCluster({ ask, client }: Session): Promise<AnswerOf<'cluster
 
 async function readTarget(session: Session, name: string): Promise<Target> {
   // This needs the same role as the restore, even if the job does not exist.
-  const restores = await askIfSupported(session, { operation: 'job-restores', name, query: CONSISTENT });
-  const live = await askIfSupported(session, { operation: 'get', name, query: CONSISTENT });
-  const versions = await askIfSupported(session, { operation: 'versions', name, query: CONSISTENT });
+  const restores = await askIfFound(session, { operation: 'job-restores', name, query: CONSISTENT });
+  const live = await askIfFound(session, { operation: 'get', name, query: CONSISTENT });
+  const versions = await askIfFound(session, { operation: 'versions', name, query: CONSISTENT });
   const deletions = (versions ?? []).filter((version) => version.deleted_at !== undefined);
   const deletedMs = deletions[0] && Date.parse(deletions[0].deleted_at ?? '');
   const items = restores?.items ?? [];
@@ -246,7 +246,7 @@ async function parentsFirst({ session, flags }: Planning, plans: ReadonlyMap<str
     for (const name of plan.live === undefined || flags.replace ? triggersOf(plan.row.job).parents : []) {
       const parent = plans.get(name);
       if (parent !== undefined) await visit(parent);
-      else if (!(await askIfSupported(session, { operation: 'get', name, query: CONSISTENT })))
+      else if (!(await askIfFound(session, { operation: 'get', name, query: CONSISTENT })))
         throw new CodedError('conflict', `the parent job ${name} does not exist either: add --job ${name}`);
     }
     ordered.push(plan);

@@ -3,13 +3,16 @@ import { readSpans } from '../../../backup/archive/span.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
-import { askIfSupported } from '../common/ask-if-supported.ts';
-import type { Session } from '../common/session.ts';
+import { answerOf, type Session } from '../common/session.ts';
 import { type ArchiveFlags, isArchive } from './backup-argument.ts';
 
 export async function requireNewCluster(session: Session, argument: string, flags: ArchiveFlags): Promise<void> {
   if (!(await isArchive(argument, flags))) return;
-  const cluster = await askIfSupported(session, { operation: 'cluster' });
+  const cluster = await session.ask({ operation: 'cluster' }).then(answerOf, (error: unknown) => {
+    // A new cluster may still be electing its first leader.
+    if (error instanceof CodedError && error.code === 'no-leader') return undefined;
+    throw error;
+  });
   if (cluster?.had_jobs !== true) return;
   const others = (await readSpans(openStore(argument))).filter(({ timeline }) => timeline.name.uuid !== cluster.uuid);
   if (others.length === 0 || cluster.restored === true)
