@@ -1,6 +1,6 @@
 /**
- * A rolling upgrade from the latest release, under load. Its token, jobs and clients keep working, no waiting run is lost or
- * duplicated, and half-finished joins complete.
+ * A rolling upgrade from the latest release under load, a rollback after SIGKILL, and the upgrade again. The token, jobs and
+ * clients keep working, no waiting run is lost or duplicated, and half-finished joins complete.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -15,13 +15,14 @@ import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { HalfFinishedJoins } from '../helpers/half-finished-joins.ts';
 import { QueuedRuns } from '../helpers/queued-runs.ts';
-import { releasedMain } from '../helpers/released-build.ts';
+import { LATEST_RELEASE_LEVEL, releasedMain } from '../helpers/released-build.ts';
 import { stopSchedule } from '../helpers/stop-schedule.ts';
 
 const run = promisify(execFile);
 const SERVERS = ['s1', 's2', 's3'] as const;
+const PHASES = ['held upgrade', 'rollback', 'upgrade'] as const;
 
-test('a rolling upgrade from a release keeps the API token, jobs, clients, waiting runs and pending workflow joins working', async (t) => {
+test('a rolling upgrade from a release, with a rollback after SIGKILL, keeps the API token, jobs, clients, waiting runs and pending workflow joins working', async (t) => {
   const main = await releasedMain(process.env['CARILLON_UPGRADE_FROM']);
   const token = randomBytes(32).toString('hex');
   const tokenFile = join(await temporaryDirectory(), 'token');
@@ -62,14 +63,17 @@ test('a rolling upgrade from a release keeps the API token, jobs, clients, waiti
   await queuedRuns.enqueueRound();
   const joins = new HalfFinishedJoins(cluster);
   await joins.start();
-  const upgrade = async (name: string): Promise<void> => {
-    await cluster.stop(name);
-    cluster.command = undefined;
-    await (name === 'a1' ? cluster.startAgent(name) : cluster.startServer(name));
+  const held = ['--hold-feature-level', String(LATEST_RELEASE_LEVEL)];
+  const replace = async (name: string, phase: (typeof PHASES)[number]): Promise<void> => {
+    // The agent's running attempts would rightly be lost with it.
+    await cluster.stop(name, phase === 'rollback' && name !== 'a1' ? 'SIGKILL' : 'SIGTERM');
+    cluster.command = phase === 'rollback' ? [process.execPath, main] : undefined;
+    if (name === 'a1') await cluster.startAgent(name);
+    else await cluster.startServer(name, ['--api-token-file', tokenFile, ...(phase === 'upgrade' ? [] : held)]);
   };
 
-  for (const name of [...SERVERS, 'a1']) {
-    await Promise.all([upgrade(name), name === 'a1' || queuedRuns.enqueueRound()]);
+  for (const [phase, name] of PHASES.flatMap((phase) => [...SERVERS, 'a1'].map((name) => [phase, name] as const))) {
+    await Promise.all([replace(name, phase), name === 'a1' || queuedRuns.enqueueRound()]);
     // A manual run is rejected while no node accepts work.
     await until('the agent takes work', async () => {
       const { items } = await cluster.call('GET', '/v1/members');

@@ -129,7 +129,7 @@ test('cluster recover respects the hold of the last start, or of its own environ
   await runJob(node, 'before');
   await node.stop('SIGKILL');
 
-  assert.match((await recover(hold(120))).error, /must be 10 to/);
+  assert.match((await recover(hold(120))).error, /must be 17 /);
   assert.equal((await recover()).code, 0);
   node = await start(OLD);
   await runJob(node, 'after');
@@ -137,22 +137,6 @@ test('cluster recover respects the hold of the last start, or of its own environ
   assert.equal((await recover(hold(KNOWN_LEVEL))).code, 0);
 
   await assert.rejects(start(OLD), TOO_OLD);
-});
-
-test('a hold at 10 postpones the switch to data format 2, and a hold at 11 stops right after it', async () => {
-  const start = await singleServer();
-  const first = await start(MAIN_COMMAND, { CARILLON_TEST_FORMAT_2: '0' });
-  await runJob(first, 'before');
-  await first.stop();
-
-  for (const level of [10, 11]) {
-    const node = await start(MAIN_COMMAND, hold(level));
-    await runJob(node, `at-${level}`);
-
-    assert.equal(await levelOf(node), level);
-    assert.doesNotMatch(node.log(), /takes effect only/);
-    await node.stop();
-  }
 });
 
 test('a refusal identifies the old, the held and the absent server, and one hold is enough', async (context) => {
@@ -173,7 +157,7 @@ test('a refusal identifies the old, the held and the absent server, and one hold
     });
 
   await untilRefused('an older version runs on s2, s3');
-  await restart('s2', '--hold-feature-level', '11');
+  await restart('s2', '--hold-feature-level', String(OLD_LEVEL));
   await restart('s3');
   await untilRefused('hold-feature-level is set on s2');
   await cluster.stop('s3');

@@ -1,5 +1,4 @@
 /** A real agent that is too old. The latest release plays it, and reports the level before its own. */
-import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
