@@ -29,7 +29,8 @@ const ADAPTER =
 const ENTRY =
   /^src\/(main\.ts$|node\/node\.ts$|startup\/|cli\/|client\/)|\.worker\.ts$|^src\/actors\/thread-entry\.ts$/;
 /** The files that may import `src/migrations`, whatever their layer. */
-const MIGRATING = /^src\/(startup\/|backup\/|cli\/commands\/.*(migrate|recover|directory-backup))/;
+const MIGRATING =
+  /^src\/(startup\/|node\/consensus-replay|backup\/|cli\/commands\/.*(migrate|recover|directory-backup))/;
 
 test('no file has more than 500 lines', () => {
   assert.ok(SOURCES.length > 0, `no sources below ${ROOT}`);

@@ -13,6 +13,7 @@ const FIRST = [
   'integration/cluster-moves-to-join',
   'integration/upgrade-from',
   'integration/upgrade-hold',
+  'integration/upgrade-old-log',
   'integration/upgrade-stored-jobs',
   'integration/cluster-agents',
   'integration/disaster-recovery',

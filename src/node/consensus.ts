@@ -55,6 +55,7 @@ import type { Disk } from '../store/disk.ts';
 import { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Journal } from '../store/storage.ts';
 import { loadDamage } from './consensus-damage.ts';
+import { replayOldEntries } from './consensus-replay.ts';
 import type { Self, Timing } from './self.ts';
 
 export interface ConsensusOptions {
@@ -107,15 +108,14 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const ballot = ballotFileOn(disk);
   const logDamage = journal.damage;
   if (!(await hasLog(journal, ballot))) throw lostLogError(disk.label, self.name);
-  const opened = await openVerifiedState({
+  const verified = await openVerifiedState({
     disk,
     log: system.log,
     nowMs: system.clock.now(),
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
   });
-  let { storage, name: storageName } = opened;
-  const state = new State(opened.storage, self.knownLevel);
-  const meta = stateMeta(opened.storage);
+  const state = new State(verified.storage, self.knownLevel);
+  const meta = stateMeta(verified.storage);
   const beforeCut = (remainder: LogStore): void => {
     if (!isOnlyVoter(remainder, self.node)) return;
     warnOfCorruption(logDamage, true, system.log);
@@ -124,6 +124,10 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta, node: self.node, beforeCut });
   warnOfCorruption(logDamage, logStore.isWounded, system.log);
   checkDataLoss(logStore, meta, self.node, system.log);
+  const isAlone = isOnlyVoter(logStore, self.node);
+  const opened = await replayOldEntries(verified, { disk, log: system.log, logStore, isAlone });
+  let { storage, name: storageName } = opened;
+  if (opened !== verified) state.replaceStorage(storage);
   const logCause = logDamage[0]?.where ?? logStore.woundText ?? undefined;
   const damageOptions = await loadDamage({
     ...options,
@@ -219,7 +223,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     create: createRaftActor({
       nodeId: self.node,
       logStore,
-      appliedIndex: meta.index,
+      appliedIndex: state.meta.appliedIndex,
       send: (to, channel, body) => transport?.send(to, channel, body),
       listener: stateActor,
       snapshotPort,

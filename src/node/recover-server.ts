@@ -22,13 +22,14 @@ import type { LogStore } from '../raft/log/log-store.ts';
 import { apply } from '../scheduler/state/apply.ts';
 import { beginRecovery, isRestoring } from '../scheduler/state/cluster/restore.ts';
 import { State } from '../scheduler/state/core/state.ts';
-import { commandOf } from '../scheduler/storage/entry-command.ts';
+import { oldLevelError } from '../scheduler/state/model/feature-level.ts';
+import { liveCommandOf } from '../scheduler/storage/live-command.ts';
 import { openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
 import { repairPointer } from '../scheduler/storage/state-names.ts';
-import { format1Error } from '../scheduler/storage/system-data-format.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
+import { replayOldEntries } from './consensus-replay.ts';
 import { readHeldLevel } from './level-hold-file.ts';
 import { checkClockReset, resetClock } from './reset-clock.ts';
 
@@ -74,8 +75,8 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
     return source === 'peers' ? 'nobody' : source;
   };
   await repairPointer(disk, log);
-  const { name, storage } = await openVerifiedState({ disk, log, nowMs, findSource });
-  const state = new State(storage, knownLevel);
+  const verified = await openVerifiedState({ disk, log, nowMs, findSource });
+  const state = new State(verified.storage, knownLevel);
   const { restoring, restored, ledTerm, appliedTerm } = state.meta;
   const recovered = (ledTerm === appliedTerm ? restoring : (restoring ?? restored))?.backup;
   const reset = options.resetsClock === true && { resetToMs: nowMs };
@@ -90,9 +91,12 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   // False if an interrupted recovery has already rewritten the state.
   const isStateOld = recovered !== clusterUuid;
   const store = isStateOld
-    ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage), node: oldNode })
+    ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(verified.storage), node: oldNode })
     : undefined;
-  if (store !== undefined) await applyAll(state, store, disk);
+  const { name, storage } =
+    store === undefined ? verified : await replayOldEntries(verified, { disk, log, logStore: store, isAlone: true });
+  if (storage !== verified.storage) state.replaceStorage(storage);
+  if (store !== undefined) await applyAll(state, store);
   if (isRestoring(state) && state.meta.restoring?.isComplete !== true)
     throw new CodedError('directory-unusable', 'a backup was being restored here: restore it into a new cluster');
   if (reset && resetToMs === undefined)
@@ -145,7 +149,7 @@ function successorOf({ clusterUuid, formerUuids }: Identity, recovered: string |
   return { parentUuid: (hadNoLeader ? formerUuids?.[0] : undefined) ?? clusterUuid ?? '', node };
 }
 
-/** Returns undefined if no recovery is in progress. Builds before 0.9.0 store only the old UUID and keep the id. */
+/** Returns undefined if no recovery is in progress. A marker stored before level 9 has only the old UUID, and keeps the ID. */
 async function readMarker(disk: Disk, nodeId: string): Promise<RecoveryMarker | undefined> {
   const text = Buffer.from((await disk.readFile(MARKER_FILE)) ?? '').toString('utf8');
   if (text === '') return undefined;
@@ -157,7 +161,7 @@ const BATCH_BYTES = 1024 * 1024;
 const UNFLUSHED_ROWS_MAX = 10_000;
 
 /** Applies all entries, including uncommitted ones: no quorum is left to decide which were committed. */
-async function applyAll(state: State, store: LogStore, disk: Disk): Promise<void> {
+async function applyAll(state: State, store: LogStore): Promise<void> {
   while (state.meta.appliedIndex < store.lastIndex) {
     const from = state.meta.appliedIndex + 1;
     const entries =
@@ -173,8 +177,8 @@ async function applyAll(state: State, store: LogStore, disk: Disk): Promise<void
         `the state ends at entry ${from - 1}, and the next entry is missing from the log`,
       );
     for (const entry of entries) {
-      const command = commandOf(state, entry);
-      if (command === 'format-1') throw format1Error(disk.label);
+      const command = liveCommandOf(state.meta, entry);
+      if (command === 'too-old') throw oldLevelError(`log entry ${entry.index}`, state.meta);
       apply(state, entry, command);
     }
     if (state.unflushed >= UNFLUSHED_ROWS_MAX) await flush(state);

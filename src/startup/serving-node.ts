@@ -43,7 +43,7 @@ import { readMeta } from '../scheduler/state/core/state.ts';
 import { EMPTY_BACKUP } from '../scheduler/state/model/meta-fields.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
-import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
+import { markFormat2, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import { watchLog } from '../store/system-log-watch.ts';
 import { clusterSettingWarnings, firstSettings } from './cluster-settings.ts';
@@ -122,7 +122,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   } = options;
   phases.starting('its data directory');
   await repairPointer(disk, log.with({ node: settings.nodeName }));
-  await markFormat(disk, 2);
+  await markFormat2(disk);
   const thread = settings.threads > 1 ? consensusThread({ directory, disk, nats, onStopProcess }) : null;
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
   const zones = openZones();

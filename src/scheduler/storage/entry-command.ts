@@ -6,7 +6,7 @@ import { isOfFormat1 } from '../state/model/feature-level.ts';
 
 /**
  * Returns null if the entry changes nothing. That includes format-1 commands after the switch entry: their leader halted
- * before it applied them, so no client or node has seen their effect. Only the frozen server can apply earlier ones.
+ * before it applied them, so no client or node has seen their effect. Only the format-1 replayer can apply earlier ones.
  */
 export function commandOf(state: State, { kind, data }: Entry): Command | null | 'format-1' {
   if (kind !== 'command') return null;

@@ -86,14 +86,12 @@ export function isFormat2(pointer: Uint8Array | undefined): boolean {
   return linesOf(pointer)[2] === FORMAT_LINE;
 }
 
-/** Sets the data format of a directory that has no state in the other one. */
-export async function markFormat(disk: Disk, format: 1 | 2): Promise<void> {
-  if (Boolean((await disk.readFile(FORMAT_2_FILE))?.length) !== (format === 2))
-    await disk.replaceFile(FORMAT_2_FILE, Buffer.from(format === 2 ? FORMAT_LINE : ''));
-  if (isFormat2(await disk.readFile(POINTER_FILE)) === (format === 2)) return;
+/** Marks the directory as format 2. Without the marks, the previous release would misread it after a rollback. */
+export async function markFormat2(disk: Disk): Promise<void> {
+  if (!(await disk.readFile(FORMAT_2_FILE))?.length) await disk.replaceFile(FORMAT_2_FILE, Buffer.from(FORMAT_LINE));
+  if (isFormat2(await disk.readFile(POINTER_FILE))) return;
   const { name, kept } = await readStateNames(disk);
-  if (format === 2) await pointToState(disk, name, kept);
-  else await disk.replaceFile(POINTER_FILE, Buffer.from(kept === null ? name : `${name}\n${kept}`));
+  await pointToState(disk, name, kept);
 }
 
 /** Makes this storage the state, in format 2. Any other one except `kept` is removed at the next start. */
