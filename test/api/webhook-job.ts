@@ -27,9 +27,8 @@ export const INPUTS = {
   note: { type: 'text', default: '' },
 } as const;
 
-export function webhookFixture(fields: Partial<Job> = {}, featureLevel = KNOWN_LEVEL) {
+export function webhookFixture(fields: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel };
   const { nowMs, clock } = machine;
   machine.apply({ type: 'genesis', nowMs, cluster: 'c', settings: DEFAULT_CLUSTER_SETTINGS });
   const target = machine.node('n1', { knownLevel: KNOWN_LEVEL });

@@ -3,9 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
 import { levelOf } from '../../src/base/features.ts';
-import type { ClientCall } from '../../src/client/client.ts';
 import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
@@ -30,13 +28,12 @@ for (let level = OLDEST_LEVEL; level <= KNOWN_LEVEL; level += 1) {
         }
       });
 
-    const overEachTransport = async (call: ClientCall): Promise<readonly string[]> => {
-      const hasSubject = OPERATION_ENTRIES.some(([name, { nats }]) => name === call.operation && nats !== null);
-      return [await node.overHttp(call), ...(hasSubject ? [await node.overNats(call)] : [])];
-    };
+    // Only HTTP can carry a query together with a job document.
     for (const [feature, call] of GATED_REQUESTS)
       await t.test(`a request that needs ${feature}`, async () => {
-        for (const told of await overEachTransport(call)) assert.equal(HOLD.test(told), level < levelOf(feature), told);
+        const told = await node.overHttp(call);
+
+        assert.equal(HOLD.test(told), level < levelOf(feature), told);
       });
 
     if (level === OLDEST_LEVEL) await t.test('previews name the hold, and apply names it once', () => preview(node));
@@ -44,7 +41,7 @@ for (let level = OLDEST_LEVEL; level <= KNOWN_LEVEL; level += 1) {
 }
 
 async function preview(node: HeldNode): Promise<void> {
-  const body = JSON.stringify({ name: 'files', command: 'true', errexit: true });
+  const body = JSON.stringify({ name: 'files', schedule: '@manually', command: 'true', errexit: true });
   const file = join(await temporaryDirectory(), 'job.json');
   await writeFile(file, body);
 

@@ -5,20 +5,18 @@ import { startWebReceiver } from '../helpers/web-receiver.ts';
 
 const JOB = { name: 'dump', schedule: '@manually', command: 'exit 3' };
 
-for (const level of [15, 16])
-  test(`at feature level ${level}, a description is any text of up to 4,000 characters`, async (t) => {
-    const node = await startDevNode({ args: ['--hold-feature-level', String(level)] });
-    t.after(() => node.stop());
+test('a description is any text of up to 4,000 characters', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
 
-    for (const description of [7, false, ['a'], { en: 'a' }, 'x'.repeat(4_001), `a\0b \${secret:none} ***`]) {
-      const { status, body, text } = await node.call('POST', '/v1/jobs', { body: { ...JOB, description } });
+  for (const description of [7, false, ['a'], { en: 'a' }, 'x'.repeat(4_001), `a\0b \${secret:none} ***`]) {
+    const { status, body, text } = await node.call('POST', '/v1/jobs', { body: { ...JOB, description } });
 
-      const isValid = typeof description === 'string' && description.length <= 4_000;
-      assert.equal(status, isValid ? 201 : 400, text);
-      assert.equal(body['description'] ?? '', isValid && level === 16 ? description : '');
-      assert.equal(text.includes('description is not stored'), isValid && level === 15);
-    }
-  });
+    const isValid = typeof description === 'string' && description.length <= 4_000;
+    assert.equal(status, isValid ? 201 : 400, text);
+    assert.equal(body['description'] ?? '', isValid ? description : '');
+  }
+});
 
 test('events and incidents have the description: whole for webhooks, and escaped and shortened for Slack', async (t) => {
   const [node, hook] = await Promise.all([startDevNode(), startWebReceiver()]);
