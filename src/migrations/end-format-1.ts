@@ -6,7 +6,6 @@ import type { Format1Replayer, Format1State } from './replayers.ts';
 interface OldWait {
   readonly run: string;
   readonly ordinal: number | null;
-  readonly fromMs: number;
   /** Absent until the wait is indexed. */
   readonly phase?: string;
 }
@@ -22,19 +21,13 @@ export async function endFormat1(replayer: Format1Replayer, state: Format1State,
     return replayer.apply(state, { index: appliedIndex + 1, term }, { ...command, nowMs: loggedMs });
   };
   apply({ type: 'raise-level', level: 10, version: '0.10.0' });
-  // A leader below level 10 holds all waits in memory too, so its limit on pending runs bounds this list.
-  const waits: OldWait[] = [];
-  for await (const rows of pagesOf<OldWait>(state, 'wait/'))
-    for (const { row } of rows)
-      if (row.phase === undefined) waits.push({ run: row.run, ordinal: row.ordinal, fromMs: row.fromMs });
-  // The waits of a deleted job cannot be indexed.
-  for (const uid of new Set(waits.map(({ run }) => partsOfRun(run)[0])))
-    while (apply({ type: 'purge', uid }).some(({ type }) => type === 'purge-left')) await flush(state);
-  // Each wait goes to the front of its lane, so the newest must come first.
-  waits.sort((left, right) => left.fromMs - right.fromMs);
-  while (waits.length > 0) {
-    apply({ type: 'index-waits', waits: waits.splice(-ITEMS_PER_COMMAND).reverse() });
-    await flush(state);
+  // Any order will do, because format 2 sorts each lane by time.
+  for await (const rows of pagesOf<OldWait>(state, 'wait/')) {
+    const waits = rows.flatMap(({ row: { run, ordinal, phase } }) => (phase === undefined ? { run, ordinal } : []));
+    // The waits of a deleted job cannot be indexed, so its removal is finished first.
+    for (const uid of new Set(waits.map(({ run }) => partsOfRun(run)[0])))
+      while (apply({ type: 'purge', uid }).some(({ type }) => type === 'purge-left')) await flush(state);
+    if (waits.length > 0) apply({ type: 'index-waits', waits });
   }
   for await (const rows of pagesOf(state, NEVER_TIMERS))
     apply({ type: 'end-delays', ids: rows.map(({ key }) => key.slice(NEVER_TIMERS.length)) });

@@ -243,7 +243,8 @@ function clusterRefusal(code: 'invalid' | 'directory-unusable', disk: Disk, serv
     code,
     `${describeData(disk, data)} is too old for this version, and a server of a cluster cannot migrate alone. Nothing was changed. ` +
       `Either upgrade all servers to version ${MIGRATED.version} first, without hold-feature-level; or stop all servers, and run this ` +
-      `on the most advanced one, with the positions of a majority: carillon migrate --data-dir DIR POSITION... ${own}`,
+      `on the most advanced one, with the positions of a majority: carillon migrate --data-dir DIR POSITION... ` +
+      `If another server has already been migrated, run the --follow command that it printed. ${own}`,
   );
 }
 
