@@ -208,7 +208,7 @@ function parseObject(content: Uint8Array): Record<string, unknown> | undefined {
   }
 }
 
-function rejectForeign(found: Identity, wanted: IdentityOptions, label: string): void {
+export function rejectForeign(found: Identity, wanted: Omit<IdentityOptions, 'mint'>, label: string): void {
   const differences: string[] = [];
   if (found.clusterName !== wanted.clusterName) {
     differences.push(`of cluster ${found.clusterName}, not ${wanted.clusterName}`);

@@ -188,7 +188,7 @@ async function migrate(
 ): Promise<Commit> {
   const { lastIndex, hardState } = data.log;
   const term = hardState.term + 1;
-  const replayer = await loadLevel17Replayer();
+  const replayer = loadLevel17Replayer();
   options.log.info(`migrating ${describeData(options.disk, data)} to level ${MIGRATED.level}`, { lastIndex });
   const meta = await buildCopy(options, data, lastIndex, (state) => {
     if (wound !== null) checkRestoreIsComplete(state);

@@ -28,7 +28,7 @@ export interface Replay {
  * in format 1, a few more indexes are used up. The returned state is flushed, and belongs to the 0.17 replayer.
  */
 export async function replayFromStart(disk: Disk, replay: Replay, destination: Storage): Promise<State> {
-  const { isOfFormat1 } = await loadLevel17Replayer();
+  const { isOfFormat1 } = loadLevel17Replayer();
   for await (const { kind, data } of entriesOf(replay.log, 0, replay.lastIndex)) {
     if (kind !== 'command') continue;
     if (isOfFormat1(data)) await withFormat1Storage(disk, (scratch) => replayFormat1(replay, scratch, destination));
@@ -53,7 +53,8 @@ export async function withFormat1Storage<Result>(
 
 /** Continues the state in `scratch` to the end of format 1, and converts it into the empty `destination`. */
 export async function replayFormat1(replay: Replay, scratch: Storage, destination: Storage): Promise<void> {
-  const [replayer, { isOfFormat1 }] = await Promise.all([loadFormat1Replayer(), loadLevel17Replayer()]);
+  const replayer = loadFormat1Replayer();
+  const { isOfFormat1 } = loadLevel17Replayer();
   const state = replayer.openState(scratch);
   await applyEntries(replay, state, (entry) => {
     if (state.halted !== null) return false;
@@ -69,7 +70,7 @@ export async function replayFormat1(replay: Replay, scratch: Storage, destinatio
 }
 
 export async function replayFormat2(replay: Replay, storage: Storage): Promise<State> {
-  const replayer = await loadLevel17Replayer();
+  const replayer = loadLevel17Replayer();
   const state = replayer.openState(storage);
   await applyEntries(replay, state, (entry) => {
     const command = replayer.commandOf(state, entry);

@@ -1,6 +1,6 @@
 /** A server's first step in its data directory, before it opens a port or writes a file. */
 import type { Log } from '../base/telemetry.ts';
-import { readIdentity } from '../cluster/identity.ts';
+import { readIdentity, rejectForeign } from '../cluster/identity.ts';
 import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
 import { isUsedDirectory } from './directories.ts';
@@ -25,6 +25,7 @@ async function mayNeedMigration(disk: Disk, { cluster, nodeName }: ServerSetting
   if (await hasPendingCommit(disk)) return true;
   if (await isMarkedCurrent(disk)) return false;
   const identity = await readIdentity(disk);
-  // Start-up is about to refuse the directory of another node, which must then be unchanged.
-  return identity?.clusterName === cluster && identity.nodeName === nodeName;
+  if (identity === undefined || identity.clusterUuid === null) return false;
+  rejectForeign(identity, { clusterName: cluster, nodeName }, disk.label);
+  return true;
 }

@@ -149,9 +149,9 @@ test('continuous backup goes on in the old archive, with a new base', async (t) 
   assert.equal((await server.stop()).code, 0);
 
   assert.deepEqual(await readdir(join(archive, 'archive')), timelines);
-  const { code, out, error } = await carillon(['backup', 'verify', archive, '--json']);
+  const { code, out, error } = await carillon(['backup', 'show', archive, '--verify', '--json']);
   assert.equal(code, 0, error);
-  assert.equal(JSON.parse(out).jobs, jobs.length, out);
+  assert.equal(JSON.parse(out).counts.jobs, jobs.length, out);
 });
 
 async function clusterOf(t: TestContext, { folder }: ReleasedData) {

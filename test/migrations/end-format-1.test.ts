@@ -24,7 +24,7 @@ test('the waiting runs of level 9 are queued in format 2, also behind a key, and
   machine.submit({ type: 'delete-job', name: 'deleted' });
   machine.flush();
 
-  const ended = endFormat1(await loadFormat1Replayer(), machine.state as unknown as Format1State, 2).then(() => true);
+  const ended = endFormat1(loadFormat1Replayer(), machine.state as unknown as Format1State, 2).then(() => true);
   while (!(await Promise.race([ended, nextTurn(false)]))) machine.clock.advance(0);
 
   assert.deepEqual([machine.state.meta.later ?? 0, machine.state.meta.applyFailedMs], [0, undefined]);

@@ -104,8 +104,8 @@ function entriesOf({ format, lastIndex = LAST_INDEX, added = [] }: OldServer, fi
 }
 
 async function storeState(disk: Disk, format: 1 | 2, entries: readonly LogEntry[]): Promise<void> {
-  const loaded = await (format === 1 ? loadFormat1Replayer() : loadLevel17Replayer());
-  const replayer = loaded as Awaited<ReturnType<typeof loadFormat1Replayer>>;
+  const loaded = format === 1 ? loadFormat1Replayer() : loadLevel17Replayer();
+  const replayer = loaded as ReturnType<typeof loadFormat1Replayer>;
   const state = replayer.openState(await openChecked(disk, 'state'));
   replayer.apply(state, { index: 1, term: 1 }, null);
   for (const entry of entries)

@@ -48,8 +48,3 @@ export function hashRow(key: string, value: Uint8Array): number {
   }
   return outer.reduce((all, open) => mix32(all ^ open), mix32(hash ^ sum));
 }
-
-/** The row hash of data format 1. */
-export function hashBytes(key: string, value: Uint8Array): number {
-  return mix32(crc32Of(value, crc32Of(key)));
-}
