@@ -10,7 +10,7 @@ import { StatusIcon, StatusLabel } from '../components/status-icon.tsx';
 import { duration, formatTimeWithZone, useZone } from '../format/time.ts';
 import { useJobs } from '../jobs/job-list.ts';
 import { NO_FIGURE } from '../queues/queue-text.ts';
-import { durationOf, gridPath, outcomeOfWorkflow, workflowPath } from '../workflows/workflow-text.ts';
+import { gridPath, outcomeOfWorkflow, workflowPath } from '../workflows/workflow-text.ts';
 import { appearanceOf } from './problems.ts';
 
 const SHOWN_MAX = 5;
@@ -54,7 +54,7 @@ function Row({ root, problem }: { readonly root: string; readonly problem: Atten
     .sort((left, right) => Date.parse(left.logical_time) - Date.parse(right.logical_time))
     .slice(-RUNS_SHOWN);
   const latest = runs.at(-1);
-  const tookMs = latest === undefined ? null : durationOf(latest);
+  const tookMs = latest === undefined ? null : latest.duration_ms;
   const describe = (run: WorkflowRun): string =>
     `${outcomeOfWorkflow(run).text}, ${formatTimeWithZone(run.logical_time, zone)}`;
   return (

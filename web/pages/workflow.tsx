@@ -18,7 +18,6 @@ import { useDefinitions } from '../workflows/use-definitions.ts';
 import { useWorkflowActions, type WorkflowActions } from '../workflows/workflow-actions.tsx';
 import { graphOf, type WorkflowGraph } from '../workflows/workflow-graph.ts';
 import {
-  durationOf,
   gridPath,
   isUnsuccessful,
   outcomeOfStep,
@@ -52,7 +51,7 @@ function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
   const actions = useWorkflowActions(zone);
   const graph = useMemo(() => graphOf(root, [workflow], definitions), [root, workflow, definitions]);
   const { kind, text } = outcomeOfWorkflow(workflow);
-  const tookMs = durationOf(workflow);
+  const tookMs = workflow.duration_ms;
   return (
     <>
       <PageHeader

@@ -13,7 +13,7 @@ import { useUrlState } from '../components/url-state.ts';
 import { times } from '../format/text.ts';
 import { duration, formatTime, type Precision, precisionOf, timeColumnLabel, useZone } from '../format/time.ts';
 import { BackfillsCard } from '../jobs/backfills-card.tsx';
-import { durationOf, gridPath, outcomeOfWorkflow, summarizeCounts, workflowPath } from '../workflows/workflow-text.ts';
+import { gridPath, outcomeOfWorkflow, summarizeCounts, workflowPath } from '../workflows/workflow-text.ts';
 
 const PER_PAGE = 50;
 const PAGES_MAX = 20;
@@ -99,7 +99,7 @@ interface RowProps {
 function Row({ workflow, zone, precision }: RowProps): ReactNode {
   const { id, job, logical_time: time, finished_at: end, backfill, retries } = workflow;
   const { kind, text } = outcomeOfWorkflow(workflow);
-  const tookMs = durationOf(workflow);
+  const tookMs = workflow.duration_ms;
   const details = [summarizeCounts(workflow), backfill && 'backfill', retries > 0 && `retried ${times(retries)}`];
   return (
     <tr>

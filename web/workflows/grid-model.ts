@@ -1,7 +1,7 @@
 /** The columns of the workflow grid, its duration bars and its keyboard navigation. */
 import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { dayOf, localOf, timeOf } from '../format/time.ts';
-import { durationOf, type Outcome, outcomeOfStep, outcomeOfWorkflow, stepsByJob } from './workflow-text.ts';
+import { type Outcome, outcomeOfStep, outcomeOfWorkflow, stepsByJob } from './workflow-text.ts';
 
 /** A job's name, or `WHOLE`. */
 export type Row = string;
@@ -27,7 +27,7 @@ export function columnsOf(workflows: readonly WorkflowRun[]): readonly Column[] 
 }
 
 export function cellOf({ workflow, steps }: Column, row: Row): Cell {
-  if (row === WHOLE) return { ...outcomeOfWorkflow(workflow), durationMs: durationOf(workflow) };
+  if (row === WHOLE) return { ...outcomeOfWorkflow(workflow), durationMs: workflow.duration_ms };
   const step = steps.get(row);
   return { ...outcomeOfStep(step), durationMs: step?.duration_ms ?? null };
 }

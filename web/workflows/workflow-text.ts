@@ -1,7 +1,6 @@
 /** The statuses, labels and sentences that describe workflow runs and their steps. */
 
 import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
-import { workflowDuration } from '../../src/jobs/workflows/describe-workflow.ts';
 import { stepKindOf, type WorkflowState } from '../../src/jobs/workflows/workflow.ts';
 import { labelOfRun, STATUS_LABELS, type Status, statusOfRun } from '../format/status.ts';
 import { count, withLocalTimes } from '../format/text.ts';
@@ -108,11 +107,6 @@ const LISTED_MAX = 3;
 function listOf(names: readonly string[]): string {
   const parts = names.length > LISTED_MAX ? [...names.slice(0, 2), `${names.length - 2} more`] : names;
   return parts.length < 2 ? parts.join('') : `${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`;
-}
-
-/** Null until the workflow run has finished. */
-export function durationOf(workflow: WorkflowRun): number | null {
-  return workflowDuration(workflow);
 }
 
 export function workflowPath(id: string): string {

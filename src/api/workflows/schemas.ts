@@ -101,7 +101,7 @@ const WORKFLOW_FIELDS = {
   backfill: bool('whether the root is a backfill'),
   created_at: time('when the workflow run started'),
   finished_at: orNull(time('when its last step finished')),
-  duration_ms: optional(orNull(integer('milliseconds from its start to its end, without the waits before retries'))),
+  duration_ms: orNull(integer('milliseconds from its start to its end, without the waits before retries')),
   counts: as(COUNTS, 'its steps by outcome'),
   retries: integer('how often it was retried'),
   continued_in: listOf(text(), 'the workflow runs in which some of its jobs ran instead'),

@@ -1,12 +1,5 @@
 /** What the command line and the web UI both derive from a workflow run's JSON. */
-import { readInstant } from '../schedule/time/instant.ts';
 import { describeMark, HIDDEN_ROOT, type MarkKind } from './workflow.ts';
-
-interface Timed {
-  readonly created_at: string;
-  readonly finished_at: string | null;
-  readonly duration_ms?: number | null;
-}
 
 interface Marked {
   readonly mark?: { readonly as: MarkKind; readonly by: string | null; readonly reason: string };
@@ -20,11 +13,6 @@ interface Contested {
 interface Outcome {
   readonly run: string | null;
   readonly state: string;
-}
-
-/** Null until the workflow run has finished. */
-export function workflowDuration({ created_at: start, finished_at: end, duration_ms: ms }: Timed): number | null {
-  return end === null ? null : (ms ?? Math.max(0, (readInstant(end) ?? 0) - (readInstant(start) ?? 0)));
 }
 
 /** Such as `approved by ann@laptop: checked on staging`. Empty without a mark. */

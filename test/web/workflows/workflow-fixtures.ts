@@ -34,6 +34,6 @@ export function workflow(day: number, steps: WorkflowStep[], fields: Partial<Wor
   return {
     ...{ id: `${job}-${day}`, job, state: 'succeeded', inputs: {}, backfill: false, counts: NO_STEPS, retries: 0 },
     ...{ logical_time: timeOf(day), logical_date: timeOf(day).slice(0, 10), created_at: timeOf(day) },
-    ...{ finished_at: null, continued_in: [], steps, ...fields },
+    ...{ finished_at: null, duration_ms: null, continued_in: [], steps, ...fields },
   };
 }

@@ -8,7 +8,11 @@ import { step, timeOf, workflow } from './workflow-fixtures.ts';
 const COLUMNS = columnsOf([
   workflow(1, [step('extract', 'succeeded', { duration_ms: 30 })], { created_at: timeOf(9), backfill: true }),
   workflow(4, [step('extract', 'running')], { state: 'running' }),
-  workflow(3, [step('extract', 'failed', { duration_ms: 900 })], { state: 'failed', finished_at: timeOf(4) }),
+  workflow(3, [step('extract', 'failed', { duration_ms: 900 })], {
+    state: 'failed',
+    finished_at: timeOf(4),
+    duration_ms: 86_400_000,
+  }),
   workflow(2, [step('extract', 'succeeded', { duration_ms: 100 }), step('load', 'succeeded')]),
 ]);
 

@@ -2,13 +2,7 @@
 
 import type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../../../api/workflows/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import {
-  markText,
-  objectionsTo,
-  otherRunsOf,
-  rootLabel,
-  workflowDuration,
-} from '../../../jobs/workflows/describe-workflow.ts';
+import { markText, objectionsTo, otherRunsOf, rootLabel } from '../../../jobs/workflows/describe-workflow.ts';
 import { duration, formatTime, oneLine, relativeTime, table } from '../common/output.ts';
 
 export function workflowTable(workflows: readonly WorkflowRun[], nowMs: number): string {
@@ -18,7 +12,7 @@ export function workflowTable(workflows: readonly WorkflowRun[], nowMs: number):
     `${workflow.logical_date}${workflow.backfill ? ' (backfill)' : ''}`,
     workflow.state,
     relativeTime(workflow.created_at, nowMs),
-    workflow.finished_at === null ? '-' : duration(workflowDuration(workflow) ?? 0),
+    workflow.duration_ms === null ? '-' : duration(workflow.duration_ms),
     countsText(workflow),
   ]);
   return table(['WORKFLOW RUN', 'ROOT', 'DATE', 'STATE', 'STARTED', 'TOOK', 'STEPS'], rows, 'no workflow runs');
