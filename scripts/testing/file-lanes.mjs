@@ -21,6 +21,7 @@ const FIRST = [
   'integration/stream-features',
   'integration/stream-ranges',
   'released/data',
+  'released/killed-data',
 ];
 /** These tests measure latency, use fixed ports or need both cores, so they run exclusively. */
 const ALONE = [

@@ -3,15 +3,16 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type DevNode, until } from '../helpers/dev-node.ts';
-import { type ApiClient, assertNoGaps } from '../helpers/fires.ts';
+import type { DevNode } from '../helpers/dev-node.ts';
+import type { ApiClient } from '../helpers/fires.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { drain } from './backlog.ts';
-import { type Content, differences, readAllFires, readContent, readPages } from './content.ts';
+import { type Content, differences, readContent, readPages } from './content.ts';
 import { assertMatches, assertResponse } from './format-2-content.ts';
+import { assertResults, assertTicks, type KilledLoad, startServers } from './killed-load.ts';
 import { untilMigrated } from './migration.ts';
 import { printedBy, runAttempts } from './shell-outputs.ts';
-import { apiClientOf, isReady, READY_MS_MAX, type ReleasedData, unpack } from './unpack.ts';
+import { apiClientOf, type ReleasedData, unpack } from './unpack.ts';
 
 type ByName<Value> = Readonly<Record<string, Value>>;
 
@@ -31,13 +32,9 @@ interface Level17Content extends Content {
 }
 
 /** What the release had acknowledged when it was killed. */
-interface Load {
+interface Load extends KilledLoad {
   /** The payloads of the waiting runs of `load`, by run ID. */
   readonly accepted: ByName<number>;
-  /** The results of the finished runs of `worked`, by run ID. */
-  readonly results: ByName<number>;
-  readonly first_tick: string;
-  readonly killed_at: string;
 }
 
 const TEXT = `costs $$5, \${secret:database}`;
@@ -84,13 +81,7 @@ for (const source of ['backups', 'backup.jsonl.gz'])
 async function start(t: TestContext, released: ReleasedData): Promise<readonly DevNode[]> {
   const nats = await startNatsServer();
   t.after(() => nats.stop());
-  const servers = await released.start(nats.url);
-  for (const server of servers) await until('a server is ready', () => isReady(server), READY_MS_MAX);
-  await until('all servers take work', async () => {
-    const { items } = await apiClientOf(servers[0] as DevNode).call('GET', '/v1/members');
-    return items.filter(({ statusText }) => statusText === 'alive').length === servers.length || undefined;
-  });
-  return servers;
+  return startServers(released, nats.url);
 }
 
 async function assertStored({ content: recorded, moving }: ReleasedData, api: ApiClient): Promise<void> {
@@ -130,8 +121,7 @@ async function finishTypedRuns(sent: Level17Content['use_level_17'], api: ApiCli
 }
 
 async function assertLoad(load: Load, api: ApiClient): Promise<void> {
-  for (const [id, result] of Object.entries(load.results))
-    await assertResponse(api, `/v1/runs/${id}`, { state: 'succeeded', executions: [{ result }] });
+  await assertResults(load, api);
 
   const waiting = await readPages(api, '/v1/runs?job=load&limit=1000');
   const tasks = await drain(api, 'load', waiting.length, 100);
@@ -139,11 +129,5 @@ async function assertLoad(load: Load, api: ApiClient): Promise<void> {
   assert.deepEqual(acknowledged.map(({ run, input }) => [run, input]).sort(), Object.entries(load.accepted).sort());
   assert.ok(tasks.length - acknowledged.length <= UNACKNOWLEDGED_MAX);
 
-  const killedMs = Date.parse(load.killed_at);
-  const fires = await until('the times around the kill have an outcome', async () => {
-    const all = (await readAllFires(api, '/v1/jobs/tick')).toReversed();
-    const early = all.filter(({ first, scheduled_at: at = first }) => Date.parse(String(at)) <= killedMs + 1_000);
-    return early.some(({ outcome }) => outcome === 'open') || early.length === all.length ? undefined : early;
-  });
-  assertNoGaps(fires, Date.parse(load.first_tick), killedMs);
+  await assertTicks(load, api);
 }
