@@ -56,7 +56,14 @@ export async function unpack(name: string, script: 'start' | 'restore' = 'start'
       const hasData = commands.some((line) => existsSync(directoryOf(line, folder)));
       const servers = commands.filter((line) => line.includes(' server ')).map((line) => directoryOf(line, folder));
       if (hasData && servers.length > 1) await migrateCluster(servers);
-      const nodes = await Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment, flags)));
+      const startAll = (lines: readonly string[]) =>
+        Promise.all(lines.map((line) => startAsListed(line, folder, natsUrl, environment, flags)));
+      const agents = commands.filter((line) => line.includes(' agent '));
+      // An agent joins a migrated cluster when it starts.
+      const nodes = [
+        ...(await startAll(commands.filter((line) => !agents.includes(line)))),
+        ...(await startAll(agents)),
+      ];
       if (hasData) await untilMigrated(nodes);
       return nodes;
     },

@@ -170,8 +170,10 @@ async function followSuccessor(
 ): Promise<boolean> {
   const { identity } = presence;
   const heard = presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs);
-  const proven = isServer ? [] : heard.filter(({ isProven, here }) => isProven && here.stage === 'running');
-  const recovered = proven.find(({ here }) => isSuccessor(identity, here));
+  const successors = isServer ? [] : heard.filter(({ here }) => isSuccessor(identity, here));
+  const recovered = successors.find(({ isProven, here }) => isProven && here.stage === 'running');
+  // A starting server may still be rejected.
+  if (recovered === undefined && successors.length > 0) return false;
   const peer = recovered ?? (discardWork && serverOfReplacement(identity, heard));
   if (peer === undefined) return true;
   if (recovered === undefined && listenedMs < OWN_CLUSTER_MS) return false;

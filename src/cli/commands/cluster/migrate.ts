@@ -32,7 +32,7 @@ upgrade to version 0.17 first, without downtime. Otherwise, stop all its servers
   1. print the position of each server;
   2. pass the positions to the server with the highest term, and then index (any other refuses);
   3. on each other server, run the --follow command that step 2 prints;
-  4. start all nodes with this version.
+  4. start the servers with this version, and then restart the agents with it.
 
 Waiting and running runs are kept. Older versions cannot open a migrated directory. After a crash
 or a full disk, run the command again. Exits with status 125 if the migration is refused or fails.
@@ -95,8 +95,8 @@ function outcomeText({ type, identity: { clusterName, nodeName }, followToken }:
   if (followToken === null) return `${done}; start it as usual\n`;
   return (
     `${done}\n` +
-    `1. on each other server${type === 'migrated' ? '' : ' that has not yet done so'}, run: carillon migrate --data-dir ${directory} --follow ${followToken}\n` +
+    `1. on each other server${type === 'migrated' ? '' : ' that has not yet done so'}, run: carillon migrate --data-dir DIR --follow ${followToken}\n` +
     `2. start all servers as usual; the cluster resumes once ${nodeName} and a majority are up\n` +
-    '3. restart the agents with this version\n'
+    '3. once the servers are up, restart the agents with this version\n'
   );
 }
