@@ -67,6 +67,8 @@ async function inspectLog(
   const isAlone = votesAlone(configurationOf(log), identity.nodeId);
   // A leader proposes the next level only after it has applied this one.
   const isCommitted = raised !== undefined && (isAlone || raisedAgain !== undefined || raised <= log.hardState.commit);
+  // The cluster is at a supported level, and this log cannot rebuild the state, so only a snapshot can.
+  if (meta === undefined && isCommitted && !isComplete) return { type: 'current', state };
   const isCertain = meta !== undefined || (isAlone && isComplete) || !(await isInFormat2(disk));
   return { type: 'old', state, log, isAlone, isCertain, raiseIndex: isCommitted ? raised : null };
 }

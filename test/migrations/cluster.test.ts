@@ -142,6 +142,16 @@ test('a server without a state may be joining an upgraded cluster, so it starts 
   await assertRefused(old, () => withDisk(old, migrateToStart), /cannot migrate alone/);
 });
 
+test('a server of an upgraded cluster that has lost its state starts, although its compacted log raises the level', async () => {
+  const added = [raiseTo(17, 2), raiseTo(18, 2)];
+  const drive = await oldDirectory({ format: 2, voters: VOTERS, added, baseIndex: 41, commitIndex: LAST_INDEX + 2 });
+  const original = await originalOf(drive);
+
+  await withDisk(drive, migrateToStart);
+
+  assert.deepEqual(await originalOf(drive), original);
+});
+
 test('a server that was migrated for a recovery cannot vote before the recovery is complete', async () => {
   const drive = await server('s1');
 
