@@ -2,7 +2,7 @@
 # Applies a new version or changed settings to the running cluster of compose.yaml, without an outage. See docs/compose.md.
 #   deploy/roll.sh [--rollback] [options of `docker compose`, such as --file or --project-name]
 # It keeps no state outside the containers, so it can be repeated after a failure or an interruption. It also runs in the
-# checkout of an older version, for a rollback, and with the Bash 3.2 of macOS.
+# checkout of the previous release, for a rollback, and with the Bash 3.2 of macOS.
 set -euo pipefail
 
 readonly OLDEST_COMPOSE=2.26.0

@@ -9,6 +9,6 @@ trap 'rm -f /run/carillon-removal' EXIT
 : >/run/carillon-removal
 systemctl stop 'carillon@*.service' || :
 systemctl disable carillon@server carillon@agent || :
-# It is not active yet if no node has started since the upgrade that brought it.
+# It is not active yet if no node has started since it was installed.
 systemctl start stop-carillon-jobs || :
 systemctl stop stop-carillon-jobs || :

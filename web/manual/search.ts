@@ -32,7 +32,7 @@ const STOP_WORDS: ReadonlySet<string> = new Set(
 /** An amount in a question, as in "delay a run by ten minutes", is only an example. A schedule is not. */
 const AMOUNT = /\b(?<!every )(?:\d+|two|three|four|five|six|ten|twenty|thirty) (?:second|minute|hour|day|week)s\b/gi;
 
-/** Guides rank above the reference, and that above pages for contributors and about earlier versions. */
+/** Guides rank above the reference, and that above pages for contributors. */
 const WEIGHTS: readonly (readonly [RegExp, number])[] = [
   [/^(internals|project|architecture|reference\/answers)/, 0.4],
   [/^(reference|clients)\//, 0.75],

@@ -3,11 +3,9 @@
 import { definedFields } from '../../base/defined-fields.ts';
 import { pause } from '../../base/system-clock.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { errorGroupOf, GROUPS_MAX } from '../../scheduler/state/failures/error-groups.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -48,8 +46,6 @@ export async function readRetrying(
   const total = findStatus(reader, uid)?.backoffRuns ?? 0;
   const groups = new Map<string, ErrorGroup>();
   const items: FoundRetry[] = [];
-  // Saves reading the feature level for each run.
-  const source = { get: reader.get.bind(reader), meta: reader.get(keys.meta) ?? EMPTY_META };
   // A run that moves in the index meanwhile must not be counted twice.
   const examined = new Set<string>();
   let [count, isCut] = [0, false];
@@ -60,7 +56,7 @@ export async function readRetrying(
     if (examined.add(id).size % RUNS_PER_TURN === 0) await pause();
     const run = findRun(reader, id);
     if (run?.phase !== 'retrying') continue;
-    const { group, pattern, error } = errorGroupOf(source, run);
+    const { group, pattern, error } = errorGroupOf(reader, run);
     const atMs = run.attempt?.finishedMs ?? run.createdMs;
     const type = run.options?.type;
     const found = {

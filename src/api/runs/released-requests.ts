@@ -1,6 +1,6 @@
 /**
- * Released builds hashed a request, and split a list of runs, after turning payloads into executor options. Their stored
- * responses last as long as their runs, so a request whose ID seems to be reused is compared in that form too.
+ * The oldest stored responses belong to requests that were hashed, and lists of runs that were split, with their payloads as
+ * executor options. They last as long as their runs, so a request whose ID seems to be reused is compared in that form too.
  */
 import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../../jobs/job.ts';

@@ -88,7 +88,6 @@ export const JOB_STATISTICS = object(
 );
 export type JobStatistics = ValueOf<typeof JOB_STATISTICS>;
 
-/** Has no list, because the CLI of 0.16.0 takes everything from the first `[` to the last `]` as a page's items. */
 const DROPPED_RUNS = object(
   {
     job: text('the first job by name that has dropped runs of the period; the warning lists up to three'),

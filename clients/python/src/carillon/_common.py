@@ -206,7 +206,7 @@ class BaseQueue[P, R]:
         if request.queue != self.name:
             raise ValueError("middleware cannot change the queue of a run")
         if options.get("headers") == {}:
-            # A server in data format 1 refuses the field.
+            # `_request` adds an empty dict for middleware to fill.
             options = {name: value for name, value in options.items() if name != "headers"}
         # Serializes once, so that the JSON that is sent is the JSON that was checked.
         data, fields = dumps(payload), format_run_options(options)

@@ -188,7 +188,7 @@ function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
   return { ...query, ...metadataQuery([...label, ...metadata]) };
 }
 
-/** JSON output is saved again, perhaps by a CLI that does not know the field. */
+/** JSON output may be kept as a job file, so it omits this read-only field. */
 function schedulesQuery(isJson: boolean): Readonly<Record<string, string>> {
   return isJson ? {} : { queue_schedules: 'true' };
 }

@@ -65,8 +65,8 @@ export function callOf(submission: Submission, callId: string, awaitsEnd = false
 }
 
 /**
- * Strips the fields that the cluster's feature level does not support. Older servers would omit them from the job's row
- * but keep them in the response to a deletion.
+ * Strips the fields that the cluster's feature level does not support. Servers of the previous release would omit them
+ * from the job's row but keep them in the response to a deletion.
  */
 export function limitToFeatureLevel(state: State, submission: Submission): Submission {
   const { intent } = submission;

@@ -24,7 +24,7 @@ import { countInMeta, findStatus, type Writing } from './apply-context.ts';
 import type { State } from './state.ts';
 import { changeTimer } from './timers.ts';
 
-/** For `transitions.ts`, and for the conversion of older data. With `isNew`, throws if the run exists. */
+/** For `transitions.ts`, and for the restore of format-1 rows. With `isNew`, throws if the run exists. */
 export function storeRun(applying: Writing, run: RunRow, isNew = false): void {
   const { state } = applying;
   const key = keys.runById(run.id);

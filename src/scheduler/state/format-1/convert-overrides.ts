@@ -27,7 +27,7 @@ export interface OldOverrides
 }
 
 interface OldRun {
-  /** Without it, the run is older than secrets, or does not mention any. */
+  /** Absent if the run mentions no secrets, or was stored before they existed. */
   readonly readsSecrets?: true;
   readonly workflow?: unknown;
 }

@@ -22,7 +22,7 @@ export interface JoinTokenGrant {
   readonly maxOfflineMs?: number;
   /** The CA pin in the token. Absent if it has none, or if that was not recorded. */
   readonly pin?: string;
-  /** Absent on older tokens, whose agents may have been revoked without a lasting record. */
+  /** Absent in the oldest stored tokens, whose agents may have been revoked without a lasting record. */
   readonly allowsRejoin?: true;
 }
 
