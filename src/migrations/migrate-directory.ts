@@ -9,7 +9,7 @@ import { CodedError } from '../base/errors.ts';
 import { successorUuid } from '../cluster/discovery/announcement.ts';
 import { FORMER_MAX, type Identity, readIdentity } from '../cluster/identity.ts';
 import { OLDEST_LEVEL } from '../scheduler/state/model/feature-level.ts';
-import { FIRST_NAME } from '../scheduler/storage/state-names.ts';
+import { FIRST_NAME, readStateNames } from '../scheduler/storage/state-names.ts';
 import { RESTORE_REMEDY } from '../store/damage.ts';
 import type { Disk } from '../store/disk.ts';
 import { buildCopy, type MigrationOptions, removeCopies, withCopy } from './build-copy.ts';
@@ -31,6 +31,8 @@ import { configurationOf } from './stored-log.ts';
 
 /** What the newest replayer produces. */
 const MIGRATED = { level: 17, version: '0.17.0' } as const;
+/** The empty state of a following server, until the migrated one has sent a snapshot. */
+const FOLLOWING_NAME = `${FIRST_NAME}-following`;
 
 export interface Outcome {
   /** `no-data`: an agent, or a server that has not joined a cluster. */
@@ -105,7 +107,7 @@ export function followServer({ disk }: MigrationOptions, token: string): Promise
     const voters = log === undefined ? (server.voters ?? []) : configurationOf(log).voters;
     return {
       identity: successorIdentity(server, migrated.node, voters),
-      stateName: `${FIRST_NAME}-following`,
+      stateName: FOLLOWING_NAME,
       keptName: stored?.name ?? null,
       log: 'empty',
       followToken: null,
@@ -135,6 +137,12 @@ export async function migrateToRecover(
 ): Promise<{ readonly woundText: string | null } | undefined> {
   let migrated: { readonly woundText: string | null } | undefined;
   await run(options.disk, 'migrated', async (server, data) => {
+    if (typeof data.state === 'string' && (await readStateNames(options.disk)).name === FOLLOWING_NAME)
+      throw new CodedError(
+        'invalid',
+        `${server.nodeName} follows a migrated server and has not yet received its state, so it would recover an empty cluster: ` +
+          'recover from the migrated server, or from one that has not run carillon migrate --follow. If none is left, restore a backup',
+      );
     if (data.type === 'current' || (typeof data.state === 'string' && data.log.base.index > 0)) return null;
     if (data.raiseIndex !== null) return catchUp(options, server, data, data.raiseIndex);
     if (resetsClock) throw new CodedError('invalid', '--reset-clock requires current data: first run carillon migrate');

@@ -161,6 +161,15 @@ test('a server that was migrated for a recovery cannot vote before the recovery 
   assert.match((await openDirectory(drive)).log.woundText ?? '', /recovery was interrupted/);
 });
 
+test('a following server that has not received the state is not recovered as an empty cluster', async () => {
+  const [migrated, follower] = await Promise.all([server('s1'), server('s2')]);
+  const recover = (drive: MemoryDrive) => withDisk(drive, (own) => migrateToRecover(own, false));
+  await follow(follower, (await migrate(migrated, await positionOf(follower))).followToken);
+
+  await assertRefused(follower, () => recover(follower), /not yet received its state.*from the migrated server/);
+  assert.equal(await recover(migrated), undefined);
+});
+
 test('the term counts before the index, a name breaks a tie, and only distinct voters form a majority', () => {
   const three = { voters: VOTERS.map(nodeIdOf), outgoing: [], learners: [] };
   const joint = { ...three, outgoing: ['s1', 's4', 's5'].map(nodeIdOf) };
