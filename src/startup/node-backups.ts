@@ -64,7 +64,8 @@ export class NodeBackups {
       firstDueMs: () => this.#noteFirstJob(),
     });
     this.#startedMs = clock.now();
-    this.#startedEmpty = !this.#hadJobs();
+    // A server that follows a migrated one has no state until the leader sends it.
+    this.#startedEmpty = !this.#hadJobs() && formerUuids.length === 0;
   }
 
   /** Returns a stop function. Followers watch too, so that they know the files' owners when `doctor` asks. */

@@ -12,6 +12,7 @@ import { packBackup } from '../../src/backup/state-items.ts';
 import { openFolderStore } from '../../src/backup/system-folder-store.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { DAY_MS, HOUR_MS } from '../../src/base/time-units.ts';
+import { NodeBackups } from '../../src/startup/node-backups.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 const INDEX = 7;
@@ -92,6 +93,20 @@ test('another writer and an empty start are problems for a limited time, and not
   assert.match(await live.judge(), /^warning/);
   clock.advance(DAY_MS);
   assert.match(await empty.judge({ startedEmpty: true }), /^warning/);
+});
+
+test('a server that waits for the state of a migrated cluster does not report that data may be lost', async (t) => {
+  const { clock, folder, start } = await setup(t);
+  await start('old').poll();
+  clock.advance(5_000);
+  const settings = { cluster: 'dev', backupDir: folder, backupEveryMs: HOUR_MS };
+  const isProblem = async (formerUuids: readonly string[]): Promise<boolean | undefined> => {
+    const server = { settings, uuid: 'new', formerUuids, reader: { get: () => undefined }, isLeader: () => false };
+    const options = { ...server, clock, log: silentLog } as unknown as ConstructorParameters<typeof NodeBackups>[0];
+    return (await new NodeBackups(options).inspect()).foreign?.isProblem;
+  };
+
+  assert.deepEqual([await isProblem([]), await isProblem(['old'])], [true, false]);
 });
 
 for (const isJobsOnly of [false, true])
