@@ -11,7 +11,7 @@ import { at, setup } from '../http-transport.ts';
 const WORK_REQUEST = { worker: '0'.repeat(32), jobs: ['resize'] };
 const TASK: WorkerTask = {
   ...{ execution: 'e', run: 'r', job: 'resize', attempt: 1, fence: 1, scheduledAtMs: null },
-  ...{ input: '"private"', parents: [], timeoutMs: null, isTriedAgain: false },
+  ...{ input: '"private"', parents: [], timeoutMs: null, isTriedAgain: false, enqueuedMs: 0, leaseMs: 15_000 },
 };
 
 /** A server on which every wait lasts until `release`, and a token that expires in ten seconds. */

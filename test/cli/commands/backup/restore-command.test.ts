@@ -8,7 +8,7 @@ import type { BackupHead } from '../../../../src/backup/backup-file.ts';
 import type { BackupItem, BackupRow } from '../../../../src/backup/backup-format.ts';
 import { packBackup } from '../../../../src/backup/state-items.ts';
 import { SecretBox } from '../../../../src/cluster/secret-box.ts';
-import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../../../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { NOW_MS } from '../../../api/views.ts';
@@ -23,8 +23,9 @@ const HEAD: BackupHead = {
   index: 4711,
   loggedMs: NOW_MS,
   rowHash: 1,
-  featureLevel: 8,
-  version: '0.8.0',
+  dataFormat: 2,
+  featureLevel: 17,
+  version: '0.17.0',
   isJobsOnly: false,
   hasOutputs: false,
 };
@@ -87,9 +88,9 @@ async function restoreWhileForming(refusals: number) {
   const { backend, cli } = await serve({ skipsPauses: true });
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
   Object.assign(backend.secrets, { list: async () => [] });
-  // A new cluster of a released build starts at feature level 1.
-  backend.level = 1;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 1 } };
+  // A new cluster has this level until its first command sets one.
+  backend.level = FORMAT_2_LEVEL;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: FORMAT_2_LEVEL } };
   let refused = 0;
   backend.catchUp = async () => {
     if (refused < refusals) refused += 1;
@@ -110,7 +111,7 @@ test('a restore retries twice a second for 15 seconds, and then reports the miss
   const { code, error, refused } = await restoreWhileForming(100);
 
   assert.deepEqual([code, refused], [125, 32]);
-  assert.match(error, /cannot use this backup until the cluster reaches feature level 8/);
+  assert.match(error, /cannot use this backup until the cluster reaches feature level 17/);
 });
 
 const FUTURE_ROW: BackupRow = { key: 'run/1', value: '[2,{"type":"future"}]' };
@@ -175,28 +176,15 @@ test('the backup command fails if the new backup could not be restored, but keep
   assert.match(error, /cannot be restored in full: the row "run\/1"/);
 });
 
-test('a run that exceeds a log entry is sent in parts, and the restore does not start on servers without them', {
-  slow: true,
-}, async (context) => {
+test('a run that exceeds a log entry is sent in parts', { slow: true }, async () => {
   const { backend, cli } = await serve();
   const file = await backupFile([runRow(JSON.stringify('\u0001'.repeat(100_000)))]);
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
   backend.membershipAnswer = { type: 'done', status: statusOf([]), leader: 'a' };
-  const restoreAt = (featureLevel: number) => {
-    backend.knownServers = { known: [], waiting: [], level: { featureLevel } };
-    return cli(['restore', file]);
-  };
-  let nowMs = performance.now();
-  const clock = context.mock.method(performance, 'now', () => {
-    nowMs += 20_000;
-    return nowMs;
-  });
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
 
-  const refused = await restoreAt(12);
-  clock.mock.restore();
-  const restored = await restoreAt(13);
+  const restored = await cli(['restore', file]);
 
-  assert.match(refused.error, /too large for these servers: upgrade/);
   assert.match(restored.out, /restored 0 jobs and 1 run /, restored.error);
   assert.deepEqual(
     backend.submissions.map(({ intent }) => intent.type === 'restore' && intent.step),

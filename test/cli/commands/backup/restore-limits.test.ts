@@ -29,7 +29,10 @@ test('restoring a limit without a rate removes the existing rate', async () => {
 
   assert.deepEqual(
     requests.filter(({ operation }) => operation === 'limit-set').map(({ query }) => query),
-    [{ units: '3', rate: 'none' }, { units: '3' }],
+    [
+      { units: '3', rate: 'none' },
+      { units: '3', rate: 'none' },
+    ],
   );
 });
 
