@@ -28,7 +28,7 @@ export interface LogStart extends SnapshotMeta {
 const LEVEL_FILE = 'data-level';
 /** A pending commit takes the place of the identity, in a format at which every release stops before it opens a store. */
 const IDENTITY_FILE = 'node.json';
-const PENDING_PREFIX = '{"format":99,';
+const PENDING_PREFIX = '{"format":99,"commit":';
 
 export async function isMarkedCurrent(disk: Disk): Promise<boolean> {
   return Number.parseInt(await readText(disk, LEVEL_FILE), 10) >= OLDEST_LEVEL;
