@@ -95,7 +95,10 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   },
   executor: ALL,
   executorConfig: ALL,
-  ephemeral: { appliesTo: allBut('queue-schedule', 'backfill'), refuses: ['queue-schedule', 'backfill'] },
+  ephemeral: {
+    appliesTo: allBut('queue-schedule', 'backfill', 'stream'),
+    refuses: ['queue-schedule', 'backfill', 'stream'],
+  },
   startsAtMs: { appliesTo: allBut('enqueue', 'nats', 'webhook'), note: PERIOD_NOTE },
   expiresAtMs: { appliesTo: allBut('enqueue', ...EVENTS), note: PERIOD_NOTE },
   targets: { appliesTo: allBut('boot'), isSilent: true },

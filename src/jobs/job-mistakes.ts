@@ -28,7 +28,16 @@ export function jobMistakes(
     ...optionMistakes(job, programs),
     ...operatorMistakes(job),
     ...processorMistakes(job),
+    ...streamMistakes(job),
   ];
+}
+
+/** A job that deletes itself leaves no version, and so no position in its stream. */
+function streamMistakes({ ephemeral, natsStream }: Job): readonly ValidationError[] {
+  if (!ephemeral || natsStream === '') return [];
+  const message =
+    'cannot be used with nats_stream: the job would lose its position, and its successor would run every message again';
+  return [{ field: 'ephemeral', value: true, allowed: 'false, or a job without nats_stream', message }];
 }
 
 /** An `@at` time that is too long ago to run. */

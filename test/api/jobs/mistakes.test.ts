@@ -40,6 +40,15 @@ const UNSTORABLE: typeof STORABLE = [
   [{ description: 'x'.repeat(4_001) }, /description: has 4001 characters/, { description: 'x'.repeat(4_000) }],
 ];
 
+test('an ephemeral job cannot read a stream, because its successor would repeat every message', async () => {
+  const job = { ...JOB, nats_stream: 'ORDERS', nats_subjects: ['orders.new'], ephemeral: true };
+
+  const reply = await setup().call('POST', '/v1/jobs', job);
+
+  assert.equal(reply.status, 400);
+  assert.match(JSON.stringify(reply.json), /cannot be used with nats_stream/);
+});
+
 /** A cluster with a job as an earlier release has stored it. */
 async function setupStored({ executor_config: executorConfig = JOB.executor_config, ...fields }: JsonMap) {
   const api = setup();

@@ -27,8 +27,10 @@ export class PositionChecks {
       const cursor = state.get(keys.status(row.uid))?.streamCursor ?? null;
       this.#readers.set(row.job.name, { row, cursor });
       const isNew = before?.row.uid !== row.uid && state.has(keys.job(row.uid));
+      // An ephemeral job that has deleted itself leaves nothing, which is why the API refuses it a stream.
+      const isGone = before?.row.job.ephemeral === true && !state.has(keys.versions(row.job.name));
       if (isNew && row.job.natsStream !== '' && hasFeature(state, 'corrected-defaults'))
-        this.#created({ row, cursor }, before, put?.remains?.stream?.cursor);
+        this.#created({ row, cursor }, isGone ? undefined : before, put?.remains?.stream?.cursor);
     }
     for (const [name, { row }] of this.#readers) {
       if (row.job.natsStream === '') continue;
