@@ -222,22 +222,6 @@ test('restore-version warns of the messages whose runs were deleted, and a later
   await job.ran('a', 'b', 'c', 'd');
 });
 
-test('while the feature level is held, the deletion and restore-version warn that the stream runs again', async (t) => {
-  const held = await otherNode(t, { CARILLON_HOLD_FEATURE_LEVEL: '16' });
-  const job = await readingJob('held', held);
-  await cli('job pause held', held);
-
-  const deletion = await cli('job delete held --yes', held);
-
-  assert.match(deletion, /pause it again/);
-  const startsAt = /from the oldest.*starts_at (\S+)/.exec(deletion)?.[1] ?? assert.fail(deletion);
-  await job.publish('eu', 'c');
-  await job.put({ starts_at: startsAt });
-  await job.ran('a', 'b', 'c');
-  const restore = printed(await cli('job delete held --yes', held), 'to restore only its definition');
-  assert.match(await cli(restore, held), /position in stream held/);
-});
-
 test('in another cluster, the pauses of the backup are kept and the times since are reported', async (t) => {
   const [source, target, whole] = await Promise.all([otherNode(t), otherNode(t), otherNode(t)]);
   const file = join(directory, 'source.gz');

@@ -205,7 +205,7 @@ for (const [title, retention, added, lost] of [
     await job.hasRanges(...lost.map(() => '4-4 unknown gone'), '7-7 unknown gone');
   };
 
-const LEVEL_14_CASES: typeof CASES = {
+const RESTART_CASES: typeof CASES = {
   async 'the messages of an older stream with the same name are unknown'(job, steps) {
     await steps.add();
     await job.publish('eu', '1', '2', '3');
@@ -245,7 +245,7 @@ const LEVEL_14_CASES: typeof CASES = {
 };
 
 for (const first of [1, 4])
-  LEVEL_14_CASES[`a copy from message ${first} on that replaces a recreated stream repeats nothing`] = async (
+  RESTART_CASES[`a copy from message ${first} on that replaces a recreated stream repeats nothing`] = async (
     job,
     steps,
   ) => {
@@ -273,18 +273,15 @@ for (const first of [1, 4])
     );
   };
 
-/** With the level held, the node stays up. Otherwise it restarts, and so knows as little as a new leader. */
-async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promise<void> {
+/** Unless the node stays up, it restarts, and so knows as little as a new leader. */
+async function tryCases(t: TestContext, binary: string, staysUp: boolean): Promise<void> {
   const directory = await temporaryDirectory();
   const [streams, copies] = [join(directory, 'jetstream/$G/streams'), join(directory, 'copies')];
   const config = `jetstream { store_dir: "${directory}" }`;
   let nats = await startNatsServer({ binary, config });
   const { port, token } = nats;
   const proxy = await startNatsProxy(nats);
-  const options = {
-    args: ['--jetstream-url', proxy.url],
-    environment: isHeld ? { CARILLON_HOLD_FEATURE_LEVEL: '13' } : {},
-  };
+  const options = { args: ['--jetstream-url', proxy.url] };
   let node = await startDevNode(options);
   const client = await connect({ port, token, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
   const manager = await jetstreamManager(client, { timeout: 60_000 });
@@ -304,7 +301,7 @@ async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promis
   const backUp = meetingPoint(() => whileStopped(() => cp(streams, copies, { recursive: true })));
   const cut = meetingPoint(async () => {
     proxy.cut();
-    if (!isHeld) await node.stop();
+    if (!staysUp) await node.stop();
     await whileStopped(async () => {
       for (const name of restored) {
         await rm(join(streams, name), { recursive: true });
@@ -314,10 +311,10 @@ async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promis
   });
   const reconnect = meetingPoint(async () => {
     proxy.restore();
-    if (!isHeld) node = await startDevNode({ ...options, directory: node.directory });
+    if (!staysUp) node = await startDevNode({ ...options, directory: node.directory });
   });
 
-  const tests = Object.entries({ ...CASES, ...(!isHeld && LEVEL_14_CASES) }).map(([title, run], index) => {
+  const tests = Object.entries({ ...CASES, ...(!staysUp && RESTART_CASES) }).map(([title, run], index) => {
     const name = `case-${index}`;
     const job = streamJob(name, manager, node, directory);
     for (const point of [backUp, cut, reconnect]) point.expect(name);
@@ -338,7 +335,7 @@ async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promis
     return t.test(title, () => run(job, steps).finally(steps.reconnect));
   });
   await Promise.all(tests);
-  await t.test('identities are stored only from feature level 14', async () => {
+  await t.test('identities are stored', async () => {
     const file = join(directory, 'backup.gz');
 
     assert.equal((await node.cli('backup', file)).code, 0);
@@ -346,7 +343,7 @@ async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promis
     const rows = gunzipSync(await readFile(file)).toString();
     assert.deepEqual(
       ['streamLedger', 'accepted', 'observed'].map((field) => rows.includes(`"${field}":{`)),
-      [true, !isHeld, !isHeld],
+      [true, true, true],
     );
   });
 }
@@ -354,5 +351,7 @@ async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promis
 describe('stream recovery', { concurrency: true }, () => {
   const options = { concurrency: true };
   test('with the packaged NATS', options, async (t) => tryCases(t, await bundledNatsServer(), false));
-  test('with the installed NATS, at feature level 13', options, async (t) => tryCases(t, await findNatsServer(), true));
+  test('with the installed NATS, and a node that stays up', options, async (t) =>
+    tryCases(t, await findNatsServer(), true),
+  );
 });

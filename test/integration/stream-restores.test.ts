@@ -1,4 +1,4 @@
-/** A consumer that is missing after a stream snapshot or a backup was restored, and the warnings at feature level 13. */
+/** A consumer that is missing after a stream snapshot or a backup was restored. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, describe, type TestContext, test } from 'node:test';
@@ -27,14 +27,14 @@ interface Setup {
   whileStopped(action: () => Promise<unknown>, backup?: string): Promise<void>;
 }
 
-async function setUp(t: TestContext, prefix: string, level: number): Promise<Setup> {
-  const options = { args: ['--jetstream-url', nats.url], environment: { CARILLON_HOLD_FEATURE_LEVEL: `${level}` } };
+async function setUp(t: TestContext, prefix: string): Promise<Setup> {
+  const options = { args: ['--jetstream-url', nats.url] };
   let node = await startNodeWithPast(options);
   t.after(() => node.stop());
   const jobs: StreamJob[] = [];
   return {
     async add(suffix, config) {
-      const job = streamJob(`${prefix}-${level}-${suffix}`, manager, node, directory);
+      const job = streamJob(`${prefix}-${suffix}`, manager, node, directory);
       await addStream(job, config);
       jobs.push(job);
       return job;
@@ -86,7 +86,7 @@ async function rangesOf(job: StreamJob): Promise<string> {
 
 describe('stream restores', { concurrency: true }, () => {
   test('a drained stream that returns without its consumer', async (t) => {
-    const { add, whileStopped } = await setUp(t, 'drained', 14);
+    const { add, whileStopped } = await setUp(t, 'drained');
     const [queue, interest, empty, dropped, continued] = await Promise.all([
       add('queue', { retention: 'workqueue' }).then(drain),
       add('interest', { retention: 'interest' }).then(drain),
@@ -122,8 +122,8 @@ describe('stream restores', { concurrency: true }, () => {
     });
   });
 
-  test('at level 13, deleting the consumer of a stream that was restored earlier runs the ranges', async (t) => {
-    const { add, whileStopped } = await setUp(t, 'deleted', 13);
+  test('deleting the consumer of a stream that was restored earlier runs the ranges', async (t) => {
+    const { add, whileStopped } = await setUp(t, 'deleted');
     const jobs = [await add('limits'), await add('backlog'), await add('queue', { retention: 'workqueue' })] as const;
     const [limits, backlog, queue] = jobs;
     await Promise.all([widenFilter(limits), widenFilter(backlog), drain(queue)]);
@@ -148,7 +148,7 @@ describe('stream restores', { concurrency: true }, () => {
   });
 
   test('messages since a backup are unknown if the consumer may have expired', async (t) => {
-    const { add, whileStopped } = await setUp(t, 'backup', 14);
+    const { add, whileStopped } = await setUp(t, 'backup');
     const expiring = { consumer_limits: { inactive_threshold: nanos(6_000) } };
     const jobs = await Promise.all([
       add('expired', expiring).then(drain),
@@ -176,33 +176,4 @@ describe('stream restores', { concurrency: true }, () => {
     await queue.hasRanges('4-4 unknown gone');
     await deleted.ran('1', '2', '3', '4', '4');
   });
-
-  for (const level of [13, 14])
-    test(`warnings about the hold at level ${level}`, async (t) => {
-      const { add, whileStopped } = await setUp(t, 'warned', level);
-      const own = await add('own');
-      const kept = await add('kept', { retention: 'workqueue', consumer_limits: { inactive_threshold: nanos(6_000) } });
-      await Promise.all([drain(own), widenFilter(kept)]);
-      await kept.post('ranges/dismiss?range=all');
-
-      await whileStopped(async () => {
-        const consumer = (await own.consumer())?.name ?? '';
-        await manager.consumers.update(own.name, consumer, { inactive_threshold: nanos(3_600_000) });
-        await eventually(undefined, kept.consumer);
-      });
-      await kept.publish('eu', 'b');
-      await kept.ran('a', 'b');
-
-      for (const [job, text] of [
-        [own, 'has a consumer with its own inactive_threshold'],
-        [kept, 'keeps the messages of open or dismissed ranges'],
-      ] as const)
-        await t.test(text, () => {
-          const warnings = job.server.log().matchAll(new RegExp(`stream (\\S+) ${text}.*hold-feature-level`, 'g'));
-          assert.deepEqual(
-            [...warnings].map(([, name]) => name),
-            level === 13 ? [job.name] : [],
-          );
-        });
-    });
 });

@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import type { QueuePeriod } from '../../../src/api/queues/schemas.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { carillon } from '../../cli/cli.ts';
-import { startDevNode, temporaryDirectory } from '../../helpers/dev-node.ts';
+import { temporaryDirectory } from '../../helpers/dev-node.ts';
 import { failingQueue, REJECTED, TIMEOUT } from '../../helpers/failing-queue.ts';
 import { startNodeWithPast } from '../../helpers/node-past.ts';
 
@@ -190,17 +190,6 @@ test('applying a job file keeps the hold of a pause, and queue delete warns abou
 
   const version = /warning: dump is a scheduled job.*carillon job restore-version dump (\d+)/.exec(deleted)?.[1];
   assert.match(await cli('job', 'restore-version', 'dump', version ?? assert.fail(deleted)), /is restored/);
-});
-
-test('while level 13 is held, --hold sets on_pause, and warns that the pause cannot keep the hold', async (context) => {
-  const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
-  context.after(() => held.stop());
-  await held.call('POST', '/v1/jobs', { body: { name: 'dump', schedule: '@yearly', command: 'true' } });
-
-  const { code, error } = await carillon(['job', 'pause', 'dump', '--hold', '--url', held.url]);
-
-  assert.equal(code, 0, error);
-  assert.match(error, /warning: only on_pause: hold holds .*hold-feature-level.*\n.*now has on_pause: hold/);
 });
 
 test('acknowledge --maintenance silences a job that has no problem yet, until --undo', async () => {
