@@ -275,7 +275,7 @@ export const LARGEST: Entries = {
     const notes = generate(60, () => ({ operation: 'put', about: 'job' }));
     // A backup is restored into a cluster that never had jobs, so it has few audit records.
     generate(20, () => machine.submit({ type: 'note', notes }));
-    return commandFor(machine, { type: 'restore', backup: 'b', step: 'begin', level: 1, version: '' });
+    return commandFor(machine, { type: 'restore', backup: 'b', step: 'begin', level: 17, version: '' });
   },
   refuse: (machine) => commandFor(machine, { type: 'run-job', name: 'nobody' }) as never,
   'set-settings': (machine) => commandFor(machine, { type: 'set-settings', settings: { pendingRunsMax: 10 } }),
