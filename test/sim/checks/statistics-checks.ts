@@ -39,8 +39,8 @@ export class StatisticsChecks {
     };
     for (const event of events) {
       if (event.type === 'run-ended') {
-        const missedMs = event.state === 'missed' ? parseRunId(event.run)?.nominalMs : undefined;
-        add(partsOfRun(event.run)[0], figuresOfRun(state, event), missedMs ?? undefined);
+        const missedMs = event.state === 'missed' ? scheduledTimeOf(state, event) : undefined;
+        add(partsOfRun(event.run)[0], figuresOfRun(state, event), missedMs);
       }
       if (event.type !== 'fired' && event.type !== 'schedule-fired') continue;
       const { uid, outcome, firstMs, count } = event;
@@ -80,6 +80,11 @@ export class StatisticsChecks {
     }
     return days;
   }
+}
+
+/** The ID of a queue schedule's run does not contain its time. */
+function scheduledTimeOf(state: State, event: Extract<StateEvent, { readonly type: 'run-ended' }>): number | undefined {
+  return parseRunId(event.run)?.nominalMs ?? (event.rows?.run ?? findRun(state, event.run))?.scheduledAtMs ?? undefined;
 }
 
 function figuresOfRun(state: State, event: Extract<StateEvent, { readonly type: 'run-ended' }>): Figures {
