@@ -66,6 +66,8 @@ describe('data that was killed under load', { concurrency: 3 }, () => {
         await assertResults(ledger, api);
         await assertDelayedAndKeyed(ledger, servers[0] as DevNode);
         await assertWorkRunsOnce(ledger, api);
+        // Hashes are compared at one index, so the schedule must add no entries.
+        await api.call('POST', '/v1/jobs/tick/toggle');
         if (servers.length > 1) await assertSameHash(servers, released.folder);
         for (const server of servers) assert.equal((await server.stop()).code, 0);
       });
@@ -172,7 +174,7 @@ function assertOrder(tasks: readonly Task[], { accepted, concurrency_keys: keys 
   assertDelivered({ runs, order: 'key', slots: 100 }, tasks);
 }
 
-/** Each server makes a backup from its own state. */
+/** Each server makes a backup from its own state. A backup adds an audit entry, so only some pairs meet at one index. */
 async function assertSameHash(servers: readonly DevNode[], folder: string): Promise<void> {
   const headOf = async ({ url }: DevNode, index: number) => {
     const file = join(folder, `backup-${index}.jsonl.gz`);
@@ -180,10 +182,18 @@ async function assertSameHash(servers: readonly DevNode[], folder: string): Prom
     return (await openBackup(file)).head;
   };
 
-  const hashes = await until('all servers have applied the same entries', async () => {
+  const compared = new Set<string>();
+  const haveCompared = async () => {
     const heads = await Promise.all(servers.map(headOf));
-    return new Set(heads.map(({ index }) => index)).size === 1 ? heads.map(({ rowHash }) => rowHash) : undefined;
-  });
+    for (const [second, head] of heads.entries())
+      for (const [first, other] of heads.slice(0, second).entries()) {
+        if (other.index !== head.index) continue;
+        assert.equal(head.rowHash, other.rowHash, `servers ${first} and ${second} at index ${head.index}`);
+        compared.add(`${first} ${second}`);
+      }
+    // Any two pairs connect three servers.
+    return compared.size >= 2 || undefined;
+  };
 
-  assert.equal(new Set(hashes).size, 1, hashes.join());
+  await until('all servers have been compared at one index', haveCompared, 90_000);
 }
