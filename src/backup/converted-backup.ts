@@ -10,7 +10,7 @@ import type { BackupItem, BackupRow } from './backup-format.ts';
 import { loadRows } from './verify/load-rows.ts';
 import { pagesOf } from './verify/scratch.ts';
 
-/** What a full restore needs of a backup. */
+/** The parts of a backup that a full restore reads. */
 export type BackupRows = Pick<Backup, 'head' | 'end' | 'rows'>;
 
 /**

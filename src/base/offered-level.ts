@@ -12,7 +12,7 @@ export function offeredLevel({ knownLevel, heldLevel = knownLevel }: SupportedLe
   return Math.min(knownLevel, Math.max(heldLevel, currentLevel));
 }
 
-/** What to do about a cluster below the oldest level that this build supports. */
+/** Returns the remedy for a cluster below the oldest level that this build supports. */
 export function oldClusterRemedy(oldestLevel: number): string {
   return (
     `run version 0.${oldestLevel} on every server, without hold-feature-level, until carillon cluster status shows level ` +

@@ -29,7 +29,7 @@ import { checkRestoreIsComplete } from './replay-log.ts';
 import { loadLevel17Replayer } from './replayers.ts';
 import { configurationOf } from './stored-log.ts';
 
-/** What the newest replayer produces. */
+/** The feature level and version of a migrated state. */
 const MIGRATED = { level: 17, version: '0.17.0' } as const;
 /** The empty state of a following server, until the migrated one has sent a snapshot. */
 const FOLLOWING_NAME = `${FIRST_NAME}-following`;

@@ -59,9 +59,9 @@ export async function* entriesOf(log: LogStore, afterIndex: number, lastIndex: n
 }
 
 export interface LevelHistory {
-  /** Of the first command; undefined if there is none. */
+  /** The index of the first command; undefined if there is none. */
   readonly firstCommandIndex: number | undefined;
-  /** Of the entries that raise the level to the given one or higher, in order. */
+  /** The indexes of the entries that raise the level to the given one or higher, in order. */
   readonly raiseIndexes: readonly number[];
 }
 

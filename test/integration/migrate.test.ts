@@ -132,7 +132,7 @@ test('a server on a full disk keeps its old data, and migrates once there is spa
   await assertWhole(released, await startDevNode({ directory }));
 });
 
-test('continuous backup goes on in the old archive, with a new base', async (t) => {
+test('continuous backup continues in the old archive, with a new base', async (t) => {
   const released = await unpack('data-a4a1ec50-single');
   const archive = join(released.folder, 'a4a1ec50/backups');
   const bases = async () => (await readdir(archive, { recursive: true })).filter((path) => path.includes('/base/'));
