@@ -46,10 +46,12 @@ async function assertCannotSave(name: string, fields: object, message: RegExp, b
   const current = await send('PUT', `/v1/jobs/${name}`, { name, ...SHELL, tags: ON_DB });
   const { modified_index: version } = current.body;
   assert.ok(current.status < 300, current.text);
+  // An ephemeral stream job is invalid, and would be refused before its scope is checked.
+  const ephemeral = !('nats_stream' in fields);
 
   const replies = [
     await sendAsTeam('POST', '/v1/jobs', job),
-    await sendAsTeam('POST', '/v1/jobs?runoncreate', { ...job, name: `${name}-once`, ephemeral: true }),
+    await sendAsTeam('POST', '/v1/jobs?runoncreate', { ...job, name: `${name}-once`, ephemeral }),
     await sendAsTeam('PUT', `/v1/jobs/${name}`, job),
     await sendAsTeam('PATCH', '/v1/jobs', job),
     await sendAsTeam('PUT', `/v1/queues/${name}-queue`, fields),
