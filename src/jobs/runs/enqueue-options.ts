@@ -3,6 +3,7 @@
  * the API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
  */
 import { RETRIES_MADE_MAX, type RetryPolicy } from './retry.ts';
+import { type AttributeName, mapAttributes, type RunAttribute } from './run-attributes.ts';
 
 export const RUN_KEY_BYTES_MAX = 255;
 export const PRIORITY_MAX = 9;
@@ -33,6 +34,18 @@ export interface EnqueueOption {
   /** The run keeps the option in `options` until it ends, and the API shows it under the same name. */
   readonly isKept?: true;
 }
+
+const { type: TYPE_OPTION, ...LATER_ATTRIBUTE_OPTIONS } = mapAttributes(({ kind, meaning }, json) => ({
+  json,
+  kind,
+  meaning,
+  isKept: true,
+})) as {
+  readonly [Name in AttributeName]: Pick<RunAttribute, 'kind' | 'meaning'> & {
+    readonly json: Name;
+    readonly isKept: true;
+  };
+};
 
 /** Add new options at the end: the order is part of the hash by which any build recognises a retried request. */
 export const ENQUEUE_OPTIONS = {
@@ -97,12 +110,7 @@ export const ENQUEUE_OPTIONS = {
     isKept: true,
     meaning: 'metadata for the handler, such as a tenant or trace ID: at most 32 strings by name, in 4 KiB',
   },
-  type: {
-    json: 'type',
-    kind: { type: 'name' },
-    isKept: true,
-    meaning: 'the type of work, such as `thumbnail`. A worker that declares types gets only runs of those types',
-  },
+  type: TYPE_OPTION,
   retry: {
     json: 'retry',
     kind: { type: 'retry' },
@@ -117,6 +125,7 @@ export const ENQUEUE_OPTIONS = {
     meaning:
       'the run expires if its first attempt has not started this long after it fell due. It is then `missed`, and is not kept as a failure',
   },
+  ...LATER_ATTRIBUTE_OPTIONS,
 } as const satisfies Readonly<Record<string, EnqueueOption>>;
 
 type Table = typeof ENQUEUE_OPTIONS;
