@@ -25,7 +25,7 @@ const LAYERS: readonly (readonly string[])[] = [
 
 /** Adapters are named after the technology that they bind, and executors after what they start. */
 const ADAPTER =
-  /^(level|nats|piscina|fastify|prom|pino|statsd|otel|system|worker|intl|comlink)-|-(executor|client)\.ts$/;
+  /^(level|nats|piscina|fastify|prom|pino|statsd|otel|system|intl|comlink)-|^worker-(thread|issuer)\.ts$|-(executor|client)\.ts$/;
 const ENTRY =
   /^src\/(main\.ts$|node\/node\.ts$|startup\/|cli\/|client\/)|\.worker\.ts$|^src\/actors\/thread-entry\.ts$/;
 /** The files that may import `src/migrations`, whatever their layer. */
@@ -49,6 +49,21 @@ test('a file imports only from its own folder and from the layers below', () => 
     }
   }
 
+  assert.deepEqual(violations, []);
+});
+
+test('the leases of workers import nothing from the handling of requests', () => {
+  const lease = /^src\/api\/workers\/(worker-|remote-runs|place-token|stream-(relay|messages))/;
+  const leaseSources = SOURCES.filter(({ path }) => lease.test(path));
+
+  const violations = leaseSources.flatMap(({ path, text }) =>
+    importsOf(text)
+      .map((target) => posix.normalize(posix.join(posix.dirname(path), target)))
+      .filter((imported) => folderOf(imported) === 'api' && !lease.test(imported))
+      .map((imported) => `${path} imports ${imported}`),
+  );
+
+  assert.ok(leaseSources.length > 0);
   assert.deepEqual(violations, []);
 });
 

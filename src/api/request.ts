@@ -7,8 +7,6 @@ import type { Log, Metrics } from '../base/telemetry.ts';
 import type { LinkSummary } from '../cluster/discovery/link-report.ts';
 import type { Survey } from '../cluster/nats/nats-survey.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
-import type { AttachStream } from '../executors/workers/stream-messages.ts';
-import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
 import type { ExecutorKind } from '../jobs/executor-kinds/executor-kind.ts';
 import type { Happening } from '../jobs/happening.ts';
@@ -41,6 +39,8 @@ import type { UploadOrder } from './runs/upload-order.ts';
 import type { OidcClient } from './sign-in/oidc-client.ts';
 import type { writeRun } from './view-json.ts';
 import type { DeliveryRecorder } from './webhooks/delivery-recorder.ts';
+import type { AttachStream } from './workers/stream-messages.ts';
+import type { WorkerAnswer, WorkerCall } from './workers/worker-call.ts';
 
 export interface Operation extends OperationDefinition {
   readonly name: string;

@@ -3,6 +3,8 @@
  * entry here, or this file does not compile. Types known only to newer builds are dropped and logged.
  */
 import type { ActorSystem } from '../actors/system.ts';
+import type { RelayedStreamMessage } from '../api/workers/stream-messages.ts';
+import type { WorkerRelayMessage } from '../api/workers/worker-call.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { ForwardFrame } from '../calls/forwards.ts';
 import { FragmentJoiner } from '../cluster/transport/fragments.ts';
@@ -18,8 +20,6 @@ import type {
   PartResponse,
   ToNode,
 } from '../executors/protocol.ts';
-import type { RelayedStreamMessage } from '../executors/workers/stream-messages.ts';
-import type { WorkerRelayMessage } from '../executors/workers/worker-call.ts';
 import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
 import type { RebuildFrame } from '../scheduler/storage/damage-actor.ts';
 import { routeAgentFrame } from './agent-frames.ts';

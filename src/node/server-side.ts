@@ -30,6 +30,7 @@ import {
   NO_PROGRESS,
 } from '../api/state/change-feed.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
+import type { StartedAttempt } from '../api/workers/worker-orders.ts';
 import { CodedError } from '../base/errors.ts';
 import { readOutput } from '../executors/results/output-store.ts';
 import { OUTPUT_BYTES_MAX } from '../executors/task-of-item.ts';
@@ -50,7 +51,6 @@ import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 import type { Work } from './work.ts';
-import type { StartedAttempt } from './workers/worker-orders.ts';
 
 export interface ServerSideOptions {
   readonly config: NodeConfig;

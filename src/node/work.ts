@@ -5,6 +5,7 @@
 
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
+import { WorkerRegistry, type WorkerRegistryOptions } from '../api/workers/worker-registry.ts';
 import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import type { Ending } from '../executors/executor.ts';
@@ -22,7 +23,6 @@ import { openExpendableStore } from '../store/expendable-store.ts';
 import type { Storage } from '../store/storage.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self, Timing } from './self.ts';
-import { WorkerRegistry, type WorkerRegistryOptions } from './workers/worker-registry.ts';
 
 /** The store of a node's outbox and start records. */
 export const WORK_STORAGE = 'node';

@@ -4,8 +4,8 @@ import { partsOfRun } from '../../src/jobs/ids.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../src/scheduler/state/model/run-lookup.ts';
 import { hasEnded } from '../../src/scheduler/state/model/run-row.ts';
-import { WorkerCluster } from '../node/workers/worker-cluster.ts';
 import { inputOf } from './webhook-job.ts';
+import { WorkerCluster } from './workers/worker-cluster.ts';
 
 export const NODES = 3;
 

@@ -16,11 +16,11 @@ import { startNatsService } from '../../src/api/transports/nats-service.ts';
 import { schemaMismatches } from '../../src/base/json/schema-mismatches.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { FakeBackend, fakeContext, jobView, runView } from '../api/fake-backend.ts';
+import { WorkerServers } from '../api/workers/worker-servers.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { startLossyProxy } from '../helpers/lossy-proxy.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
-import { WorkerServers } from '../node/workers/worker-servers.ts';
 
 const API_TOKEN = 'a-token-that-nobody-guesses';
 

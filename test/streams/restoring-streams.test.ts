@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { submit } from '../../src/api/submit.ts';
 import type { RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
 import { JobStreams } from '../../src/streams/nats-streams.ts';
-import { WorkerCluster } from '../node/workers/worker-cluster.ts';
+import { WorkerCluster } from '../api/workers/worker-cluster.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { BEGIN, backup, rowsOf } from '../scheduler/state/cluster/restore-steps.ts';
 

@@ -2,19 +2,13 @@
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
-import {
-  isLargeTask,
-  type WorkerAnswer,
-  type WorkerCall,
-  type WorkerTask,
-  withoutOutput,
-} from '../../executors/workers/worker-call.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { type JsonOut, RawJson, writeJson } from '../json.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, type WorkerPort, withWarnings } from '../request.ts';
 import { readResult } from '../view-json.ts';
 import { readHeartbeat, readWorkerCall } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
+import { isLargeTask, type WorkerAnswer, type WorkerCall, type WorkerTask, withoutOutput } from './worker-call.ts';
 
 export async function handleWorkerPoll(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { body, closed, responseBytesMax } = request;

@@ -6,8 +6,6 @@ import { JsonText } from '../../base/json/json-text.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { reasonWarnings } from '../../executors/attempt-failure.ts';
 import { keepRawResult } from '../../executors/result-limits.ts';
-import type { StreamLine } from '../../executors/workers/stream-messages.ts';
-import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
 import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isWeight, WEIGHT_MAX, WORKER_QUEUES_MAX, WORKER_SLOTS_MAX } from '../../jobs/placement/queue-shares.ts';
@@ -23,6 +21,8 @@ import { rejectUnknownNames } from '../ignored-input.ts';
 import { checkJson, readBody, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { type HandBack, MESSAGE_FIELDS, REPORT_FIELDS } from './definitions.ts';
+import type { StreamLine } from './stream-messages.ts';
+import type { WorkerCall, WorkerEnd, WorkerRun } from './worker-call.ts';
 
 const RUNS_MAX = 2 * WORKER_SLOTS_MAX;
 const WAIT_MS_MAX = 10_000;

@@ -6,9 +6,9 @@
  */
 import { CodedError, noSuch } from '../../base/errors.ts';
 import { lruSet } from '../../base/lru-map.ts';
-import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../executors/workers/worker-call.ts';
 import type { Backend } from '../backend.ts';
 import { shorten } from '../json.ts';
+import type { WorkerAnswer, WorkerCall, WorkerTask } from './worker-call.ts';
 
 type Standing = 'new' | 'idle' | 'busy';
 

@@ -2,19 +2,14 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import type {
-  ConnectionEvent,
-  StreamLine,
-  StreamOpening,
-  StreamReply,
-} from '../../executors/workers/stream-messages.ts';
-import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../executors/workers/worker-call.ts';
 import { permissionsOf } from '../access/authorize.ts';
 import { writeJson } from '../json.ts';
 import { problemOf } from '../problem.ts';
 import type { ApiContext, LineChannel } from '../request.ts';
 import { deregisterIfRejected, workersOf, writeAnswerLine } from './handlers.ts';
 import type { ServedJobs } from './served-jobs.ts';
+import type { ConnectionEvent, StreamLine, StreamOpening, StreamReply } from './stream-messages.ts';
+import type { WorkerAnswer, WorkerCall, WorkerTask } from './worker-call.ts';
 
 export interface SessionOptions {
   readonly context: ApiContext;

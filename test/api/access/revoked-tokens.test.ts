@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whileValid } from '../../../src/api/access/authorize.ts';
-import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../../src/executors/workers/worker-call.ts';
+import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../../src/api/workers/worker-call.ts';
 import { NOTHING_CHANGED } from '../../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { jobView, NOW_MS } from '../fake-backend.ts';

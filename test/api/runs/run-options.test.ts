@@ -6,9 +6,9 @@ import { executeItem } from '../../../src/dispatcher/orders.ts';
 import { EXECUTORS } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
 import { test } from '../../helpers/slow.ts';
-import { WorkerCluster } from '../../node/workers/worker-cluster.ts';
 import { at } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
+import { WorkerCluster } from '../workers/worker-cluster.ts';
 
 test('no field of a run request has the name of a query field, since NATS carries both in one object', () => {
   const { fields, query } = OPERATIONS.run;

@@ -1,8 +1,8 @@
 /** Jobs that are edited while a polling worker runs their attempts, on a real server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WorkerCluster } from '../../node/workers/worker-cluster.ts';
 import { at } from '../http-transport.ts';
+import { WorkerCluster } from './worker-cluster.ts';
 
 const FIELDS = { schedule: '@manually', executor: 'worker', metadata: { team: 'a' } };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readWorkerCall as readBytes } from '../../../src/api/workers/read-call.ts';
-import type { WorkerCall } from '../../../src/executors/workers/worker-call.ts';
+import type { WorkerCall } from '../../../src/api/workers/worker-call.ts';
 import { jobView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 

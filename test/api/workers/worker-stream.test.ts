@@ -12,13 +12,13 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { LARGE_BODY_BYTES_MAX } from '../../../src/api/json.ts';
 import { createHttpTransport } from '../../../src/api/transports/fastify-http.ts';
-import type { AttachStream } from '../../../src/executors/workers/stream-messages.ts';
+import type { AttachStream } from '../../../src/api/workers/stream-messages.ts';
 import { REASON_CHARACTERS_MAX } from '../../../src/jobs/execution.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { responseMismatches } from '../../helpers/response-schema.ts';
-import { WorkerServers } from '../../node/workers/worker-servers.ts';
 import { jobView, NOW_MS } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
+import { WorkerServers } from './worker-servers.ts';
 
 const FIRST_LINE = { seq: 7, worker: '0'.repeat(32), jobs: ['resize'], slots: 4 };
 const WAIT_MS_MAX = 45_000;

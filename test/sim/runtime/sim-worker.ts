@@ -10,6 +10,7 @@ import type {
 } from '../../../src/api/workers/definitions.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from '../../../src/api/workers/handlers.ts';
 import { saveCheckpoint } from '../../../src/api/workers/save-checkpoint.ts';
+import { workerNodeId } from '../../../src/api/workers/worker-registry.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { CodedError } from '../../../src/base/errors.ts';
 import { sha256Hex } from '../../../src/base/hash.ts';
@@ -17,7 +18,6 @@ import { type Random, randomInteger } from '../../../src/base/random.ts';
 import type { HandlerContext } from '../../../src/client/work/handler.ts';
 import type { Heartbeat, LineStream, StreamListener, WorkerPort } from '../../../src/client/work/port.ts';
 import { Worker } from '../../../src/client/worker.ts';
-import { workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import type { SavedStep } from '../checks/checkpoint-checks.ts';
 import { check } from '../checks/violation.ts';
 import { between, chance, pick } from '../draw.ts';

@@ -1,7 +1,7 @@
 /** Whatever the server shortens or ignores in a worker's report leaves a line in the attempt's output. */
 import assert from 'node:assert/strict';
-import { at } from '../../api/http-transport.ts';
 import { test } from '../../helpers/slow.ts';
+import { at } from '../http-transport.ts';
 import { PollingWorker } from './polling-worker.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 

@@ -3,12 +3,12 @@
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 
+import type { ParentRun, Task } from '../../executors/executor.ts';
+import type { KeptResult } from '../../executors/result-limits.ts';
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { Sharing } from '../../jobs/placement/queue-shares.ts';
 import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
-import type { ParentRun, Task } from '../executor.ts';
-import type { KeptResult } from '../result-limits.ts';
 
 export interface WorkerCall {
   /** Identifies the request, in case its response is not sent. */

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import type { StreamLine, StreamReply } from '../../../src/executors/workers/stream-messages.ts';
-import type { WorkerCall } from '../../../src/executors/workers/worker-call.ts';
+import type { StreamLine, StreamReply } from '../../../src/api/workers/stream-messages.ts';
+import type { WorkerCall } from '../../../src/api/workers/worker-call.ts';
+import { workerNodeId } from '../../../src/api/workers/worker-registry.ts';
 import { packPayload } from '../../../src/jobs/runs/stored-payload.ts';
-import { workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import { WORKER, WorkerServers } from './worker-servers.ts';
 
 const POLL_REQUEST: WorkerCall = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RemoteRuns } from '../../../src/api/workers/remote-runs.ts';
 import type { Ending } from '../../../src/executors/executor.ts';
-import { RemoteRuns } from '../../../src/executors/workers/remote-runs.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 
 test("a worker's attempt adopted from another server is assumed to be retryable until it ends", async () => {

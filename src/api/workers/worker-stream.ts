@@ -1,12 +1,7 @@
 /** A worker's stream on the server that holds its lease. Lines and answers carry only changes. */
 
-import type {
-  ConnectionEvent,
-  StreamLine,
-  StreamOpening,
-  StreamReply,
-} from '../../executors/workers/stream-messages.ts';
-import type { WorkerAnswer } from '../../executors/workers/worker-call.ts';
+import type { ConnectionEvent, StreamLine, StreamOpening, StreamReply } from './stream-messages.ts';
+import type { WorkerAnswer } from './worker-call.ts';
 import type { WorkerConnection, WorkerLease } from './worker-lease.ts';
 
 /** An answer without tasks or stops follows the previous one only after this long. */

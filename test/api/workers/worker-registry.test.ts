@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
+import type { WorkerCall, WorkerRelayMessage } from '../../../src/api/workers/worker-call.ts';
+import type { StartedAttempt } from '../../../src/api/workers/worker-orders.ts';
+import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../../src/api/workers/worker-registry.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { ForWorker, FromNode } from '../../../src/executors/protocol.ts';
-import type { WorkerCall, WorkerRelayMessage } from '../../../src/executors/workers/worker-call.ts';
 import { unpackFinish } from '../../../src/jobs/packed-finish.ts';
-import type { StartedAttempt } from '../../../src/node/workers/worker-orders.ts';
-import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { test } from '../../helpers/slow.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { WorkerResults } from '../../../src/api/workers/worker-results.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { RESEND } from '../../../src/executors/results/finish-sender.ts';
 import { cancelledFinish } from '../../../src/executors/results/finishes.ts';
-import { WorkerResults } from '../../../src/node/workers/worker-results.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 
 /** 1,024 of these fill the buffer. */

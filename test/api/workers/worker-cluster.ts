@@ -7,7 +7,7 @@ import { type Clock, pauseOn } from '../../../src/base/clock.ts';
 import type { Work } from '../../../src/client/work/handler.ts';
 import type { WorkerPort } from '../../../src/client/work/port.ts';
 import { Worker } from '../../../src/client/worker.ts';
-import { type ClusterOptions, VirtualCluster } from '../../api/virtual-cluster.ts';
+import { type ClusterOptions, VirtualCluster } from '../virtual-cluster.ts';
 
 const STEP_MS = 50;
 const WAIT_MS_MAX = 600_000;

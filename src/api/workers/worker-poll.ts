@@ -1,8 +1,8 @@
 /** Serves a poll, by HTTP or NATS, as a connection that carries one report and one answer. */
 
 import type { Timer } from '../../base/clock.ts';
-import type { KnownAttempts } from '../../executors/workers/remote-runs.ts';
-import type { WorkerAnswer, WorkerCall, WorkerRun } from '../../executors/workers/worker-call.ts';
+import type { KnownAttempts } from './remote-runs.ts';
+import type { WorkerAnswer, WorkerCall, WorkerRun } from './worker-call.ts';
 import type { WorkerConnection, WorkerLease } from './worker-lease.ts';
 
 const POLL_MS_MAX = 10_000;

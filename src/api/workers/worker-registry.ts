@@ -12,16 +12,11 @@ import { fragmentsOf } from '../../cluster/transport/fragments.ts';
 import { encodeFrame } from '../../cluster/transport/json-frame.ts';
 import type { Transport } from '../../cluster/transport/transport.ts';
 import type { ToWorkerHost } from '../../executors/protocol.ts';
-import type { AttachStream, RelayedStreamMessage } from '../../executors/workers/stream-messages.ts';
-import {
-  type WorkerAnswer,
-  type WorkerCall,
-  type WorkerRelayMessage,
-  withoutOutput,
-} from '../../executors/workers/worker-call.ts';
 import { parseLocation, type WorkerLocation } from './place-token.ts';
+import type { AttachStream, RelayedStreamMessage } from './stream-messages.ts';
 import { StreamRelay } from './stream-relay.ts';
 import { type AdmissionOptions, WorkerAdmission } from './worker-admission.ts';
+import { type WorkerAnswer, type WorkerCall, type WorkerRelayMessage, withoutOutput } from './worker-call.ts';
 import { WorkerHost } from './worker-host.ts';
 import type { WorkerHostOptions, WorkerLease } from './worker-lease.ts';
 import type { StartedAttempt } from './worker-orders.ts';

@@ -1,6 +1,8 @@
 /** Real worker registries on a virtual clock, with a scripted leader that accepts every session. */
 
 import { setImmediate as turn } from 'node:timers/promises';
+import type { StartedAttempt } from '../../../src/api/workers/worker-orders.ts';
+import { WorkerRegistry, workerNodeId } from '../../../src/api/workers/worker-registry.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { Transport } from '../../../src/cluster/transport/transport.ts';
@@ -9,8 +11,6 @@ import type { ExecuteItem, ForWorker, FromNode } from '../../../src/executors/pr
 import type { Finish } from '../../../src/jobs/execution.ts';
 import { unpackFinish } from '../../../src/jobs/packed-finish.ts';
 import type { Json } from '../../../src/jobs/values/field-types.ts';
-import type { StartedAttempt } from '../../../src/node/workers/worker-orders.ts';
-import { WorkerRegistry, workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';

@@ -1,8 +1,8 @@
 /** Admission of many workers at once, as after their server has died. */
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
+import { type AdmissionOptions, WorkerAdmission } from '../../../src/api/workers/worker-admission.ts';
 import { pauseOn } from '../../../src/base/clock.ts';
-import { type AdmissionOptions, WorkerAdmission } from '../../../src/node/workers/worker-admission.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { test } from '../../helpers/slow.ts';
 import { WorkerCluster } from './worker-cluster.ts';

@@ -1,7 +1,7 @@
 /** A run's own `start_within` on real servers: nothing stale reaches a handler, and nothing needs attention. */
 import assert from 'node:assert/strict';
-import { at } from '../../api/http-transport.ts';
 import { test } from '../../helpers/slow.ts';
+import { at } from '../http-transport.ts';
 import { PollingWorker, startQueue } from './polling-worker.ts';
 import type { WorkerCluster } from './worker-cluster.ts';
 

@@ -11,16 +11,16 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { lruSet } from '../../base/lru-map.ts';
 import { Mask } from '../../base/text/mask.ts';
+import { warningLines } from '../../executors/attempt-failure.ts';
+import { endingOf, failedEnding, type Stop, timeLimitStop } from '../../executors/endings.ts';
+import type { Ending, OutputPart, OutputRange, Task } from '../../executors/executor.ts';
+import { NO_RESULT } from '../../executors/result-limits.ts';
+import { TailReaders } from '../../executors/system-tail-readers.ts';
+import { Tail } from '../../executors/tail.ts';
 import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { traceparentOf } from '../../jobs/ids.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/function-options.ts';
-import { warningLines } from '../attempt-failure.ts';
-import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
-import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
-import { NO_RESULT } from '../result-limits.ts';
-import { TailReaders } from '../system-tail-readers.ts';
-import { Tail } from '../tail.ts';
 import type { StallReport, WorkerRun, WorkerTask } from './worker-call.ts';
 
 interface RemoteRun {

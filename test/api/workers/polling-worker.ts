@@ -1,7 +1,7 @@
 /** A worker that speaks the raw protocol to a real server on a virtual clock, one poll at a time. */
 import assert from 'node:assert/strict';
 import type { WrittenWorkerAnswer } from '../../../src/api/workers/definitions.ts';
-import type { ClusterOptions } from '../../api/virtual-cluster.ts';
+import type { ClusterOptions } from '../virtual-cluster.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 
 type Task = WrittenWorkerAnswer['start'][number];

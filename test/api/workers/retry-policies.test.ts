@@ -1,9 +1,9 @@
 /** Jitter, exact delays and a run's own retry policy, from a worker's report to the stored backoff. */
 import assert from 'node:assert/strict';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
-import { at } from '../../api/http-transport.ts';
 import { test } from '../../helpers/slow.ts';
 import { stateOf } from '../../sim/runtime/node-status.ts';
+import { at } from '../http-transport.ts';
 import { PollingWorker } from './polling-worker.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 

@@ -17,9 +17,9 @@ import {
 } from '../../executors/results/finishes.ts';
 import type { SessionLease } from '../../executors/session-lease.ts';
 import { type TaskOptions, taskOfItem } from '../../executors/task-of-item.ts';
-import type { RemoteRuns, Resuming, StartAttempt, TaskVariant } from '../../executors/workers/remote-runs.ts';
 import { type Finish, mayHaveStarted, type RefusalReason } from '../../jobs/execution.ts';
 import { silentSuccess } from '../../jobs/packed-finish.ts';
+import type { RemoteRuns, Resuming, StartAttempt, TaskVariant } from './remote-runs.ts';
 import type { ResultOwner, WorkerResults } from './worker-results.ts';
 
 /** An attempt that the worker started in an earlier lease. */

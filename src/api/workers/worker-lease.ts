@@ -14,19 +14,13 @@ import type { ExecutorActorOptions } from '../../executors/executor-message.ts';
 import { type ForWorker, type FromNode, type LeaseStatus, partResponse } from '../../executors/protocol.ts';
 import { SessionLease } from '../../executors/session-lease.ts';
 import type { TaskOptions } from '../../executors/task-of-item.ts';
-import { type KnownAttempts, RemoteRuns } from '../../executors/workers/remote-runs.ts';
-import {
-  firstTasks,
-  type StallReport,
-  type WorkerAnswer,
-  type WorkerCall,
-  type WorkerTask,
-} from '../../executors/workers/worker-call.ts';
 import { type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { workerExecutorName } from '../../jobs/placement/node-executors.ts';
 import { takesType } from '../../jobs/placement/worker-types.ts';
 import type { NodeRow } from '../../scheduler/state/model/rows.ts';
 import { encodeLocation, SETTLED } from './place-token.ts';
+import { type KnownAttempts, RemoteRuns } from './remote-runs.ts';
+import { firstTasks, type StallReport, type WorkerAnswer, type WorkerCall, type WorkerTask } from './worker-call.ts';
 import { type OrderHolder, type OrderServices, type StartedAttempt, WorkerOrders } from './worker-orders.ts';
 
 export interface WorkerHostOptions

@@ -10,7 +10,7 @@ import type {
   RelayedStreamMessage,
   StreamOpening,
   StreamReply,
-} from '../../executors/workers/stream-messages.ts';
+} from './stream-messages.ts';
 
 export interface StreamRelayOptions {
   readonly server: string;

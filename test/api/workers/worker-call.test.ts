@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstTasks, type WorkerTask } from '../../../src/executors/workers/worker-call.ts';
+import { firstTasks, type WorkerTask } from '../../../src/api/workers/worker-call.ts';
 
 function tasks(count: number, inputBytes: number): readonly WorkerTask[] {
   const task = { run: 'r', job: 'a', attempt: 1, fence: 7, scheduledAtMs: null, parents: [], timeoutMs: null };

@@ -1,7 +1,7 @@
 /** Workers that declare run types or change their slots, polling a real server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { at } from '../../api/http-transport.ts';
+import { at } from '../http-transport.ts';
 import { PollingWorker, startQueue } from './polling-worker.ts';
 
 const typed = (...types: readonly (string | undefined)[]) => types.map((type, payload) => ({ type, payload }));
