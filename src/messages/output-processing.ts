@@ -1,5 +1,5 @@
 /** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
-import { readableText } from '../base/text/readable-text.ts';
+import { decodeOutput } from '../base/text/decode.ts';
 import { choosesPath, EXPOSED_REASON } from '../jobs/exposure.ts';
 import { describeEnding } from '../jobs/runs/describe-outcome.ts';
 import { attemptDelivery, PermanentFailure } from './delivery-attempt.ts';
@@ -48,7 +48,7 @@ export class OutputProcessing implements Pick<Notifier, 'process'> {
     const { id, job, outcome, exitCode, outputBytes, output: end } = execution;
     const isComplete = Buffer.byteLength(end) >= outputBytes;
     const stored = isComplete ? undefined : await outputOf(id);
-    const output = stored === undefined ? end : readableText(stored);
+    const output = stored === undefined ? end : decodeOutput(stored);
     const isSuccess = outcome === 'succeeded';
     const reason = isSuccess ? '' : describeEnding({ outcome, exit_code: exitCode, signal: null, reason: '' });
     const happening = isSuccess ? 'succeeded' : 'failed';

@@ -98,7 +98,7 @@ for (const [what, args, input, expected] of [
     'a crontab',
     ['job', 'put', '-'],
     '# m h\n0 3 * * * /bin/a\n',
-    /is not JSON: it looks like a crontab: write each line as a job/,
+    /^carillon: job file -: a job is a JSON object such as /,
   ],
   [
     'a schedule without quotes in a preview',

@@ -217,7 +217,7 @@ test('all errors in flags, environment variables and the settings file are repor
   const singleErrorCases = [
     [['--http-addr', '0.0.0.0:0'], /http-addr: "0\.0\.0\.0:0" is not loopback.*--insecure-no-auth/],
     [['--http-addr', '192.0.2.1:0', '--insecure-no-auth'], /192\.0\.2\.1:0 is not an address of this machine/],
-    [['--config', broken], /settings file .*broken\.json is not JSON: line 1, column 2: /],
+    [['--config', broken], /settings file .*broken\.json is not JSON: .*line 1 column 2/],
     [['--config', join(directory, 'missing.json')], /settings file .*missing\.json: /],
     [['--config', list], /settings file: \[\] is not an object/],
     [['--nats-url', 'http://example.org'], /nats-url: .*http:\/\/example\.org/],

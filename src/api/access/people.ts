@@ -7,7 +7,6 @@
  */
 
 import { isSameJson } from '../../base/json/same-json.ts';
-import { readableText } from '../../base/text/readable-text.ts';
 import type { SecretBox } from '../../cluster/secret-box.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuthFailure, CallerPermissions, Credential, Person } from './credentials.ts';
@@ -96,6 +95,8 @@ export class People {
     // A proxy that appends to the client's headers would let the client choose its identity.
     const lists = peer.header(proxy.groupsHeader).map(utf8);
     if (others.length > 0 || lists.length > 1 || !isUserName(user)) return WRONG_PROXY_HEADERS;
+    // Names that differ only in bytes that are not UTF-8 would be the same name.
+    if ([user, ...lists].some((text) => text.includes('\ufffd'))) return WRONG_PROXY_HEADERS;
     const groups = (lists[0] ?? '').split(proxy.groupsSeparator).map((group) => group.trim());
     return this.#authenticate({ method: 'proxy', user, groups }, nowMs);
   }
@@ -147,7 +148,7 @@ export class People {
 
 /** Node decodes header bytes as Latin-1. */
 function utf8(text: string): string {
-  return readableText(Buffer.from(text, 'latin1'));
+  return Buffer.from(text, 'latin1').toString();
 }
 
 const AGAIN = 'sign in again with: carillon login';
@@ -165,7 +166,7 @@ const WRONG_PROXY_SECRET: AuthFailure = {
 const WRONG_PROXY_HEADERS: AuthFailure = {
   code: 'proxy-refused',
   reason: 'its user or groups header is repeated or invalid',
-  advice: `the proxy must send one user header of ${USER_NAME_SYNTAX}, and at most one groups header`,
+  advice: `the proxy must send one user header of ${USER_NAME_SYNTAX}, and at most one groups header, both in UTF-8`,
 };
 
 export function sessionExpired(user: string, expiresMs: number): AuthFailure {

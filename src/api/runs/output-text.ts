@@ -1,8 +1,7 @@
 /** Turns the raw output of executions into text. `OutputText` decodes chunks without splitting a character. */
 
 import { stripVTControlCharacters } from 'node:util';
-import { continuationBytes, unfinishedBytes } from '../../base/text/decode.ts';
-import { readableText } from '../../base/text/readable-text.ts';
+import { continuationBytes, decodeOutput, unfinishedBytes } from '../../base/text/decode.ts';
 import type { StreamName } from '../../executors/streams.ts';
 import { exceptionMessage } from '../../jobs/runs/exception-message.ts';
 import { type FailedAttempt, failureCause } from '../../jobs/runs/failure-cause.ts';
@@ -41,7 +40,7 @@ export class OutputText {
     const whole = isLast ? all.length : all.length - unfinishedBytes(all);
     this.next += fresh.length;
     this.#partial = all.slice(whole);
-    if (whole > 0) pieces.push({ type: 'output', stream, offset, text: readableText(all.subarray(0, whole)) });
+    if (whole > 0) pieces.push({ type: 'output', stream, offset, text: decodeOutput(all.subarray(0, whole)) });
     return pieces;
   }
 }

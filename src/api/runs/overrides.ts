@@ -3,6 +3,7 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { JsonText } from '../../base/json/json-text.ts';
+import { decodeText } from '../../base/text/decode.ts';
 import { targetsOfRun } from '../../jobs/defaults.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
@@ -31,7 +32,7 @@ import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
 import { VARIABLE_NAME, VARIABLE_NAME_SYNTAX, type Variables, writeVariables } from '../../jobs/values/variables.ts';
-import { parseJson, readBody, shortenValue } from '../json.ts';
+import { isJsonObject, parseJson, readBody, shortenValue } from '../json.ts';
 import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
@@ -41,6 +42,14 @@ import { authorizeOptions, checkMap, readRetryParts } from './check-options.ts';
 import { bytesOfValue } from './store-payload.ts';
 
 export type RequestFields = Readonly<Record<string, Json>>;
+
+/**
+ * Dkron clients may send any text with a run request. Text that starts with `{` must be JSON, or the run would start
+ * without its payload or delay. Throws `invalid` if the body is not UTF-8; UTF-16 can pass for UTF-8 with NUL characters.
+ */
+export function isIgnoredBody(body: Uint8Array): boolean {
+  return body.byteLength > 0 && !isJsonObject(body) && !/^[\s\0]*\{/.test(decodeText(body, 'the body'));
+}
 
 /** Reads overrides from the body only, never from the URL, which proxies log. Returns null if there are none. */
 export function readRequestedOverrides({ body }: Pick<ApiRequest, 'body'>): RequestFields | null {

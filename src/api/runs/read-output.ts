@@ -1,8 +1,7 @@
 /** Reads execution output for responses: its last few KiB (the tail) from the state, or more from an output store. */
 
 import type { Clock } from '../../base/clock.ts';
-import { continuationBytes } from '../../base/text/decode.ts';
-import { readableText } from '../../base/text/readable-text.ts';
+import { continuationBytes, decodeOutput } from '../../base/text/decode.ts';
 import type { OutputPart } from '../../executors/executor.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
@@ -94,7 +93,7 @@ function isMoreThanTail({ outputBytes, outputTail }: ExecutionView): boolean {
 function endOf(bytes: Uint8Array, bytesMax: number, isCutAlready: boolean): OutputText {
   const isTruncated = isCutAlready || bytes.byteLength > bytesMax;
   const kept = bytes.subarray(Math.max(0, bytes.byteLength - bytesMax));
-  return { text: readableText(isTruncated ? kept.subarray(continuationBytes(kept)) : kept), isTruncated };
+  return { text: decodeOutput(isTruncated ? kept.subarray(continuationBytes(kept)) : kept), isTruncated };
 }
 
 /** Returns a function that gives the response's remaining time budget. */

@@ -28,10 +28,10 @@ import {
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { hasUnusedRetry } from './check-options.ts';
-import { hasForeignBody } from './foreign-body.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
   compactPayload,
+  isIgnoredBody,
   parseOverrides,
   payloadText,
   type RequestFields,
@@ -55,7 +55,7 @@ export const RUN_START_HANDLERS = {
 };
 
 async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
+  const wanted = isIgnoredBody(request.body) ? null : readRequestedOverrides(request);
   if (wanted?.['scheduled_at'] === undefined && readRunQuery(request.query).missing === 'true')
     throw invalidField('missing', 'true', 'this parameter together with scheduled_at', 'requires scheduled_at');
   if (wanted === null) return runWithoutOverrides(context, request);

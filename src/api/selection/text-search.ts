@@ -1,7 +1,7 @@
 /** Finds a selector's text in one run: first in the run's row, then in its attempts, and last in their stored output. */
 
 import type { Clock } from '../../base/clock.ts';
-import { readableText } from '../../base/text/readable-text.ts';
+import { decodeOutput } from '../../base/text/decode.ts';
 import { type Excerpt, type TextMatcher, textMatcher } from '../../base/text/text-matcher.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
 import { executionView } from '../../scheduler/state/model/reader.ts';
@@ -72,7 +72,7 @@ export class TextSearch {
     if (inRows !== undefined || outputBytes <= Math.min(FINISH_TAIL_BYTES, Buffer.byteLength(outputTail)))
       return inRows;
     const stored = storedBytes === 0 ? undefined : await this.#readOutput(id);
-    const hit = this.#find('output', stored && readableText(stored));
+    const hit = this.#find('output', stored && decodeOutput(stored));
     if (hit === undefined && (stored?.length ?? 0) < outputBytes) this.partialOutputs += 1;
     return hit;
   }

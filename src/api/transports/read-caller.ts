@@ -1,5 +1,4 @@
 /** Identifies the caller for the audit log. A name from a proxy or from NATS overrides `Carillon-Caller`. */
-import { readableText } from '../../base/text/readable-text.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import { CALLER_HEADER } from '../http-constants.ts';
 import { parseJson } from '../json.ts';
@@ -72,5 +71,5 @@ function clean(text: unknown): string {
 
 /** Node decodes header bytes as Latin-1. */
 function utf8(text: string): string {
-  return readableText(Buffer.from(text, 'latin1'));
+  return Buffer.from(text, 'latin1').toString();
 }

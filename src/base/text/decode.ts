@@ -1,8 +1,8 @@
-/** Decodes text and JSON from users, with helpful errors. Shared by the CLI, settings, secrets and request bodies. */
+/** Turns bytes into text, and text into JSON values. Shared by the CLI, settings, secrets, request bodies and output. */
 import { CodedError, messageOf } from '../errors.ts';
-import { describeCompression, describeFormat } from './detect-format.ts';
 
-const UTF8 = new TextDecoder('utf-8', { fatal: true });
+const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true });
+const LENIENT_UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /**
  * Decodes UTF-8, with or without a byte-order mark. Anything else throws `invalid`, because a wrong guess would store
@@ -10,37 +10,25 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true });
  */
 export function decodeText(bytes: Uint8Array, what: string): string {
   try {
-    return UTF8.decode(bytes);
+    return STRICT_UTF8.decode(bytes);
   } catch (cause) {
-    const problem = describeCompression(bytes) ?? `is not UTF-8: ${describeInvalidByte(bytes)}; save it as UTF-8`;
-    throw new CodedError('invalid', `${what} ${problem}`, { cause });
+    throw new CodedError('invalid', `${what} is not UTF-8 text: save it as UTF-8, without compression`, { cause });
   }
 }
 
-/** Throws `invalid`, with line and column if V8 provides them. `before` is what precedes `text` in its file. */
-export function parseJsonText(text: string, what: string, before = ''): unknown {
+/** Decodes a program's output, which cannot be refused. Bytes that are not UTF-8 become U+FFFD. */
+export function decodeOutput(bytes: Uint8Array): string {
+  return LENIENT_UTF8.decode(bytes);
+}
+
+/** Throws `invalid` with the message of `JSON.parse`, but without its quotation of the text, which may hold a secret. */
+export function parseJsonText(text: string, what: string): unknown {
   if (text.trim() === '') throw new CodedError('invalid', `${what} is empty: write a JSON object`);
   try {
     return JSON.parse(text);
-  } catch (cause) {
-    const foreign = before === '' ? describeFormat(text) : undefined;
-    if (foreign !== undefined)
-      throw new CodedError('invalid', `${what} is not JSON: it looks like ${foreign}`, { cause });
-    const { reason, position } = parseSyntaxError(messageOf(cause), text);
-    if (position === undefined) throw new CodedError('invalid', `${what} is not JSON: ${reason}`, { cause });
-    const place = lineAndColumn(before + text.slice(0, position));
-    throw new CodedError('invalid', `${what} is not JSON: ${place}: ${reason}${syntaxHintAt(text, position)}`, {
-      cause,
-    });
+  } catch (error) {
+    throw new CodedError('invalid', `${what} is not JSON: ${messageOf(error).replace(/, \.*".*/s, '')}`);
   }
-}
-
-/** Returns a hint for JavaScript syntax that JSON does not allow. */
-function syntaxHintAt(text: string, position: number): string {
-  const next = text[position] ?? '';
-  if (/[}\]]/.test(next) && text.slice(0, position).trimEnd().endsWith(',')) return '; remove the comma before it';
-  if (next === "'") return '; JSON requires double quotes';
-  return next === '/' ? '; JSON has no comments' : '';
 }
 
 export function isJson(text: string): boolean {
@@ -64,23 +52,14 @@ export function parseJsonTexts(text: string, what: string): readonly ParsedText[
   const texts = ends.map((end, place) => text.slice(ends[place - 1] ?? 0, end).trimStart());
   if (texts.length < 2 || !texts.every((own) => /^[{[]/.test(own))) return [{ value: parseJsonText(text, what), text }];
   return texts.map((own, place) => {
-    const before = text.slice(0, (ends[place] ?? 0) - own.length);
-    return { value: parseJsonText(own, what, before), text: own };
+    try {
+      return { value: JSON.parse(own), text: own };
+    } catch {
+      // Spaces in place of the earlier values make the error's position count from the start of the file.
+      const before = text.slice(0, (ends[place] ?? 0) - own.length).replace(/[^\n]/g, ' ');
+      return { value: parseJsonText(before + own, what), text: own };
+    }
   });
-}
-
-function describeInvalidByte(bytes: Uint8Array): string {
-  // Decode and re-encode: the first byte that differs is the invalid one.
-  const again = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
-  const index = bytes.findIndex((byte, place) => byte !== again[place]);
-  const place = lineAndColumn(new TextDecoder().decode(bytes.subarray(0, index)));
-  return `${place} has the byte ${bytes[index]?.toString(16)}`;
-}
-
-/** Returns the 1-based line and column that follow `text`. */
-function lineAndColumn(text: string): string {
-  const lines = text.split('\n');
-  return `line ${lines.length}, column ${(lines.at(-1) ?? '').length + 1}`;
 }
 
 /** Returns the end offset of each top-level object or array. Trailing text counts as one more value. */
@@ -96,33 +75,6 @@ export function endsOfValues(text: string): readonly number[] {
   }
   if (text.slice(ends.at(-1)).trim() !== '') ends.push(text.length);
   return ends;
-}
-
-/** Parses V8's error message, which has either a position or ten characters of context on each side. */
-function parseSyntaxError(message: string, text: string): { readonly reason: string; readonly position?: number } {
-  const placed = /^(.*?) (in|after) JSON at position ([0-9]+)/s.exec(message);
-  if (placed !== null) {
-    const [, reason = '', relation] = placed;
-    const position = Number(placed[3]);
-    const rest = JSON.stringify(text.slice(position, position + 40).trimEnd());
-    return { reason: relation === 'after' ? `the JSON has ended, and ${rest} follows` : reason, position };
-  }
-  const [, reason = message, isCut, shown = ''] = /^(Unexpected token .+?), (\.{3})?"(.*)"/su.exec(message) ?? [];
-  if (isCut !== undefined) return { reason, position: text.indexOf(shown) + 10 };
-  if (shown === '') return { reason, ...(message.startsWith('Unexpected end') && { position: text.trimEnd().length }) };
-  return { reason, position: shown.length < text.length ? shown.length - 10 : unexpectedTokenIn(text) };
-}
-
-/** V8 quotes a short text whole, so find the first prefix that has the error. */
-function unexpectedTokenIn(text: string): number {
-  for (let position = 0; position < text.length; position += 1) {
-    try {
-      JSON.parse(text.slice(0, position + 1));
-    } catch (error) {
-      if (messageOf(error).startsWith('Unexpected token')) return position;
-    }
-  }
-  return 0;
 }
 
 /** Counts the leading bytes that are the rest of a truncated UTF-8 character. */

@@ -2,7 +2,6 @@
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { outboundFetch } from '../../base/net/system-outbound-fetch.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import { describeFormat } from '../../base/text/detect-format.ts';
 import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
 import { readBody, readText } from '../commands/common/read-input.ts';
 import { extractBasicAuth } from '../commands/common/server-address.ts';
@@ -25,10 +24,9 @@ export async function readClosures(
 }
 
 function readList(text: string, what: string): HolidayList {
-  const foreign = text.trimStart().startsWith('<') ? describeFormat(text) : undefined;
-  if (foreign !== undefined) throw new CodedError('invalid', `${what} is not a calendar: it looks like ${foreign}`);
-  if (/^\s*(?:\{|\[\s*["{])/.test(text))
-    throw new CodedError('invalid', `${what} is not a calendar: it looks like JSON; write one date per line`);
+  // A date in a login page or a JSON document must not pass for a holiday.
+  if (/^\s*(?:[<{]|\[\s*["{])/.test(text))
+    throw new CodedError('invalid', `${what} is HTML, XML or JSON: use iCalendar, CSV, or one date per line`);
   if (text.trim() === '')
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
   return readHolidayList(text, what);

@@ -4,7 +4,6 @@ import type { Node } from 'yaml';
 import { withRawTexts } from '../../api/raw-options.ts';
 import type { CodedError } from '../../base/errors.ts';
 import { endsOfValues, type ParsedText, parseJsonTexts } from '../../base/text/decode.ts';
-import { describeFormat } from '../../base/text/detect-format.ts';
 import { InputMeter, requireJobCount } from '../commands/common/input-limits.ts';
 
 export interface JobText {
@@ -30,7 +29,7 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
       // It may be flow-style YAML.
       if (!isNamedYaml || (error as CodedError).code === 'too-large') throw error;
     }
-  } else if (!isNamedYaml && isNotYaml(text)) return parseJson(text, what);
+  } else if (!isNamedYaml && text.trim() === '') return parseJson(text, what);
   new InputMeter('yaml').require(Buffer.from(text), what);
   const { parseYamlTexts } = await import('../../jobs/files/yaml-jobs.ts');
   const parts = parseYamlTexts(text, what);
@@ -44,11 +43,6 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
 
 /** Also matches after leading `//` or `/*` comments, so that the JSON parser gets to report them as errors. */
 const JSON_START = /^\s*(?:\/[/*].*\s+)*[{[]/;
-
-/** True for an empty file or one recognized as another format. For those, the JSON parser gives the better error. */
-function isNotYaml(text: string): boolean {
-  return text.trim() === '' || describeFormat(text)?.startsWith('YAML') === false;
-}
 
 /** Like `parseJsonTexts`, but refuses too many jobs. */
 export function parseJsonJobs(text: string, what: string): readonly ParsedText[] {

@@ -1,5 +1,5 @@
 /** Splits the input of `job run-many` into runs, which keep their JSON text and their line number. */
-import { CodedError, messageOf } from '../../base/errors.ts';
+import { CodedError } from '../../base/errors.ts';
 import { partsOf } from '../../base/json/json-parts.ts';
 import { isJson, parseJsonText, parseJsonTexts } from '../../base/text/decode.ts';
 
@@ -32,13 +32,9 @@ export function splitRuns(written: string, what: string): readonly RunText[] {
 /** A line may hold several runs, separated by commas. */
 function runsOnLine(text: string, line: number, what: string): readonly RunText[] {
   const list = `[${text.trim()}]`;
-  try {
-    if (!isJson(list)) parseJsonText(text, 'it');
-    return partsOf(list).map((run) => ({ text: run, line }));
-  } catch (cause) {
-    const reason = messageOf(cause).replace(/^it is not JSON: (line 1, )?/, (_all, place) => (place ? ', ' : ': '));
-    throw new CodedError('invalid', `${what} is not JSON: line ${line}${reason}`, { cause });
-  }
+  // The line breaks put the error's position on the right line.
+  if (!isJson(list)) parseJsonText('\n'.repeat(line - 1) + text, `line ${line} of ${what}`);
+  return partsOf(list).map((run) => ({ text: run, line }));
 }
 
 function lineBreaksIn(text: string): number {

@@ -46,7 +46,7 @@ test('an unresponsive node delays the list of running attempts only briefly', as
   assert.deepEqual([at(busyReply.json, '0.id'), at(busyReply.json, '0.waits_for')], [`${RUN_ID}-0-1`, undefined]);
 });
 
-test('a short output that is not valid UTF-8 is decoded from its stored bytes', async () => {
+test('a short output that is not valid UTF-8 is shown with replacement characters', async () => {
   const { call, backend } = setup();
   const bytes = Buffer.from('Journée\n', 'latin1');
   const view = executionView(`${RUN_ID}-0-1`, { outputTail: 'Journ\ufffde\n', outputBytes: 8, storedBytes: 8 });
@@ -56,7 +56,7 @@ test('a short output that is not valid UTF-8 is decoded from its stored bytes', 
   const run = await call('GET', `/v1/runs/${RUN_ID}`);
   const logs = await call('GET', `/v1/runs/${RUN_ID}/logs`);
 
-  assert.deepEqual([at(run.json, 'executions.0.output'), logs.text], ['Journée\n', 'Journée\n']);
+  assert.deepEqual([at(run.json, 'executions.0.output'), logs.text], ['Journ\ufffde\n', 'Journ\ufffde\n']);
 });
 
 test('listing executions with `output_size_limit=0` does not fetch non-UTF-8 output from any server', async () => {

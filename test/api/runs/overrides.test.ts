@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasForeignBody } from '../../../src/api/runs/foreign-body.ts';
+import { isIgnoredBody } from '../../../src/api/runs/overrides.ts';
 import { CURRENT_DEFAULTS } from '../../../src/jobs/fields/defaults-field.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
@@ -186,25 +186,7 @@ test('overrides are not read from the URL, which proxies log', async () => {
   assert.deepEqual(backend.submissions, []);
 });
 
-for (const body of [
-  '[1]',
-  'now=1',
-  'payload: 1',
-  '{',
-  '{"format": NaN}',
-  '{"kind": "key",}',
-  "{'note': 'deployed at: noon'}",
-  `{"note": "it's done, at: noon", "total": NaN}`,
-  `{'note': 'he said "hi", "at": noon'}`,
-  String.raw`{"note": "a \", \"at\": b",}`,
-  String.raw`{\"note\": \"done, at: noon\"}`,
-  '{note: deployed at: noon}',
-  "{'created-at': None}",
-  "{'deployed at': None}",
-  String.raw`{\\"payload\\": 1}`,
-  "{'event': {'id': 1, 'at': None}}",
-  "{'tables': ['users', 'env', {'key': 1}]}",
-]) {
+for (const body of ['[1]', 'now=1', 'payload: 1']) {
   test(`the run request body ${body} is ignored with a warning`, async () => {
     const { call, backend } = setupJob();
 
@@ -217,29 +199,16 @@ for (const body of [
 }
 
 for (const body of [
+  '{',
+  '{"format": NaN}',
   '{"delay": "3d", "payload": {"total": NaN}}',
-  '{"command": ',
   '\uFEFF\n{"other": 1 "at": "18:00"}',
-  '{"delay" "3d"}',
   "{'payload': None}",
-  '{delay:3d}',
-  '{"delay: 3}',
-  '{delay": "3d"}',
-  "{note: it's late, delay: 3d, by: o'clock}",
-  '{\n  note: late\n  delay: 3d\n}',
-  "{'note': '{[', 'event': {'ids': [1]}, 'at': '18:00'}",
-  '{"note": 1}, "delay": "3d"}',
-  '{\\"payload\\": 1}',
-  '{{"payload":"x","delay":"1h"}}',
-  "{u'payload': u'x'}",
-  String.raw`{"note":"C:\dir\","delay":"1h"}`,
-  '{"meta":{"a":1,"delay":"1h"}',
-  '{"ids":[1,"delay":"1h"}}',
-  '{ /* later */ delay:"1h"}',
   '{"a":1}\n{"payload":"x"}',
-  '{a:1 delay:1h}',
+  Buffer.from('{"payload": 1}', 'utf16le').toString(),
+  Buffer.from('{"payload": 1}', 'utf16le').swap16().toString(),
 ]) {
-  test(`invalid JSON with a run field is rejected: ${JSON.stringify(body)}`, async () => {
+  test(`a run request body that starts with a brace must be JSON: ${JSON.stringify(body)}`, async () => {
     const { call, backend } = setupJob();
 
     const { status, json } = await call('POST', '/v1/jobs/a/run', body);
@@ -249,19 +218,10 @@ for (const body of [
   });
 }
 
-test('a run field is recognised in an unreadable body that is not UTF-8', () => {
-  const bodies = [Buffer.from('{"payload": "é"}', 'latin1'), Buffer.from('\uFEFF{"payload": NaN}', 'utf16le')];
+test('a run request body that is not UTF-8 is refused, not ignored', () => {
+  const bodies = [Buffer.from('{"payload": "é"}', 'latin1'), Buffer.from('\uFEFF{"payload": 1}', 'utf16le')];
 
-  for (const body of bodies) assert.equal(hasForeignBody({ body }), false);
-});
-
-test('a malformed body of 2 MiB is searched for a run field', () => {
-  for (const part of [' ', 'a', 'a ', ',', '[', '"', '\\"', ':"', ':"",', '\\\\']) {
-    const body = Buffer.from(`{"a":${part.repeat(2 ** 21 / part.length)}, delay: 1h}`);
-
-    assert.equal(hasForeignBody({ body }), false, part);
-  }
-  assert.equal(hasForeignBody({ body: Buffer.from(`{'a': '${'\\n'.repeat(2 ** 20)}, at: noon'}`) }), true);
+  for (const body of bodies) assert.throws(() => isIgnoredBody(body), /the body is not UTF-8/);
 });
 
 test('`exec` rejects a JSON body that is not an object', async () => {

@@ -29,7 +29,7 @@ test('a caller name may be Unicode, and is truncated and stripped of control cha
   const parsedName = (name: string) => overHttp({ 'carillon-caller': Buffer.from(name).toString('latin1') }).name;
 
   assert.equal(parsedName('Jürgen@büro'), 'Jürgen@büro');
-  assert.equal(overHttp({ 'carillon-caller': 'J\xfcrgen' }).name, 'Jürgen');
+  assert.equal(overHttp({ 'carillon-caller': 'J\xfcrgen' }).name, 'J\ufffdrgen');
   assert.equal(parsedName('\x1b[31mann\u202e\n'), '[31mann');
   assert.equal(parsedName('🎷'.repeat(1_000))?.length, 100);
   assert.equal(parsedName(' \t'), undefined);

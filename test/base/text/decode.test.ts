@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeText, parseJsonText, parseJsonTexts } from '../../../src/base/text/decode.ts';
+import { inspect } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { decodeOutput, decodeText, parseJsonText, parseJsonTexts } from '../../../src/base/text/decode.ts';
 import { fc } from '../../helpers/seed.ts';
 
 const TEXT = '{\n  "name": "Café – Nachtläufe ✅"\n}\n';
@@ -16,27 +18,22 @@ for (const [encoding, bytes] of ENCODINGS) {
   });
 }
 
-for (const [description, bytes, message] of [
-  [
-    'Windows-1252',
-    Buffer.from('{\n  "name": "Café"\n}', 'latin1'),
-    'a file is not UTF-8: line 2, column 15 has the byte e9; save it as UTF-8',
-  ],
-  [
-    'Windows-1252 after non-ASCII characters',
-    Buffer.concat([Buffer.from('\ufeff"é'), Buffer.from([0x80])]),
-    'a file is not UTF-8: line 1, column 3 has the byte 80; save it as UTF-8',
-  ],
-  [
-    'UTF-16',
-    Buffer.from('\ufeffab', 'utf16le'),
-    'a file is not UTF-8: line 1, column 1 has the byte ff; save it as UTF-8',
-  ],
+for (const [description, bytes] of [
+  ['Windows-1252', Buffer.from('{\n  "name": "Café"\n}', 'latin1')],
+  ['UTF-16', Buffer.from('\ufeffab', 'utf16le')],
+  ['gzip', gzipSync('{}')],
 ] as const) {
-  test(`${description} is rejected with an explanation instead of being garbled`, () => {
+  test(`${description} is rejected with the remedy instead of being garbled`, () => {
+    const message = 'a file is not UTF-8 text: save it as UTF-8, without compression';
     assert.throws(() => decodeText(bytes, 'a file'), { code: 'invalid', message });
   });
 }
+
+test('output keeps its UTF-8 and its byte-order mark, and other bytes become replacement characters', () => {
+  const bytes = Buffer.concat([Buffer.from('\ufeffgrün € '), Buffer.from('Journée', 'latin1')]);
+
+  assert.equal(decodeOutput(bytes), '\ufeffgrün € Journ\ufffde');
+});
 
 test('any string round-trips through UTF-8', async () => {
   await fc.assert(
@@ -47,31 +44,31 @@ test('any string round-trips through UTF-8', async () => {
 });
 
 for (const [description, text, message] of [
-  ['trailing text', '{"a": 1}\nfoo\n', 'line 2, column 1: the JSON has ended, and "foo" follows'],
-  ['an extra bracket', '{"a": 1}}', 'line 1, column 9: the JSON has ended, and "}" follows'],
-  [
-    'a trailing comma',
-    '{\n  "a": 1,\n}',
-    'line 3, column 1: Expected double-quoted property name; remove the comma before it',
-  ],
-  [
-    'single quotes',
-    '{\n  "name": "b",\n  "a": \'c\'\n}\n',
-    "line 3, column 8: Unexpected token '''; JSON requires double quotes",
-  ],
-  ['a comment', '// exported from the old host\n{}', "line 1, column 1: Unexpected token '/'; JSON has no comments"],
-  [
-    'a list that ends with a comma',
-    '{\n  "tag": ["a",\n    "b",\n  ]}',
-    "line 4, column 3: Unexpected token ']'; remove the comma before it",
-  ],
+  ['trailing text', '{"a": 1}\nfoo\n', /^a file is not JSON: .*line 2 column 1/],
+  ['a trailing comma', '{\n  "a": 1,\n}', /^a file is not JSON: .*line 3 column 1/],
+  ['a comment', '// exported from the old host\n{}', /^a file is not JSON: Unexpected token '\/'$/],
 ] as const) {
-  test(`JSON with ${description} is rejected with line and column`, () => {
-    const expected = { code: 'invalid', message: `a file is not JSON: ${message}` };
-    assert.throws(() => parseJsonText(text, 'a file'), expected);
-    assert.throws(() => parseJsonTexts(text, 'a file'), expected);
+  test(`JSON with ${description} is rejected with the parser's message`, () => {
+    assert.throws(() => parseJsonText(text, 'a file'), { code: 'invalid', message });
+    assert.throws(() => parseJsonTexts(text, 'a file'), { code: 'invalid', message });
   });
 }
+
+test('neither a syntax error nor its cause quotes the text, which may hold a secret', () => {
+  for (const text of [
+    'hunter2',
+    '{"a": hunter2}',
+    '{"mail-password": hunter2, "node-name": "a"}',
+    '["hunter2",\n]',
+    '{"a": 1} hunter2',
+    '{"a": 1}\n{"password": \'hunter2\'}',
+  ])
+    assert.throws(
+      () => parseJsonTexts(text, 'a file'),
+      (error) => inspect(error).includes('is not JSON') && !inspect(error).includes('unter'),
+      text,
+    );
+});
 
 test('concatenated JSON objects and arrays are parsed in order, even with brackets in their strings', () => {
   const values = [{ a: '}{"\\' }, [{ b: ['['] }], {}];
@@ -93,12 +90,6 @@ test('concatenated JSON objects and arrays are parsed in order, even with bracke
 });
 
 test('a syntax error in a later JSON document reports its line in the whole file', () => {
-  const message = "a file is not JSON: line 3, column 12: Expected ',' or '}' after property value";
+  const message = /^a file is not JSON: .*line 3 column 12/;
   assert.throws(() => parseJsonTexts('{"a": 1}\n\n{ "b": "c" "d": 1 }', 'a file'), { message });
-});
-
-test('a syntax error in a short input has a position too, although V8 gives none', () => {
-  assert.throws(() => parseJsonText('{"a": x}', 'a file'), {
-    message: /^a file is not JSON: line 1, column 7: Unexpected token 'x'$/,
-  });
 });

@@ -182,7 +182,7 @@ test('a calendar can be fetched from a URL, and errors reveal only its host', as
     await assert.rejects(readClosures(`http://${host}/feed.ics`), /has no events before/);
     assert.deepEqual(await readClosures(`http://${host}/lines`), { closed: ['sat-sun', '12-25'] });
     for (const [path, reason] of [
-      ['login', 'is not a calendar: it looks like a web page \\(Sign in\\)'],
+      ['login', 'is HTML, XML or JSON: use iCalendar'],
       ['empty', 'is empty'],
       ['secret-1234', 'has status 404'],
     ])
@@ -213,7 +213,7 @@ test('a calendar file in another encoding is refused', async (context) => {
   const file = join(directory, 'shift-jis.csv');
   writeFileSync(file, Buffer.concat([Buffer.from('2037/1/1,'), Buffer.from('8cb393fa', 'hex')]));
 
-  await assert.rejects(readClosures(file), /is not UTF-8: line 1, column 10 has the byte 8c; save it as UTF-8/);
+  await assert.rejects(readClosures(file), /is not UTF-8 text: save it as UTF-8/);
 });
 
 test('timed events need no choice if they cover whole days, have passed, or are the only kind', async () => {

@@ -19,14 +19,10 @@ for (const [what, text, lines] of [
   });
 
 for (const [what, text, message] of [
-  [
-    'a stray comma',
-    '\n{"payload": 1}\n\n{"payload": 2,}\n',
-    /^runs is not JSON: line 4, column 15: .*remove the comma/,
-  ],
-  ['an unclosed object', '{"payload": 1}\n{"payload":\n{"payload": 3}\n', /^runs is not JSON: line 2\b/],
-  ['a bare word', '{"payload": 1}\n{"payload": 2}\noops\n', /^runs is not JSON: line 3\b/],
-  ['a missing comma in an array', '\n\n[\n{"payload": 1}\n{"payload": 2}\n]', /^runs is not JSON: line 5, column 1: /],
+  ['a stray comma', '\n{"payload": 1}\n\n{"payload": 2,}\n', /^line 4 of runs is not JSON: .*line 4 column 15/],
+  ['an unclosed object', '{"payload": 1}\n{"payload":\n{"payload": 3}\n', /^line 2 of runs is not JSON/],
+  ['a bare word', '{"payload": 1}\n{"payload": 2}\noops\n', /^line 3 of runs is not JSON/],
+  ['a missing comma in an array', '\n\n[\n{"payload": 1}\n{"payload": 2}\n]', /^runs is not JSON: .*line 5 column 1/],
   ['no runs', '\n', /^runs is empty/],
 ] as const)
   test(`the error for a list of runs with ${what} gives the position of the mistake`, () => {

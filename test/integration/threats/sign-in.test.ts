@@ -276,6 +276,7 @@ test("only a trusted proxy with its secret can assert a user's identity", async 
   assert.equal((await query({ 'X-Forwarded-For': PROXY.address }, '127.0.0.3'))['reason'], 'token-missing');
   assert.equal((await query({ 'Carillon-Proxy-Secret': 'a guess' }))['reason'], 'proxy-refused');
   assert.equal((await query({ 'X-Forwarded-Groups': ['ops', 'staff'] }))['reason'], 'proxy-refused');
+  assert.equal((await query({ 'X-Forwarded-User': 'j\xfcrgen' }))['reason'], 'proxy-refused');
   assert.equal((await query({ 'X-Forwarded-Groups': 'sales' }))['reason'], 'no-role');
 });
 
