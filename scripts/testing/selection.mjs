@@ -38,7 +38,6 @@ const SYSTEM = [
   'executors/programs/programs',
   'executors/clients/rabbitmq-client',
   'executors/shell/shell-limits',
-  'executors/shell/shell-sh',
   'executors/shell/shell-spawn',
   // They simulate days, or process large inputs.
   'incidents/',

@@ -157,8 +157,8 @@ export interface LaunchListener {
 }
 
 /**
- * Starts child processes. `system-spawn-launcher.ts` handles any command. `system-starter-launcher.ts` is the cheapest
- * for simple commands, and `system-sh-launcher.ts` replaces it where the starter was not built.
+ * Starts child processes. `system-spawn-launcher.ts` handles any command. `system-starter-launcher.ts` is cheaper for
+ * simple commands.
  */
 export interface Launcher {
   /** Never throws. */

@@ -44,11 +44,6 @@ export function isOutputPipe(file: string): boolean {
   return OWN_PIPE.test(file) || foreignPipes.has(file);
 }
 
-export function closePipe({ readEnd, writeEnd }: Pipe): void {
-  closeSync(readEnd);
-  closeSync(writeEnd);
-}
-
 /** Returns a descriptor for `bytes` that can be reopened as `/dev/stdin`; null if no temporary file is writable. */
 export function openBytes(bytes: Uint8Array): number | null {
   return inTemporaryDirectory((directory) => {

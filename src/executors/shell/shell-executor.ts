@@ -16,13 +16,13 @@ import { type DetachedHost, findDetachedHosts } from './system-detached-host.ts'
 import { hasSocketOf } from './system-host-sockets.ts';
 import { KeptOutputs } from './system-kept-outputs.ts';
 
-/** From cheapest to most expensive: the `starter.c` program, long-lived shells, Node's `spawn`. */
-export type LauncherName = 'starter' | 'sh' | 'spawn';
+/** The `starter.c` program, or Node's `spawn`, which costs more CPU time. */
+export type LauncherName = 'starter' | 'spawn';
 
 export interface ShellExecutorOptions extends UserWorkOptions {
   /** Custom executors, whose programs run like shell commands. Default: none. */
   readonly programs?: ReadonlyMap<string, Program>;
-  /** Default: the cheapest launcher that works on this machine. */
+  /** Default: the starter, if it works on this machine. */
   readonly launcher?: LauncherName;
   /** Absolute working directory of shell jobs. Default: the node's. */
   readonly jobDirectory?: string;

@@ -8,7 +8,6 @@ import { openHost } from '../hosts/system-host-channel.ts';
 import { OutputBudget } from '../hosts/system-output-budget.ts';
 import { HostDetachment } from './system-host-detachment.ts';
 import { InterpreterLauncher } from './system-interpreter-launcher.ts';
-import { ShLauncher } from './system-sh-launcher.ts';
 import { ShellHost } from './system-shell-host.ts';
 import { SpawnLauncher } from './system-spawn-launcher.ts';
 import { StarterLauncher } from './system-starter-launcher.ts';
@@ -22,7 +21,6 @@ if (users !== null) allowSwitching();
 const ownEnvironment = environmentForChildren(process.env, true);
 // Each launcher handles the commands it can and passes the rest to the one it wraps.
 let launcher: Launcher = new SpawnLauncher();
-if (launcherName !== 'spawn') launcher = ShLauncher.create(launcher, ownEnvironment);
 if (launcherName === 'starter') launcher = StarterLauncher.create(launcher, ownEnvironment);
 launcher = new InterpreterLauncher(launcher);
 if (users !== null) launcher = new UserLauncher(launcher, users);

@@ -51,12 +51,11 @@ const WITHOUT_FILES = `
 
 /** While one job runs, starts two without free file descriptors, and another after they are released. */
 const HOST_WITHOUT_FILES = `
-  import { ShLauncher } from '${HOST_URL}shell/system-sh-launcher.js';
   import { ShellHost } from '${HOST_URL}shell/system-shell-host.js';
   import { SpawnLauncher } from '${HOST_URL}shell/system-spawn-launcher.js';
   const environment = { PATH: process.env.PATH };
   const endings = {};
-  const launcher = ShLauncher.create(new SpawnLauncher(), environment);
+  const launcher = new SpawnLauncher();
   const send = ({ type, execution, ending }) => { if (type === 'ended') endings[execution] = ending.outcome; };
   const host = new ShellHost({ launcher, send });
   const start = (execution, script) => {

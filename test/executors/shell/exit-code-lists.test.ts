@@ -5,7 +5,7 @@ import { ShellWorld } from './shell-world.ts';
 
 const LISTS = { success_exit_codes: '1 24,143', no_retry_exit_codes: '2, 64-78' };
 
-for (const launcher of ['starter', 'sh', 'spawn'] as const) {
+for (const launcher of ['starter', 'spawn'] as const) {
   const world = new ShellWorld(launcher);
 
   test(`listed exit codes decide the outcome and the retry, and stay recorded (${launcher})`, async () => {

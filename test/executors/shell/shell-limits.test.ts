@@ -14,7 +14,6 @@ import { ShellWorld, shellConfig } from './shell-world.ts';
 const world = new ShellWorld();
 const { shell, directory } = world;
 
-// Regression test: a helper shell crashed after reading part of one script as the next.
 test('alternating short and long commands in parallel each run exactly once', async () => {
   const markers = join(directory, 'marks');
   const runSequence = async (number: number): Promise<void> => {

@@ -1,5 +1,0 @@
-import { testProcesses } from './processes-suite.ts';
-import { testShell } from './shell-suite.ts';
-
-testShell('sh');
-testProcesses('sh');
