@@ -110,7 +110,7 @@ class EnqueueTest(ServerTest):
         self.assertRaisesRegex(carillon.CarillonError, "1 MiB", self.mail.enqueue, "x" * 3_000_000)
         self.assertRaises(ValueError, self.client.get_queue, "..")
         self.assertRaises(ValueError, self.client.request, "GET", "/a b")
-        self.assertRaises(ValueError, self.mail.work, print, slots=0)
+        self.assertRaises(ValueError, self.mail.work, repr, slots=0)
         self.assertRaises(TypeError, self.mail.work, asyncio.sleep)
         self.assertRaises(ValueError, carillon.Client, "127.0.0.1")
         self.assertTrue(self.server.requests.empty())

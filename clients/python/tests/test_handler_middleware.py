@@ -67,13 +67,13 @@ class HandlerMiddlewareTest(unittest.TestCase):
         self.assertRegex(outcome.output, r"(?s)\[Errno 111\] refused.*RuntimeError: cannot send")
 
     def test_it_sees_a_payload_that_cannot_be_converted(self):
-        outcome = attempt([Permanent()], print, 7)
+        outcome = attempt([Permanent()], repr, 7)
 
         self.assertIn("expected str", str(outcome.exception.__cause__))
 
     def test_middleware_that_would_have_no_effect_is_refused(self):
         self.assertRaisesRegex(TypeError, "async def handle_async", asyncio.run, attempt_async([Permanent()]))
-        self.assertRaisesRegex(TypeError, "an instance", attempt, [Permanent], print, "")
+        self.assertRaisesRegex(TypeError, "an instance", attempt, [Permanent], repr, "")
 
     def test_a_missing_await_fails_the_attempt(self):
         class Forgetful(carillon.Middleware):

@@ -89,7 +89,7 @@ class WorkerStreamTest(ServerTest):
 
     def test_an_idle_worker_honours_retry_after_and_does_not_poll(self):
         with mock.patch("asyncio.sleep") as sleep:
-            self.addCleanup(self.mail.work(print).stop, 0)
+            self.addCleanup(self.mail.work(repr).stop, 0)
 
             self.server.take().respond({"code": "overloaded", "detail": "full"}, 429, {"Retry-After": "7"})
 

@@ -275,7 +275,7 @@ class SelectionTest(FakeTest):
         self.assertRaisesRegex(ValueError, "no type 'c'; declared: a, b", self.media.work, types=["c"])
         self.assertRaisesRegex(ValueError, "would take no runs", other.work)
         self.assertRaisesRegex(ValueError, "another queue", other.work, types=[self.first])
-        self.assertRaisesRegex(ValueError, "number of types", other.work, print, types=map(str, range(1001)))
+        self.assertRaisesRegex(ValueError, "number of types", other.work, repr, types=map(str, range(1001)))
 
 
 class FollowUpTest(FakeTest):
@@ -357,7 +357,7 @@ class ProtocolTest(ServerTest):
         def send(context: Context):
             raise carillon.Fail(f"{context.retries_used} {context.enqueued_at}", retry=60, exact=True)
 
-        handlers = [self.mail.handler(untyped=print), self.client.get_queue("sms").handler(print)]
+        handlers = [self.mail.handler(untyped=repr), self.client.get_queue("sms").handler(repr)]
         self.addCleanup(self.client.work(handlers).stop, 0)
         stream = self.server.take_stream()
         first = stream.line

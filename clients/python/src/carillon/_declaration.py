@@ -12,8 +12,7 @@ from ._context import Context
 from ._handler import Handler
 from ._limits import LIMITS
 from ._options import TypeOptions, format_options
-from ._signature import signature_of, with_context
-from ._types import members_of
+from ._signature import declared_signature, is_annotated_context, is_context, resolve_annotation, with_context
 
 type Exceptions = type[BaseException] | tuple[type[BaseException], ...]
 
@@ -47,7 +46,7 @@ class Declaration:
         format_options(options, DeclarationOptions, "type")
         self.options = {option: value for option, value in options.items() if value is not None}
         self._retry_on = _read_exceptions(self.options.pop("retry_on", BaseException))
-        self._signature = _declared_signature(function)
+        self._signature = declared_signature(function)
         self._call = self._prepare()
 
     @functools.cached_property
@@ -65,38 +64,25 @@ class Declaration:
 
     def _prepare(self) -> Callable[[Any, Context], Any]:
         """Checks the signature, and returns a function of the payload and the context."""
-        parameters = list(self._signature.parameters.values())
-        kinds = [parameter.kind for parameter in parameters]
-        if inspect.Parameter.VAR_POSITIONAL in kinds[:1]:
-            return with_context(self.function)
-        has_context = len(parameters) > 1 and (_is_named_context(parameters[1]) or self._is_context(parameters[1]))
-        taken, rest = parameters[: 1 + has_context], parameters[1 + has_context :]
-        is_positional = bool(taken) and all(one.kind < one.VAR_POSITIONAL for one in taken)
-        if not is_positional or self._is_context(taken[0]) or any(map(_takes_a_value, rest)):
-            raise TypeError(
-                f"{self.name}({', '.join(self._signature.parameters)}) must take (payload) or (payload, context); "
-                "for a function with other parameters, use @queue.function"
-            )
-        return self.function if has_context else lambda payload, _context: self.function(payload)
+        advice = "for a function with other parameters, use @queue.function"
+        try:
+            call = with_context(self.function)
+        except TypeError as error:
+            raise TypeError(f"{error}; {advice}") from None
+        # Here a second parameter is more likely an argument that was meant for `Queue.function`.
+        others = list(self._signature.parameters.values())[1:]
+        if others and is_context(self.function, others[0]):
+            del others[0]
+        if any(map(_takes_a_value, others)):
+            parameters = ", ".join(self._signature.parameters)
+            raise TypeError(f"{self.name}({parameters}) must take (payload) or (payload, context); {advice}")
+        return call
 
     def _payload_type(self) -> Any:
         return self._resolve(next(iter(self._signature.parameters.values())).annotation)
 
-    def _is_context(self, parameter: inspect.Parameter) -> bool:
-        try:
-            return Context in members_of(self._resolve(parameter.annotation))
-        except NameError:
-            source = getattr(parameter.annotation, "__forward_arg__", parameter.annotation)
-            return str(source).strip("'").removeprefix("carillon.") == "Context"
-
     def _resolve(self, annotation: Any) -> Any:
-        """Resolves one annotation, so that those of other parameters may be imported only for type checking."""
-        if annotation is inspect.Parameter.empty:
-            return Any
-        function = inspect.unwrap(getattr(self.function, "func", self.function))
-        names = getattr(function, "__globals__", None) or vars(inspect.getmodule(function) or typing)
-        holder = type("holder", (), {"__annotations__": {"value": annotation}})
-        return typing.get_type_hints(holder, names, {}, include_extras=True)["value"]
+        return resolve_annotation(self.function, annotation)
 
 
 class FunctionDeclaration(Declaration):
@@ -117,11 +103,12 @@ class FunctionDeclaration(Declaration):
         parameters = list(self._signature.parameters.values())
         # With another annotation, a parameter of this name is data, such as the context of a template.
         has_context = any(
-            self._is_context(one) or (one.name.lstrip("_") == "context" and one.annotation is one.empty)
+            is_annotated_context(self.function, one)
+            or (one.name.lstrip("_") == "context" and one.annotation is one.empty)
             for one in parameters[:1]
         )
         parameters = parameters[has_context:]
-        if any(map(self._is_context, parameters)):
+        if any(is_annotated_context(self.function, one) for one in parameters):
             raise TypeError(f"the context must be the first parameter of {self.name}")
         if parameters and parameters[0].name == "self":
             raise TypeError(f"{self.name} cannot take self; for the current attempt, take context: carillon.Context")
@@ -147,16 +134,6 @@ class FunctionDeclaration(Declaration):
         record: Any = typing.TypedDict
         # A schedule or a follow-up may have no payload.
         return record("arguments", hints, total=False) | None
-
-
-def _declared_signature(function: Callable[..., Any]) -> inspect.Signature:
-    """That of the outermost decorator, unless it only forwards its arguments."""
-    own, wrapped = signature_of(function, follow_wrapped=False), signature_of(function)
-    return wrapped if any(one.kind is one.VAR_POSITIONAL for one in own.parameters.values()) else own
-
-
-def _is_named_context(parameter: inspect.Parameter) -> bool:
-    return parameter.name.lstrip("_") in ("context", "ctx", "")
 
 
 def _takes_a_value(parameter: inspect.Parameter) -> bool:
