@@ -8,10 +8,11 @@ import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
 import { isFinished, nameOfCause, type RunOverrides } from '../jobs/run.ts';
 import { KEPT_OPTIONS } from '../jobs/runs/enqueue-options.ts';
-import { retryParts } from '../jobs/runs/retry.ts';
 import { optionsOfRun, withExecutor } from '../jobs/runs/payload-options.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import { unescapeKey } from '../jobs/runs/repeat-key.ts';
+import { retryParts } from '../jobs/runs/retry.ts';
+import { attributesOf } from '../jobs/runs/run-attributes.ts';
 import { formatDuration } from '../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { inputText, WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
@@ -63,7 +64,7 @@ export function writeRun(view: RunView) {
   return {
     id: view.id,
     job: view.job,
-    ...(view.options?.type === undefined ? {} : { type: view.options.type }),
+    ...attributesOf(view.options),
     cause: nameOfCause(view.cause),
     state: view.state,
     phase: view.phase,
@@ -95,7 +96,7 @@ export function writeRun(view: RunView) {
   } satisfies JsonOut;
 }
 
-/** The run's own options, as in an enqueue request. Lists have only its type. */
+/** The run's own options, as in an enqueue request. Lists have only its attributes. */
 export function writeRunOptions({ options = {} }: Pick<RunView, 'options'>): Readonly<Record<string, JsonOut>> {
   const fields = KEPT_OPTIONS.map(([name, { json, kind }]) => {
     const value = options[name];

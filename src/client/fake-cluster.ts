@@ -3,6 +3,7 @@
 import type { ScheduleDocument } from '../api/queue-schedules/schemas.ts';
 import { CodedError, noSuch } from '../base/errors.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
+import { attributesOf, type RunAttributes } from '../jobs/runs/run-attributes.ts';
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
@@ -15,11 +16,9 @@ import type { Handler } from './work/handler.ts';
 import { type PoolQueues, poolOf } from './work/pool.ts';
 import { checkSlots, type Worker } from './worker.ts';
 
-export interface FakeRun<Payload = unknown> {
+export interface FakeRun<Payload = unknown> extends RunAttributes {
   readonly id: string;
   readonly queue: string;
-  /** Absent if the run has no type. */
-  readonly type?: string;
   readonly payload: Payload;
   /** As sent to a server: 5000 milliseconds are `5000ms`, and a date is a string. */
   readonly options: EnqueueOptions;
@@ -137,7 +136,7 @@ export class FakeCluster {
     const batch = run.batch && { batch: run.batch };
     const headers = run.options.headers && { headers: run.options.headers };
     const { checkpoint } = run.outcomes.at(-1) ?? {};
-    const origin = { checkpoint, enqueuedAt: run.enqueuedAt, ...(run.type && { type: run.type }) };
+    const origin = { checkpoint, enqueuedAt: run.enqueuedAt, ...attributesOf(run) };
     const attempt = runHandler(worker.work, run.payload, { ...facts, ...origin, ...batch, ...headers }).then(
       (outcome) => {
         run.outcomes.push(outcome);
@@ -247,12 +246,11 @@ export class FakeCluster {
     this.#check('run', queue, fields);
     const { payload, ...options } = fields;
     this.#checkUpdate(queue, payload, options);
-    const { type } = options;
     const id = `run-${this.#runs.size + 1}`;
     const run: StoredRun = {
       id,
       queue,
-      ...(typeof type === 'string' && type !== '' && { type }),
+      ...attributesOf(options),
       payload,
       options,
       enqueuedAt: new Date(),
@@ -299,7 +297,7 @@ function receives({ jobs, types = {} }: PoolQueues, { queue, type = '' }: FakeRu
   return jobs.includes(queue) && (!Object.hasOwn(types, queue) || types[queue]?.includes(type) === true);
 }
 
-function describe({ id, queue, type, payload, state, outcomes }: StoredRun): Fields {
+function describe({ id, queue, options, payload, state, outcomes }: StoredRun): Fields {
   const executions = outcomes.map(({ state: end, result = null, isResultOmitted, error = '', output }, index) => ({
     attempt: index + 1,
     success: end === 'succeeded',
@@ -307,7 +305,7 @@ function describe({ id, queue, type, payload, state, outcomes }: StoredRun): Fie
     result,
     output,
   }));
-  return { id, job: queue, type, payload, state, reason: '', executions };
+  return { id, job: queue, ...attributesOf(options), payload, state, reason: '', executions };
 }
 
 function describeResult({ id, state, outcomes }: StoredRun): Fields {

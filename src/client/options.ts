@@ -2,6 +2,7 @@
 import type { JobDocument } from '../api/job-schemas.ts';
 import type { ON_SAME_KEY } from '../jobs/runs/enqueue-options.ts';
 import type { RetryPolicy } from '../jobs/runs/retry.ts';
+import type { WithAttributes } from '../jobs/runs/run-attributes.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import type { BodyOf } from './typed-call.ts';
 
@@ -11,7 +12,7 @@ export type Duration = number | string;
 type Labels = Readonly<Record<string, string>>;
 
 /** The options that every run can have, also in `enqueueMany`. */
-export interface RunOptions {
+export interface RunOptions extends WithAttributes {
   /** How long to delay the run. Cannot be combined with `at`. */
   readonly delay?: Duration | undefined;
   /** The start time: a date, or a text such as `Monday 06:00` in the job's time zone. */

@@ -1,3 +1,5 @@
+import { LATER_ATTRIBUTES } from '../jobs/runs/run-attributes.ts';
+
 /** The enqueue options, besides `type`, that a follow-up or a schedule can have. */
 export const RUN_TERMS = [
   'priority',
@@ -7,4 +9,5 @@ export const RUN_TERMS = [
   'retry',
   'start_within',
   'headers',
+  ...LATER_ATTRIBUTES,
 ] as const;

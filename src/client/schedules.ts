@@ -9,13 +9,11 @@ import {
 } from '../api/queue-schedules/schemas.ts';
 import { type CallOptions, type Duration, type RunOptions, serializeRun, withUnits } from './options.ts';
 import { checkedParts } from './request-parts.ts';
+import type { RUN_TERMS } from './run-terms.ts';
 import type { OperationCaller } from './typed-call.ts';
 
 export interface ScheduleOptions<Payload = unknown>
-  extends Pick<
-      RunOptions,
-      'priority' | 'concurrency_key' | 'headers' | 'attempt_timeout' | 'retries' | 'type' | 'retry' | 'start_within'
-    >,
+  extends Pick<RunOptions, (typeof RUN_TERMS)[number] | 'type'>,
     Partial<Pick<JobDocument, 'calendars' | 'on_closed' | 'clock_change' | 'catch_up'>> {
   /** Words such as `daily at 8am`, a cron expression such as `0 8 * * *`, or `@every 1h`, or `@at` and a time. */
   readonly schedule: string;

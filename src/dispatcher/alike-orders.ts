@@ -1,16 +1,19 @@
 /**
- * Most orders to a worker differ only in their IDs, payloads, types and schedule keys. One is built in full, and lists
- * the others.
+ * Most orders to a worker differ only in their IDs, payloads, attributes and schedule keys. One is built in full, and
+ * lists the others.
  */
 
-import type { AlikeOrder, ExecuteItem } from '../executors/protocol.ts';
+import type { Writable } from '../base/defined-fields.ts';
+import { type AlikeOrder, appendAttributes, textLengthOf } from '../executors/alike-order.ts';
+import type { ExecuteItem } from '../executors/protocol.ts';
+import { RUN_ATTRIBUTES } from '../jobs/runs/run-attributes.ts';
 import { overridesMentionSecrets } from '../jobs/secrets/payload-references.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { type ExecutionRows, rowsOf, startByMsOf } from './orders.ts';
 
 /** Keeps an order with its list far below the size of a message, even if escapes double it. */
 const LIST_CHARACTERS_MAX = 60_000;
-const CHARACTERS_PER_ORDER = 300;
+const CHARACTERS_PER_ORDER = 250;
 
 /** `build` returns the full order, or undefined if there is none to send. */
 export function alikeOrders(
@@ -24,12 +27,19 @@ export function alikeOrders(
     const rows = rowsOf(state, execution);
     const payload = rows && plainPayload(rows);
     if (rows && payload !== undefined && model && isAlike(model.rows, rows)) {
-      const { schedule, createdMs, options } = rows.run;
-      const type = options?.type;
-      model.characters += CHARACTERS_PER_ORDER + payload.length + (schedule?.length ?? 0) + (type?.length ?? 0);
+      const { row, run } = rows;
+      const order: Writable<AlikeOrder> = [
+        execution,
+        row.fence,
+        startByMsOf(row),
+        payload,
+        run.schedule ?? '',
+        run.createdMs,
+      ];
+      if (run.options !== undefined) appendAttributes(order, run.options);
+      model.characters += CHARACTERS_PER_ORDER + textLengthOf(order);
       if (model.characters <= LIST_CHARACTERS_MAX) {
-        const order = [execution, rows.row.fence, startByMsOf(rows.row), payload, schedule ?? '', createdMs] as const;
-        model.alike.push(type === undefined ? order : [...order, type]);
+        model.alike.push(order);
         continue;
       }
     }
@@ -40,13 +50,13 @@ export function alikeOrders(
   return items;
 }
 
-/** Returns the payload if it is all that the run adds to the order for its first attempt, apart from its schedule and type. */
+/** Returns the payload if an `AlikeOrder` can hold all that the run adds to the order for its first attempt. */
 function plainPayload({ run, job, attempt }: ExecutionRows): string | undefined {
   const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
   if (scheduledAtMs !== null && run.schedule === undefined) return undefined;
   const hasContext = (parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
   if (hasContext || attempt > 1 || job.readsSecrets === true || job.job.executor !== 'worker') return undefined;
-  for (const option in options) if (option !== 'type') return undefined;
+  for (const option in options) if (!(option in RUN_ATTRIBUTES)) return undefined;
   for (const field in change) if (field !== 'payload' && field !== 'acceptedFor' && field !== 'scope') return undefined;
   return change?.acceptedFor === 'worker' && !overridesMentionSecrets(change) ? change.payload : undefined;
 }

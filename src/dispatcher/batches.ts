@@ -1,5 +1,8 @@
 /** Splits attempts to start, and their results (`Finish`), into bounded batches. Buffers results for the log. */
+
+import { textLengthOf } from '../executors/alike-order.ts';
 import type { ExecuteItem } from '../executors/protocol.ts';
+import { contextOf } from '../executors/run-context.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { uidOfExecution } from '../jobs/ids.ts';
 import { withReasonCode } from '../jobs/runs/reason-code.ts';
@@ -24,22 +27,12 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 }
 
 export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
-  const size = ({
-    config,
-    secrets,
-    parents,
-    workflow,
-    batch,
-    headers,
-    scheduleKey,
-    input = '',
-    checkpoint = '',
-    alike = [],
-  }: ExecuteItem) =>
-    alike.reduce(
-      (bytes, [, , , payload, key = '', , type = '']) => bytes + 170 + 3 * (payload.length + key.length) + type.length,
-      600 + 3 * (input.length + checkpoint.length),
-    ) + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
+  const size = (item: ExecuteItem) => {
+    const { config, secrets, input = '', checkpoint = '', alike = [] } = item;
+    const ownBytes = 600 + 3 * (input.length + checkpoint.length);
+    const alikeBytes = alike.reduce((bytes, order) => bytes + 70 + 3 * textLengthOf(order), 0);
+    return ownBytes + alikeBytes + Buffer.byteLength(JSON.stringify([config, secrets, contextOf(item)]));
+  };
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }
 

@@ -1,11 +1,10 @@
 /** Builds and tracks the leader's orders. An "order" is an `execute` item: it starts one attempt. */
 
 import { peerHas } from '../base/peer-features.ts';
-import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
 import { orderedPayload, passesAsText } from '../executors/ordered-payload.ts';
 import type { ExecuteItem } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
-import { type Finish, isResultOmitted } from '../jobs/execution.ts';
+import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { isHarmlessExecutor } from '../jobs/exposure.ts';
 import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
@@ -17,19 +16,17 @@ import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
 import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isLastAttempt, isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
 import { withRunOptions } from '../jobs/runs/run-options.ts';
-import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { overridesMentionSecrets, withLiteralKeys } from '../jobs/secrets/payload-references.ts';
 import { resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
-import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/payload-store.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
 import { expiryOf } from '../scheduler/state/model/run-expiry.ts';
-import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
+import { checkpointOf, findAttempt } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
-import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
+import { contextOfRun } from './context-of-run.ts';
 import { withoutIgnoredLists } from './ignored-exit-codes.ts';
 
 /** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
@@ -64,15 +61,9 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(stored === undefined ? {} : { payload: stored.payload }),
     ...(input === undefined ? {} : { input }),
     ...(checkpoint === undefined ? {} : { checkpoint }),
-    ...(change?.event === undefined ? {} : { event: change.event }),
     ...(named.length > 0 ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
-    ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
-    ...(run.workflow === undefined ? {} : { workflow: taskWorkflow(run.workflow) }),
-    ...(run.afterBatch === undefined ? {} : { batch: run.afterBatch }),
-    ...(run.options?.headers === undefined ? {} : { headers: run.options.headers }),
-    ...(run.options?.type === undefined ? {} : { type: run.options.type }),
-    ...(run.schedule === undefined ? {} : { scheduleKey: run.schedule }),
+    ...contextOfRun(state, run),
     ...(row.isTriedAgain === true ? { isTriedAgain: true } : {}),
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
     ...(isSuspect(run) ? { isSuspect: true } : {}),
@@ -123,47 +114,6 @@ export function itemWithPayload(state: State, execution: string): ExecuteItem | 
   if (item?.payload === undefined) return undefined;
   const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
   return { ...item, payload: { ...item.payload, parts } };
-}
-
-function taskWorkflow(context: WorkflowContext): TaskWorkflow {
-  const { id, logicalMs, inputs = {}, omittedInputs } = context;
-  return {
-    id,
-    logicalTime: writeInstant(logicalMs),
-    logicalDate: logicalDateOf(context),
-    inputs,
-    ...(omittedInputs === undefined ? {} : { omittedInputs }),
-  };
-}
-
-/** Total size of the parent results sent with an order. The most recently finished parents take precedence. */
-const RESULT_BYTES_MAX = 64 * 1024;
-
-function parentRuns(state: State, arrivals: readonly ParentRunEnd[]): readonly ParentRun[] {
-  let left = RESULT_BYTES_MAX;
-  return arrivals
-    .toSorted((one, other) => other.atMs - one.atMs)
-    .map((parent): ParentRun => {
-      const { job, run, state: end } = parent;
-      // A scheduled time that was missed has no run.
-      const { result = null, isOmitted = false } = run === '' ? {} : resultOf(state, parent);
-      if (result !== null) left -= Buffer.byteLength(result);
-      return isOmitted || (result !== null && left < 0)
-        ? { job, run, state: end, result: null, result_omitted: true }
-        : { job, run, state: end, result };
-    })
-    .toReversed();
-}
-
-/** Only a single-target run has a result. Its step keeps it after the run has left the history. */
-function resultOf(
-  state: State,
-  { job, run, workflow, branch }: ParentRunEnd,
-): { readonly result?: string | null; readonly isOmitted?: boolean } {
-  const { targets, attempt } = findRun(state, run) ?? {};
-  if (targets === 1) return { result: attempt?.result ?? null, isOmitted: isResultOmitted(attempt) };
-  const step = workflow === undefined ? undefined : state.get(keys.step(workflow, job, branch));
-  return step?.run === run ? { result: step.result ?? null, isOmitted: step.isResultOmitted === true } : {};
 }
 
 /** Returns the encrypted secrets. The node decrypts them and reports any that are missing. */

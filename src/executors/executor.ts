@@ -8,51 +8,18 @@
  */
 import type { Excuse, ExecutionOutcome, ReasonCode, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
-import type { RunState } from '../jobs/run.ts';
-import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
-import type { InputValues } from '../jobs/values/inputs.ts';
+import type { AttemptContext } from './run-context.ts';
 import type { StreamChange } from './streams.ts';
 
-export interface ParentRun {
-  readonly job: string;
-  readonly run: string;
-  readonly state: RunState;
-  /** The result as JSON text; null if there is none or it is too large to send. */
-  readonly result: string | null;
-  /** There was a result, but `result` is null. Spelt as job code sees it. */
-  readonly result_omitted?: true;
-}
-
-/** The workflow run that an attempt belongs to. */
-export interface TaskWorkflow {
-  readonly id: string;
-  /** ISO 8601, in UTC. */
-  readonly logicalTime: string;
-  /** Such as `2026-12-01`, in the root job's time zone. */
-  readonly logicalDate: string;
-  readonly inputs: InputValues;
-  /** The number of inputs that were too large to pass on. */
-  readonly omittedInputs?: number;
-}
-
 /** One attempt to start. Plain data, because it crosses threads and processes. */
-export interface Task {
-  readonly execution: string;
-  readonly run: string;
-  readonly job: string;
-  readonly attempt: number;
-  readonly fence: number;
-  /** Scheduled time; null for a manual run or one triggered by a parent. */
-  readonly scheduledAtMs: number | null;
+export interface Task extends AttemptContext {
   readonly executor: string;
   readonly config: Readonly<Record<string, Json>>;
   /** The payload in `config` was stored separately, and may exceed the limit for a job's options. */
   readonly hasStoredPayload?: true;
   /** For a worker or function: JSON text that replaces the option `input`. */
   readonly input?: string;
-  /** The name of the webhook event that triggered the run. */
-  readonly event?: string;
   /** Secret values in `config`, to be redacted from the attempt's output. */
   readonly masked?: readonly string[];
   /** Time between TERM and KILL whenever the attempt is terminated early. */
@@ -85,21 +52,8 @@ export interface Task {
   /** Only for workers: when the run was created, and how many retries it has used, if any. */
   readonly enqueuedMs?: number;
   readonly retriesUsed?: number;
-  /** The parent runs that triggered this run, in the order in which they finished. */
-  readonly parents?: readonly ParentRun[];
-  readonly workflow?: TaskWorkflow;
-  /** The batch whose end started this run. */
-  readonly batch?: EndedBatch;
   /** For a worker: the JSON text that an earlier attempt saved. It is literal, whatever it contains. */
   readonly checkpoint?: string;
-  /** The key of the queue schedule that enqueued the run. */
-  readonly scheduleKey?: string;
-  /** The run's type. */
-  readonly type?: string;
-  /** The headers that the run was enqueued with. */
-  readonly headers?: Readonly<Record<string, string>>;
-  /** W3C Trace Context parent for the attempt's own spans. Absent unless the cluster or the caller traces. */
-  readonly traceparent?: string;
 }
 
 export interface Ending {

@@ -11,6 +11,7 @@ import type { PackedFinish } from '../jobs/packed-finish.ts';
 import type { Sharing } from '../jobs/placement/queue-shares.ts';
 import type { WorkerTypes } from '../jobs/placement/worker-types.ts';
 import type { Shortage } from '../store/disk-space.ts';
+import type { AlikeOrder } from './alike-order.ts';
 import type { OutputPart, OutputRange, Task } from './executor.ts';
 import type { OrderedPayload } from './ordered-payload.ts';
 
@@ -34,17 +35,6 @@ export interface ExecuteItem
   /** Further orders that are otherwise like this one. Sent only to workers. */
   readonly alike?: readonly AlikeOrder[];
 }
-
-/** `input` is JSON text. `scheduleKey` is empty unless a queue schedule enqueued the run. */
-export type AlikeOrder = readonly [
-  execution: string,
-  fence: number,
-  startByMs: number,
-  input: string,
-  scheduleKey: string,
-  enqueuedMs: number,
-  type?: string,
-];
 
 export type ToNode =
   /** Broadcast every second to announce the leader. Unlike `welcome`, it does not allow a node to start work. */

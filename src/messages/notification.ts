@@ -10,6 +10,7 @@ import type { ExecutionOutcome } from '../jobs/execution.ts';
 import type { Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { ClusterNews } from '../jobs/problems/cluster-events.ts';
+import type { RunAttributes } from '../jobs/runs/run-attributes.ts';
 import type { IncidentReport } from './incidents/report.ts';
 import type { NotificationSubscription } from './subscriptions.ts';
 
@@ -69,9 +70,8 @@ export interface JobNotification {
   readonly approvalIn?: string;
 }
 
-export interface NotificationRun {
+export interface NotificationRun extends RunAttributes {
   readonly id: string;
-  readonly type?: string;
   /** The state at the time of sending. After a retry, a `started` notification may show a finished run. */
   readonly state: string;
   readonly scheduledAtMs: number | null;

@@ -4,6 +4,7 @@ import { splitLinks } from '../base/text/split-links.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Variables } from '../jobs/options/templates.ts';
 import { type ClusterNews, problemKey } from '../jobs/problems/cluster-events.ts';
+import { attributesOf, renamedAttributes } from '../jobs/runs/run-attributes.ts';
 import { writeInstant, writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../jobs/values/field-types.ts';
@@ -67,7 +68,7 @@ export function renderNotification(message: JobNotification, sender: RenderConte
     run === null ? ['Missed times', `job missed ${name} --since 7d`] : ['Retry', `run retry ${run.id}`];
   const facts = Object.entries({
     Job: job.displayName === '' ? '' : oneLine(job.displayName),
-    Type: run?.type ?? '',
+    ...renamedAttributes(run ?? undefined, (field) => field.charAt(0).toUpperCase() + field.slice(1)),
     Cluster: oneLine(sender.cluster),
     Due: timeOf(message.nominalMs),
     Started: timeOf(run?.startedMs ?? null),
@@ -143,7 +144,7 @@ export function renderEvent({ message, title, variables, report }: RenderedNotif
     scheduled_at: instantOrNull(message.nominalMs),
     run: run && {
       id: run.id,
-      ...(run.type !== undefined && { type: run.type }),
+      ...attributesOf(run),
       state: run.state,
       started_at: instantOrNull(run.startedMs),
       finished_at: instantOrNull(run.finishedMs),

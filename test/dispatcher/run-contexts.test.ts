@@ -15,6 +15,7 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine } from '../scheduler/machine.ts';
+import { contextOf } from '../../src/executors/run-context.ts';
 
 const inputs = { version: '1.10', city: '$(date) "Rome"\n', dry: false };
 const workflow = { id: '0-7-wa', logicalMs: Date.UTC(2026, 10, 30, 23, 30), offsetMs: 3_600_000, inputs };
@@ -162,4 +163,18 @@ test('`CARILLON_INPUTS_OMITTED` also counts the inputs that the workflow run cou
   const item = dispatchedItem({ workflow: { ...workflow, omittedInputs: 2 } });
 
   assert.deepEqual(environmentOf(item, /INPUTS_OMITTED/), { CARILLON_INPUTS_OMITTED: '2' });
+});
+
+test("an attempt in the short form of an order inherits nothing from the context of the order's own run", () => {
+  const runs = new RemoteRuns(new VirtualClock(0), () => {});
+  const item = dispatchedItem({ schedule: 'weekly', options: { type: 'mail' } });
+  const start = runs.prepare({ ...item, config: {}, graceMs: 0, outputBytesMax: 100 });
+
+  start(item, () => {});
+  start({ execution: 'other-0-1', run: 'other', fence: 2 }, () => {});
+
+  assert.deepEqual(runs.tasksExcept(new Set()).map(contextOf), [
+    { type: 'mail', parents: [], scheduleKey: 'weekly' },
+    { parents: [] },
+  ]);
 });

@@ -23,7 +23,6 @@ before(async () => {
       fail('busy', { retry: '2d', exact: true });
     };`,
   );
-  await writeFile(join(functions, 'type.mjs'), 'export default (input, { type }) => type;');
   node = await startDevNode({ args: ['--functions-dir', functions] });
   carillon = await connect(node.url);
 });
@@ -37,17 +36,6 @@ test("a command and a function receive a run's headers unchanged", async () => {
   const { executions } = await carillon.run('function', { headers });
 
   assert.deepEqual([JSON.parse(out), executions[0]?.result], [headers, headers]);
-});
-
-test("a command and a function receive a run's type, and a run without one has none", async () => {
-  await put('typed-command', { command: 'printenv CARILLON_RUN_TYPE || echo unset' });
-  await put('typed-function', { executor: 'function', executor_config: { module: 'type.mjs' } });
-
-  const typed = await node.cli('job', 'run', 'typed-command', '--type', 'mail:digest');
-  const plain = await node.cli('job', 'run', 'typed-command');
-  const { executions } = await carillon.run('typed-function', { type: 'mail:digest' });
-
-  assert.deepEqual([typed.out, plain.out, executions[0]?.result], ['mail:digest\n', 'unset\n', 'mail:digest']);
 });
 
 test('per-run timeout and retries options take effect, and a manual retry of the run keeps its options', async () => {

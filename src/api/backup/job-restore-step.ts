@@ -22,6 +22,7 @@ import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import { CAUSE, RUN_STATE_NAMES, type RunOverrides } from '../../jobs/run.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { PRIORITY_MAX, type RunOptions } from '../../jobs/runs/enqueue-options.ts';
+import { ATTRIBUTE_NAMES, mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { isRunType } from '../../jobs/runs/run-type.ts';
 import type { StreamCursor } from '../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger, StreamSource } from '../../jobs/runs/stream-ledger.ts';
@@ -57,7 +58,8 @@ function whyOutOfRange(step: JobRestoreStep): string | undefined {
     return 'the statistics are invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
   for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, checkpoint, attempt, options } of runs) {
-    if (options?.type !== undefined && !isRunType(options.type)) return 'a type is invalid';
+    const invalid = ATTRIBUTE_NAMES.find((name) => options?.[name] !== undefined && !isRunType(options[name]));
+    if (invalid !== undefined) return `a ${invalid} is invalid`;
     const times = [dueMs, reservedMs, scheduledAtMs, attempt?.assignedMs, attempt?.startedMs, attempt?.finishedMs];
     if (times.some((ms) => ms && (ms < 0 || ms > TIME_MS_MAX))) return 'a time is out of range';
     if (priority < 0 || priority > PRIORITY_MAX) return 'a priority is out of range';
@@ -136,7 +138,7 @@ const RUN = shapeOf<RestoredRun>({
       timeoutMs: optional(NUMBER),
       retries: optional(INTEGER),
       headers: optional(mapOf(TEXT)),
-      type: optional(TEXT),
+      ...mapAttributes(() => optional(TEXT)),
       retry: optional(RETRY),
       startWithinMs: optional(NUMBER),
     }),

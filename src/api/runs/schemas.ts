@@ -19,6 +19,7 @@ import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../j
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
 import { retryParts } from '../../jobs/runs/retry.ts';
+import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 import { RESOLVED_UNTIL } from '../resolved-ends.ts';
@@ -49,7 +50,7 @@ export const REPAIR = object(
 const RUN_FIELDS = {
   id: text('the run ID'),
   job: text('the name of its job'),
-  type: optional(text('the `type` that it was enqueued with')),
+  ...mapAttributes((_, name) => optional(text(`the \`${name}\` that it was enqueued with`))),
   cause: word(CAUSE_NAMES, 'what triggered the run'),
   state: word(RUN_STATES, 'the state of the run'),
   phase: PHASE,

@@ -17,6 +17,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
+import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { PROBLEM } from '../common-schemas.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { ENDED_BATCH } from '../runs/batch-schemas.ts';
@@ -91,7 +92,7 @@ const WORK = object(
     execution: text('the execution ID of the attempt'),
     run: text('its run'),
     job: text('the name of its job'),
-    type: optional(text('the type of its run')),
+    ...mapAttributes((_, name) => optional(text(`the ${name} of its run`))),
     attempt: integer('the attempt number, from 1 on each worker'),
     fence: integer('a fencing token that increases with each attempt'),
     scheduled_at: orNull(time('the scheduled time of the run')),

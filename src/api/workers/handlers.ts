@@ -2,13 +2,21 @@
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
+import { ATTRIBUTE_NAMES, attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { type JsonOut, RawJson, writeJson } from '../json.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, type WorkerPort, withWarnings } from '../request.ts';
 import { readResult } from '../view-json.ts';
 import { readHeartbeat, readWorkerCall } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
-import { isLargeTask, type WorkerAnswer, type WorkerCall, type WorkerTask, withoutOutput } from './worker-call.ts';
+import {
+  isLargeTask,
+  isPlainTask,
+  type WorkerAnswer,
+  type WorkerCall,
+  type WorkerTask,
+  withoutOutput,
+} from './worker-call.ts';
 
 export async function handleWorkerPoll(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { body, closed, responseBytesMax } = request;
@@ -102,11 +110,8 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
   const { workflow, batch, event, headers, leaseMs, checkpoint } = task;
   const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = task;
-  // Most tasks have no context, and are written several times faster as text.
-  if (
-    (parents[0] ?? workflow ?? batch ?? event ?? task.graceMs ?? headers ?? checkpoint) === undefined &&
-    leaseMs !== undefined
-  )
+  // Most tasks are plain, and are written several times faster as text.
+  if (isPlainTask(task) && task.graceMs === undefined && leaseMs !== undefined)
     return new RawJson(
       `{"execution":"${execution}","run":"${run}","job":${JSON.stringify(job)},"attempt":${attempt},"fence":${fence},` +
         `"scheduled_at":${scheduledAtMs === null ? null : quotedInstant(scheduledAtMs)},` +
@@ -115,7 +120,7 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
         (enqueuedMs === undefined ? '' : `"enqueued_ms":${enqueuedMs},`) +
         (retriesUsed === undefined ? '' : `"retries_used":${retriesUsed},`) +
         (traceparent === undefined ? '' : `"traceparent":"${traceparent}",`) +
-        (task.type === undefined ? '' : `"type":"${task.type}",`) +
+        attributeMembers(task) +
         `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}` +
         (scheduleKey === undefined ? '}' : `,"schedule_key":${JSON.stringify(scheduleKey)}}`),
     );
@@ -147,8 +152,15 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     lease_ms: leaseMs,
     grace_ms: task.graceMs,
     event,
-    type: task.type,
+    ...attributesOf(task),
     headers,
-    schedule_key: task.scheduleKey,
+    schedule_key: scheduleKey,
   };
+}
+
+/** Their values need no escapes. */
+function attributeMembers(task: WorkerTask): string {
+  let members = '';
+  for (const name of ATTRIBUTE_NAMES) if (task[name] !== undefined) members += `"${name}":"${task[name]}",`;
+  return members;
 }

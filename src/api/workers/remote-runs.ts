@@ -15,6 +15,7 @@ import { warningLines } from '../../executors/attempt-failure.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../../executors/endings.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../../executors/executor.ts';
 import { NO_RESULT } from '../../executors/result-limits.ts';
+import { contextOf, type RunContext } from '../../executors/run-context.ts';
 import { TailReaders } from '../../executors/system-tail-readers.ts';
 import { Tail } from '../../executors/tail.ts';
 import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
@@ -62,9 +63,8 @@ type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
 /** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
 export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
-  readonly scheduleKey?: string | undefined;
-  /** Never inherited from the task. */
-  readonly type?: string | undefined;
+  /** The whole context of an attempt other than the task's own. It inherits none of the task's. */
+  readonly context?: RunContext | undefined;
   readonly enqueuedMs?: number | undefined;
 }
 
@@ -168,25 +168,13 @@ export class RemoteRuns {
       return (_variant, ended) => ended(failedEnding('bad configuration', text));
     }
     const { job, attempt, scheduledAtMs, parents = [], isTriedAgain = false, leaseMs = null } = task;
-    const { workflow, batch, headers, event, traceparent, retries, isLastAttempt, scheduleKey } = task;
+    const { checkpoint, retries, isLastAttempt, retriesUsed } = task;
     const { timeoutMs } = read.options;
-    const context = definedFields({
-      checkpoint: task.checkpoint,
-      workflow,
-      batch,
-      headers,
-      event,
-      traceparent,
-      retries,
-      isLastAttempt,
-      retriesUsed: task.retriesUsed,
-      scheduleKey,
-    });
+    const graceMs = this.#kills ? task.graceMs : undefined;
+    const shared = definedFields({ checkpoint, retries, isLastAttempt, retriesUsed, graceMs });
     const terms = { ...task, timeoutMs };
-    if (this.#kills) Object.assign(context, { graceMs: task.graceMs });
     return (variant, ended) => {
-      const { execution, run, fence, input = task.input ?? read.options.input, scheduleKey: ownKey } = variant;
-      const { enqueuedMs = task.enqueuedMs, type } = variant;
+      const { execution, run, fence, input = task.input ?? read.options.input, enqueuedMs = task.enqueuedMs } = variant;
       const work = {
         execution,
         run,
@@ -200,13 +188,11 @@ export class RemoteRuns {
         timeoutMs,
         leaseMs,
         ...(enqueuedMs !== undefined && { enqueuedMs }),
-        ...(type !== undefined && { type }),
       };
+      const isOwn = execution === task.execution;
       // The attempts that are like the task have no headers, so each has a trace of its own.
-      const trace =
-        traceparent === undefined || execution === task.execution ? null : { traceparent: traceparentOf(execution) };
-      const schedule = ownKey ? { scheduleKey: ownKey } : null;
-      this.#add(execution, terms, Object.assign(work, context, trace, schedule), ended);
+      const trace = isOwn || task.traceparent === undefined ? null : { traceparent: traceparentOf(execution) };
+      this.#add(execution, terms, Object.assign(work, shared, isOwn ? contextOf(task) : variant.context, trace), ended);
     };
   }
 

@@ -3,12 +3,14 @@
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 
-import type { ParentRun, Task } from '../../executors/executor.ts';
+import type { Task } from '../../executors/executor.ts';
 import type { KeptResult } from '../../executors/result-limits.ts';
+import type { AttemptContext, ParentRun } from '../../executors/run-context.ts';
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { Sharing } from '../../jobs/placement/queue-shares.ts';
 import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
+import { ATTRIBUTE_NAMES } from '../../jobs/runs/run-attributes.ts';
 
 export interface WorkerCall {
   /** Identifies the request, in case its response is not sent. */
@@ -94,13 +96,8 @@ export interface WorkerAnswer {
 }
 
 export interface WorkerTask
-  extends Pick<Task, 'workflow' | 'batch' | 'headers' | 'scheduleKey' | 'traceparent' | 'retries' | 'isLastAttempt'> {
-  readonly execution: string;
-  readonly run: string;
-  readonly job: string;
-  readonly attempt: number;
-  readonly fence: number;
-  readonly scheduledAtMs: number | null;
+  extends AttemptContext,
+    Pick<Task, 'retries' | 'isLastAttempt' | 'enqueuedMs' | 'retriesUsed'> {
   /** JSON text, or empty. */
   readonly input: string;
   /** JSON text. */
@@ -112,10 +109,6 @@ export interface WorkerTask
   readonly leaseMs?: number | null;
   /** Only for a worker that `kills`. */
   readonly graceMs?: number;
-  readonly event?: string;
-  readonly type?: string;
-  readonly enqueuedMs?: number;
-  readonly retriesUsed?: number;
 }
 
 /** Returns a request that can be handled a second time without repeating its output. */
@@ -138,13 +131,17 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
-/** Saves serializing a task that has nothing but an input, a type and a schedule key. */
+/** Whether the task has none of the fields that may be large, apart from its input and its schedule key. */
+export function isPlainTask({ parents, workflow, batch, headers, event, checkpoint }: WorkerTask): boolean {
+  return (parents[0] ?? workflow ?? batch ?? headers ?? event ?? checkpoint) === undefined;
+}
+
+/** Saves serializing a plain task. */
 function bytesAtMost(task: WorkerTask): number {
-  const { input, parents, workflow, batch, headers, event, scheduleKey = '' } = task;
-  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event ?? task.checkpoint) === undefined;
-  return isPlain
-    ? 1_000 + 3 * input.length + 6 * scheduleKey.length + (task.type?.length ?? 0)
-    : Number.POSITIVE_INFINITY;
+  if (!isPlainTask(task)) return Number.POSITIVE_INFINITY;
+  let bytes = 1_000 + 3 * task.input.length + 6 * (task.scheduleKey?.length ?? 0);
+  for (const name of ATTRIBUTE_NAMES) bytes += task[name]?.length ?? 0;
+  return bytes;
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */

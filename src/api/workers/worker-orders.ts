@@ -6,6 +6,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/telemetry.ts';
+import { contextOfAlike } from '../../executors/alike-order.ts';
 import type { Ending } from '../../executors/executor.ts';
 import type { ExecuteItem } from '../../executors/protocol.ts';
 import {
@@ -45,6 +46,7 @@ export interface OrderHolder extends ResultOwner {
 /** One attempt. `item` is its own order, or the one that it is like. */
 interface Order extends Pick<ExecuteItem, 'session' | 'startByMs' | 'job'>, TaskVariant {
   readonly item: ExecuteItem;
+  readonly type: string | undefined;
   readonly sinceMs: number;
   /** The fence, for detecting duplicates. Null with a stored payload: such orders are paced, so others overtake them. */
   readonly sequence: number | null;
@@ -93,27 +95,26 @@ export class WorkerOrders {
 
   execute(item: ExecuteItem, sinceMs: number): void {
     const { session, job, alike = [] } = item;
-    for (const [execution, fence, startByMs, input, scheduleKey, enqueuedMs, type] of [
-      [item.execution, item.fence, item.startByMs] as const,
-      ...alike,
-    ]) {
-      const run =
-        input === undefined ? item.run : execution.slice(0, execution.lastIndexOf('-', execution.lastIndexOf('-') - 1));
-      const sequence = item.payload === undefined ? fence : null;
+    const sequence = item.payload === undefined ? item.fence : null;
+    const { execution, run, fence, startByMs, type } = item;
+    this.#accept({ execution, run, fence, sequence, type, startByMs, session, job, item, sinceMs });
+    for (const order of alike) {
+      const [execution, fence, startByMs, input, , enqueuedMs] = order;
+      const context = contextOfAlike(order);
       this.#accept({
         execution,
-        run,
+        run: execution.slice(0, execution.lastIndexOf('-', execution.lastIndexOf('-') - 1)),
         fence,
-        sequence,
-        input,
-        scheduleKey,
-        enqueuedMs,
-        type: input === undefined ? item.type : type,
+        sequence: sequence === null ? null : fence,
+        type: context?.type,
         startByMs,
         session,
         job,
         item,
         sinceMs,
+        input,
+        enqueuedMs,
+        context,
       });
     }
   }

@@ -8,6 +8,7 @@ import { type AttemptFailure, failWork, isAttemptFailure, snoozeWork } from '../
 import { keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
+import { ATTRIBUTE_NAMES } from '../../jobs/runs/run-attributes.ts';
 import { oncePerKind, type Warn, type Warning, warnOfProgress } from '../warnings.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { describeError } from './describe-error.ts';
@@ -231,7 +232,7 @@ export class Attempt {
       fail: failWork,
       snooze: snoozeWork,
     };
-    if (task.type !== undefined) context.type = task.type;
+    for (const name of ATTRIBUTE_NAMES) if (task[name] !== undefined) context[name] = task[name];
     if (task.checkpoint !== undefined) context.checkpoint = task.checkpoint;
     if (event !== undefined) context.event = event;
     if (workflow !== undefined) context.workflow = workflow;

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import type { Task } from '../executor.ts';
-import { callParts, FunctionExecutor } from '../functions/function-executor.ts';
+import { callContextOf, FunctionExecutor } from '../functions/function-executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import type { UserWorkOptions } from '../hosts/system-run-host.ts';
 import type { ClientWork } from './common/client-context.ts';
@@ -29,14 +29,14 @@ export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvi
 const THREAD_BYTES = 64 * 1024 * 1024;
 
 function callOf(task: Task): FunctionCall | string {
-  const { scheduledAtMs, executor, config } = task;
+  const { executor, config } = task;
   const read = readOptions(executor, config);
   if (read.type === 'faults') return formatOptionErrors(executor, read.faults, task.masked);
   const { timeout = null } = read.options as { readonly timeout?: number | null };
-  const parts = callParts(task);
-  const work: ClientWork = { executor, config, task: { ...parts, scheduledAtMs } };
+  const context = callContextOf(task);
+  const work: ClientWork = { executor, config, task: context };
   return {
-    ...parts,
+    ...context,
     module: 'client-call.worker.js',
     exportName: 'callClient',
     input: JSON.stringify(work),

@@ -5,15 +5,13 @@ import { resolve } from 'node:path';
 import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/net/system-outgoing.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
-import {
-  attemptInputBytesMax,
-  type FunctionOptions,
-  readFunctionOptions,
-} from '../../jobs/options/function-options.ts';
+import { attemptInputBytesMax, readFunctionOptions } from '../../jobs/options/function-options.ts';
 import type { Task } from '../executor.ts';
-import type { FunctionCall } from '../hosts/host-protocol.ts';
+import type { CallContext, FunctionCall } from '../hosts/host-protocol.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
+import { contextOf } from '../run-context.ts';
+import { definedFields } from '../../base/defined-fields.ts';
 
 export interface FunctionExecutorOptions extends UserWorkOptions {
   /** Name for log messages. Default: `function host`. */
@@ -85,25 +83,15 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 export function functionCallOf(task: Task): FunctionCall | string {
   const read = readFunctionOptions(task.config, attemptInputBytesMax(task));
   if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
-  return { ...callParts(task), ...read.options, input: task.input ?? read.options.input };
+  return { ...callContextOf(task), ...read.options, input: task.input ?? read.options.input };
 }
 
-export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions> {
-  const { execution, run, job, attempt, fence, graceMs, outputBytesMax } = task;
-  const { isTriedAgain, traceparent, masked, begunAtMs, livesElsewhere, parents, workflow, batch } = task;
+export function callContextOf(task: Task): CallContext {
+  const { execution, run, job, attempt, fence, scheduledAtMs, graceMs, outputBytesMax } = task;
+  const { isTriedAgain, masked, begunAtMs, livesElsewhere } = task;
   return {
-    ...{ execution, run, job, attempt, fence, graceMs, outputBytesMax },
-    ...(isTriedAgain === undefined ? {} : { isTriedAgain }),
-    ...(traceparent === undefined ? {} : { traceparent }),
-    ...(task.event === undefined ? {} : { event: task.event }),
-    ...(masked === undefined ? {} : { masked }),
-    ...(begunAtMs === undefined ? {} : { begunAtMs }),
-    ...(livesElsewhere === undefined ? {} : { livesElsewhere }),
-    ...(parents === undefined ? {} : { parents }),
-    ...(workflow === undefined ? {} : { workflow }),
-    ...(batch === undefined ? {} : { batch }),
-    ...(task.scheduleKey === undefined ? {} : { scheduleKey: task.scheduleKey }),
-    ...(task.type === undefined ? {} : { type: task.type }),
-    ...(task.headers === undefined ? {} : { headers: task.headers }),
+    ...{ execution, run, job, attempt, fence, scheduledAtMs, graceMs, outputBytesMax },
+    ...definedFields({ isTriedAgain, masked, begunAtMs, livesElsewhere }),
+    ...contextOf(task),
   };
 }

@@ -9,6 +9,7 @@ import { forwardLookups } from '../../base/dns/system-thread-lookups.ts';
 import { stackOf } from '../../base/errors.ts';
 import { losslessJson } from '../../base/json/lossless-json.ts';
 import { progressOf, progressWarnings, type WorkProgress } from '../../jobs/runs/progress.ts';
+import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { failWork, isAttemptFailure, snoozeWork, warningLines } from '../attempt-failure.ts';
 import {
   GAUGE,
@@ -190,7 +191,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       event: call.event,
       headers: call.headers,
       schedule_key: call.scheduleKey,
-      type: call.type,
+      ...attributesOf(call),
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });

@@ -10,6 +10,7 @@ import type { FunctionOptions } from '../../jobs/options/function-options.ts';
 import type { ShellOptions } from '../../jobs/options/shell-options.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
+import type { AttemptContext } from '../run-context.ts';
 
 export interface ChildWork {
   readonly execution: string;
@@ -32,29 +33,11 @@ export interface KeptOutput {
   readonly bytesMax: number;
 }
 
-export type FunctionCall = FunctionOptions &
-  Pick<
-    Task,
-    | 'execution'
-    | 'run'
-    | 'job'
-    | 'attempt'
-    | 'fence'
-    | 'graceMs'
-    | 'isTriedAgain'
-    | 'outputBytesMax'
-    | 'traceparent'
-    | 'masked'
-    | 'event'
-    | 'begunAtMs'
-    | 'livesElsewhere'
-    | 'parents'
-    | 'workflow'
-    | 'batch'
-    | 'headers'
-    | 'scheduleKey'
-    | 'type'
-  >;
+export interface CallContext
+  extends AttemptContext,
+    Pick<Task, 'graceMs' | 'isTriedAgain' | 'outputBytesMax' | 'masked' | 'begunAtMs' | 'livesElsewhere'> {}
+
+export type FunctionCall = FunctionOptions & CallContext;
 
 export type ToHost<Work> =
   | { readonly type: 'work'; readonly work: Work }

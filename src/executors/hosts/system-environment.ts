@@ -7,8 +7,9 @@ import { promisify } from 'node:util';
 import type { UserInfo } from '../../base/process/system-job-users.ts';
 import { SUBJECT_HEADER } from '../../jobs/run.ts';
 import type { EndedBatch } from '../../jobs/runs/ended-batch.ts';
+import { RUN_ATTRIBUTES, renamedAttributes } from '../../jobs/runs/run-attributes.ts';
 import { outgoingTrace } from '../../jobs/runs/trace-context.ts';
-import type { ParentRun, Task, TaskWorkflow } from '../executor.ts';
+import type { AttemptContext, ParentRun, TaskWorkflow } from '../run-context.ts';
 
 /** Returns the node's environment variables that children inherit: those in `PASSED`, or all with `inherit`. */
 export function environmentForChildren(
@@ -23,25 +24,7 @@ export function environmentForChildren(
   return passed;
 }
 
-export function taskEnvironment(
-  task: Pick<
-    Task,
-    | 'job'
-    | 'run'
-    | 'execution'
-    | 'attempt'
-    | 'scheduledAtMs'
-    | 'fence'
-    | 'event'
-    | 'traceparent'
-    | 'parents'
-    | 'workflow'
-    | 'batch'
-    | 'headers'
-    | 'scheduleKey'
-    | 'type'
-  >,
-): Readonly<Record<string, string>> {
+export function taskEnvironment(task: AttemptContext): Readonly<Record<string, string>> {
   const { parents = [], scheduleKey } = task;
   const parent = parents.at(-1);
   const subject = task.headers?.[SUBJECT_HEADER];
@@ -69,7 +52,7 @@ export function taskEnvironment(
     ...(task.headers && { CARILLON_HEADERS: JSON.stringify(task.headers) }),
     ...(subject === undefined || subject.includes('\0') ? {} : { CARILLON_SUBJECT: subject }),
     ...(scheduleKey === undefined || scheduleKey.includes('\0') ? {} : { CARILLON_SCHEDULE_KEY: scheduleKey }),
-    ...(task.type === undefined ? {} : { CARILLON_RUN_TYPE: task.type }),
+    ...renamedAttributes(task, (name) => RUN_ATTRIBUTES[name].variable),
     ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
     ...Object.fromEntries(Object.entries(outgoingTrace(task)).map(([name, value]) => [name.toUpperCase(), value])),
   };

@@ -11,6 +11,7 @@ import { readByTable } from '../../jobs/executor-kinds/read-options.ts';
 import type { Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
+import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
@@ -94,7 +95,7 @@ export function programWorkOf(
     fence,
     scheduled_at: scheduledAt,
     schedule_key: task.scheduleKey,
-    type: task.type,
+    ...attributesOf(task),
     options,
     payload,
   };

@@ -15,6 +15,7 @@ export interface RunAttribute {
   readonly variable: string;
 }
 
+/** Add new attributes at the end: their positions are part of orders and exports. */
 export const RUN_ATTRIBUTES = {
   type: {
     kind: { type: 'name' },
@@ -30,6 +31,10 @@ export type RunAttributes = { readonly [Name in AttributeName]?: string };
 export type WithAttributes = { readonly [Name in AttributeName]?: string | undefined };
 
 export const ATTRIBUTE_NAMES = Object.keys(RUN_ATTRIBUTES) as readonly AttributeName[];
+/** For the lists in which `type` has a place or a role of its own. */
+export const LATER_ATTRIBUTES = ATTRIBUTE_NAMES.filter(
+  (name): name is Exclude<AttributeName, 'type'> => name !== 'type',
+);
 
 /** Builds one field for each attribute, such as the parameters of a selector or the fields of a schema. */
 export function mapAttributes<Value>(
@@ -39,17 +44,27 @@ export function mapAttributes<Value>(
   return Object.fromEntries(entries) as Record<AttributeName, Value>;
 }
 
-/** Returns undefined if the source has none, so that most runs allocate nothing. */
+/** An empty one counts as absent. Returns undefined if there are none, so that most runs allocate nothing. */
 export function attributesOf(source: WithAttributes | undefined): RunAttributes | undefined {
   if (source === undefined) return undefined;
   let attributes: { [Name in AttributeName]?: string } | undefined;
   for (const name of ATTRIBUTE_NAMES) {
     const value = source[name];
-    if (value === undefined) continue;
+    if (!value) continue;
     attributes ??= {};
     attributes[name] = value;
   }
   return attributes;
+}
+
+/** Returns the source's attributes under other names, such as those of environment variables. */
+export function renamedAttributes(
+  source: WithAttributes | undefined,
+  rename: (name: AttributeName) => string,
+): Readonly<Record<string, string>> {
+  const renamed: Record<string, string> = {};
+  for (const name of ATTRIBUTE_NAMES) if (source?.[name]) renamed[rename(name)] = source[name];
+  return renamed;
 }
 
 /** An attribute that `wanted` lacks matches every run. */

@@ -3,6 +3,7 @@
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { csvCell, csvJsonCell } from './csv.ts';
+import { LATER_ATTRIBUTES } from './run-attributes.ts';
 
 export type ExportFormat = 'csv' | 'jsonl';
 
@@ -18,6 +19,7 @@ const COLUMNS = [
   ...['id', 'job', 'type', 'cause', 'state', 'phase', 'scheduled_at', 'created_at', 'started_at', 'finished_at'],
   ...['took_ms', 'nodes', 'key', 'concurrency_key', 'schedule', 'priority', 'by', 'workflow', 'retried_as', 'why'],
   'error_line',
+  ...LATER_ATTRIBUTES,
 ];
 const JSON_COLUMNS = ['headers', 'payload'];
 /** Without it, Excel reads the file in a legacy encoding. */

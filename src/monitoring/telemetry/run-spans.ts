@@ -9,6 +9,7 @@
 
 import { spanIdOf, traceIdOf } from '../../jobs/ids.ts';
 import { nameOfCause } from '../../jobs/run.ts';
+import { renamedAttributes } from '../../jobs/runs/run-attributes.ts';
 import { callerTraceOf } from '../../jobs/runs/trace-context.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
@@ -39,7 +40,7 @@ const ERROR = 2;
 export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executions'>): Span[] {
   const caller = callerTraceOf(run.options?.headers);
   if (caller?.isSampled === false) return [];
-  const type = run.options?.type;
+  const ofRun = renamedAttributes(run.options, (name) => `carillon.${name}`);
   const traceId = caller?.traceId ?? traceIdOf(run.id);
   // A backfill's scheduled time may be months ago, so its span starts when it was created.
   const dueMs = run.cause === 's' ? (run.scheduledAtMs ?? run.createdMs) : run.createdMs;
@@ -55,14 +56,14 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
     attributes: attributesOf({
       'carillon.job': run.job,
       'carillon.run': run.id,
-      'carillon.type': type,
+      ...ofRun,
       'carillon.cause': nameOfCause(run.cause),
       'carillon.outcome': run.state,
     }),
     events: [...firstOf('placed', assigned), ...firstOf('started', started)],
     status: statusOf(run.state, run.reason),
   };
-  const attempts = executions.map((execution) => attemptSpan(execution, whole, type));
+  const attempts = executions.map((execution) => attemptSpan(execution, whole, ofRun));
   if (caller === undefined) return [whole, ...attempts];
   const wait: Span = {
     ...whole,
@@ -70,7 +71,7 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
     parentSpanId: whole.spanId,
     name: `${run.job}: wait`,
     ...timesOf(dueMs, earliest(started) ?? run.finishedMs),
-    attributes: attributesOf({ 'carillon.job': run.job, 'carillon.run': run.id, 'carillon.type': type }),
+    attributes: attributesOf({ 'carillon.job': run.job, 'carillon.run': run.id, ...ofRun }),
     events: [],
     status: { code: UNSET },
   };
@@ -78,7 +79,11 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
 }
 
 /** Nodes use their own clocks, so an attempt may appear to end before it started. */
-function attemptSpan(execution: ExecutionView, { traceId, spanId }: Span, type: string | undefined): Span {
+function attemptSpan(
+  execution: ExecutionView,
+  { traceId, spanId }: Span,
+  ofRun: Readonly<Record<string, string>>,
+): Span {
   const { id, job, attempt, nodeName, assignedMs, startedMs, finishedMs, state, reason, exitCode, signal } = execution;
   return {
     traceId,
@@ -89,7 +94,7 @@ function attemptSpan(execution: ExecutionView, { traceId, spanId }: Span, type: 
     ...timesOf(assignedMs, finishedMs),
     attributes: attributesOf({
       'carillon.execution': id,
-      'carillon.type': type,
+      ...ofRun,
       'carillon.node': nodeName,
       'carillon.attempt': attempt,
       'carillon.outcome': state,

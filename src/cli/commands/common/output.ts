@@ -4,23 +4,26 @@ import type { FieldChange } from '../../../api/common-schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { ClientReply } from '../../../client/client.ts';
+import { ATTRIBUTE_NAMES, type WithAttributes } from '../../../jobs/runs/run-attributes.ts';
 import { writeInstant, writeInstantIn } from '../../../jobs/schedule/time/instant.ts';
 import { readStaleness } from '../../../jobs/staleness.ts';
 import { answerOf, cellText, type Session } from './session.ts';
 
-/** Formats aligned columns under a header, or returns the text `empty` if there are no rows. */
-/** Like `table`, with one row for each item. If any item has a type, a column for it follows the column `after`. */
+/** Like `table`, with one row for each item. Each attribute that an item has gets a column after the column `after`. */
 export function tableWithTypes(
-  items: readonly { readonly type?: string | undefined }[],
+  items: readonly WithAttributes[],
   after: string,
   ...[header, rows, empty]: Parameters<typeof table>
 ): string {
-  if (items.every(({ type }) => type === undefined)) return table(header, rows, empty);
+  const names = ATTRIBUTE_NAMES.filter((name) => items.some((item) => item[name] !== undefined));
   const column = header.indexOf(after) + 1;
-  const typedRows = rows.map((row, index) => row.toSpliced(column, 0, items[index]?.type ?? '-'));
-  return table(header.toSpliced(column, 0, 'TYPE'), typedRows, empty);
+  const wideRows = rows.map((row, index) =>
+    row.toSpliced(column, 0, ...names.map((name) => items[index]?.[name] ?? '-')),
+  );
+  return table(header.toSpliced(column, 0, ...names.map((name) => name.toUpperCase())), wideRows, empty);
 }
 
+/** Formats aligned columns under a header, or returns the text `empty` if there are no rows. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
   if (rows.length === 0) return `${empty}\n`;
   const lines = [header, ...rows].map((row) => row.map(oneLine));

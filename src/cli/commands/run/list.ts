@@ -6,6 +6,7 @@ import { parseExactly } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
+import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import { describeRepair } from '../../../jobs/runs/work-state.ts';
 import { duration, oneLine, relativeTime, table, tableWithTypes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
@@ -167,14 +168,15 @@ function stateOf({ outcome, reason, progress }: Execution): string {
   return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
 }
 
-function optionLines({ type, headers, attempt_timeout: timeout, retries, retry, start_within }: WholeRun): string {
+function optionLines(run: WholeRun): string {
+  const { headers, attempt_timeout: timeout, retries, retry, start_within } = run;
   const policy =
     retry &&
     Object.entries(retry)
       .map(([part, value]) => `${part}=${value}`)
       .join(' ');
   const options = {
-    type,
+    ...attributesOf(run),
     headers: headers && oneLine(writeJson(headers as JsonOut)),
     'attempt timeout': timeout,
     retries,

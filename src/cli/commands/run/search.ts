@@ -3,6 +3,7 @@ import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { SearchHit, SearchPage } from '../../../api/search/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { retrying } from '../../../client/retry.ts';
+import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import { joinPages, omissionsText, progressText } from '../../../jobs/runs/search-progress.ts';
 import { oneLine, relativeTime } from '../common/output.ts';
 import { addSelectorFlags, type SelectorFlags, stateQuery } from '../common/selector-flags.ts';
@@ -66,5 +67,6 @@ async function searchPages(session: Session, flags: SearchFlags, text: string): 
 function hitText({ run, field, attempt, excerpt: { before, match, after } }: SearchHit): string {
   const when = relativeTime(run.finished_at ?? run.created_at, Date.now());
   const where = `${field.replace('_', ' ')}${attempt === undefined ? '' : ` of attempt ${attempt}`}`;
-  return `${run.id}  ${run.job}${run.type === undefined ? '' : `  ${run.type}`}  ${run.phase ?? run.state}  ${when}\n  ${where}: ${oneLine(before + match + after)}\n`;
+  const cells = [run.id, run.job, ...Object.values(attributesOf(run) ?? {}), run.phase ?? run.state, when];
+  return `${cells.join('  ')}\n  ${where}: ${oneLine(before + match + after)}\n`;
 }

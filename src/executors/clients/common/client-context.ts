@@ -1,30 +1,12 @@
 /** What a client (the code that sends a job to a broker, container engine or Kubernetes) gets for one attempt. */
 
 import type { ExecutorConfig } from '../../../jobs/options/option-reader.ts';
-import type { Task } from '../../executor.ts';
+import type { CallContext } from '../../hosts/host-protocol.ts';
 
 export interface ClientWork {
   readonly executor: string;
   readonly config: ExecutorConfig;
-  readonly task: Pick<
-    Task,
-    | 'run'
-    | 'job'
-    | 'attempt'
-    | 'fence'
-    | 'scheduledAtMs'
-    | 'graceMs'
-    | 'traceparent'
-    | 'event'
-    | 'begunAtMs'
-    | 'parents'
-    | 'workflow'
-    | 'batch'
-    | 'headers'
-    | 'scheduleKey'
-    | 'type'
-    | 'masked'
-  >;
+  readonly task: Omit<CallContext, 'execution' | 'outputBytesMax'>;
 }
 
 export interface ClientContext {

@@ -12,6 +12,7 @@ import { CAUSE, hasOwnInput, isOwed, isProblem, isRequestedCause } from '../../.
 import { isOnlyTrace } from '../../../jobs/runs/enqueue-options.ts';
 import { isRepeatKey } from '../../../jobs/runs/repeat-key.ts';
 import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
+import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
@@ -45,7 +46,9 @@ export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
   if (run.cause === CAUSE.event || run.retriesFailure === true) return true;
   const hasHeaders = run.options?.headers !== undefined && !isOnlyTrace(run.options.headers);
   const hasInput =
-    hasOwnInput(run.change) || (run.afterBatch ?? run.schedule ?? run.options?.type) !== undefined || hasHeaders;
+    hasOwnInput(run.change) ||
+    (run.afterBatch ?? run.schedule ?? attributesOf(run.options)) !== undefined ||
+    hasHeaders;
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }
 

@@ -8,6 +8,7 @@ import { sha256Hex } from '../../../base/hash.ts';
 import { causeOfRun, partsOfRun, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { isOnlyTrace } from '../../../jobs/runs/enqueue-options.ts';
+import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import type { WorkState } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../../jobs/values/inputs.ts';
@@ -32,14 +33,14 @@ const NONE: readonly string[] = [];
 /** Each retry of a workflow run adds a trigger. */
 const ALIASES_MAX = 4;
 
-/** `<ms>`, or `<ms>.<hash>` with overrides, headers, a type or inputs. Defaults are included, since they may change. */
+/** `<ms>`, or `<ms>.<hash>` with overrides, headers, attributes or inputs. Defaults are included, since they may change. */
 export function unitOfTime(source: IndexSource, uid: string, atMs: number, { change = {}, options }: Variant): string {
   const { inputValues, node, acceptedFor: _acceptedFor, scope: _scope, isByOperator: _mark, ...overrides } = change;
   const job = source.get(keys.job(uid))?.job;
   const inputs = asVariables({ ...defaultInputs(job?.inputs ?? null), ...inputValues });
   const headers = options?.headers === undefined || isOnlyTrace(options.headers) ? undefined : options.headers;
   const isWhole = node === undefined || job?.targets === 1 || onlyNodeOf(source, uid, atMs) === node;
-  return withHash(atMs, { overrides, inputs, headers, type: options?.type, node: isWhole ? undefined : node });
+  return withHash(atMs, { overrides, inputs, headers, ...attributesOf(options), node: isWhole ? undefined : node });
 }
 
 function onlyNodeOf(source: IndexSource, uid: string, atMs: number): string | undefined {

@@ -1,5 +1,6 @@
 /** Summarises a run for a notification, reading only a few attempts of a large run. */
 
+import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import type { State } from '../core/state.ts';
 import { isLarge, lastExecutions } from '../history/large-run.ts';
 import type { RunSummary } from '../model/notification-rows.ts';
@@ -23,7 +24,7 @@ export function summarizeRun(state: State, run: RunRow): RunSummary {
   const starts = all.flatMap(({ startedMs }) => startedMs ?? []);
   return {
     id,
-    ...(run.options?.type !== undefined && { type: run.options.type }),
+    ...attributesOf(run.options),
     state: stateOf(run),
     scheduledAtMs,
     startedMs: starts.length === 0 ? null : Math.min(...starts),
