@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"runtime"
 	"slices"
 	"time"
@@ -92,9 +91,6 @@ func (c *Client) enqueue(ctx context.Context, queue string, runs [][]byte, call 
 	return answer.Runs, nil
 }
 
-// removedRun matches the response to a repeated request whose run retention has removed. The first request was accepted.
-var removedRun = regexp.MustCompile(`^run (\S+) was made, and is no longer kept`)
-
 // enqueueAlone sends a run with the caller's idempotency key. The response to a list is stored with its refusals, so a
 // refused run could never succeed under the same key.
 func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id string) (runOutcome, error) {
@@ -104,10 +100,9 @@ func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id 
 	}
 	reply, err := c.retry(ctx, request{method: http.MethodPost, path: path + "/run?wait=false", body: run, id: id})
 	var refusal *Error
-	if errors.As(err, &refusal) && refusal.Code == "not-found" {
-		if match := removedRun.FindStringSubmatch(refusal.Detail); match != nil {
-			return runOutcome{ID: match[1], Repeated: true}, nil
-		}
+	if errors.As(err, &refusal) && refusal.Reason == "expired" && refusal.Subject.Kind == "run" {
+		// An earlier copy of the request was accepted, and retention has removed its run.
+		return runOutcome{ID: refusal.Subject.Name, Repeated: true}, nil
 	}
 	if err != nil {
 		return runOutcome{}, err

@@ -31,10 +31,20 @@ type Error struct {
 	Code string `json:"code"`
 	// Reason refines some codes, such as "expired" for a run that retention has removed.
 	Reason string `json:"reason"`
-	// Detail is a description for people.
+	// Subject is what the error is about, if the server says so.
+	Subject Subject `json:"subject"`
+	// Detail is a description for people. Its wording may change.
 	Detail string `json:"detail"`
 	// Fields lists the validation errors of an invalid request.
 	Fields []FieldError `json:"errors"`
+}
+
+// Subject identifies what an [Error] is about.
+type Subject struct {
+	// Kind is "job", "run" and so on.
+	Kind string `json:"kind"`
+	// Name is its name or ID.
+	Name string `json:"name"`
 }
 
 // FieldError describes one invalid field of a request.

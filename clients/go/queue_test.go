@@ -118,7 +118,7 @@ func TestARepeatedCallReturnsARunThatRetentionHasRemoved(t *testing.T) {
 		var repeated bool
 		done := enqueue(t.Context(), n, 1, RequestID("mine"), Repeated(&repeated))
 
-		removed := object{"status": 404, "code": "not-found", "detail": "run r1 was made, and is no longer kept"}
+		removed := object{"status": 404, "code": "not-found", "reason": "expired", "subject": object{"kind": "run", "name": "r1"}, "detail": "gone"}
 		n.expect("POST a/v1/jobs/q/run?wait=false").reply(404, removed)
 
 		equal(t, <-done, result[string]{"r1", nil})

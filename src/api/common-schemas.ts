@@ -5,6 +5,7 @@
 import { ERROR_REASONS, type ErrorReason } from '../base/errors.ts';
 import {
   anything,
+  as,
   bool,
   integer,
   listOf,
@@ -28,10 +29,14 @@ export const PROBLEM = object(
     title: text('a short summary of the code'),
     status: integer('the HTTP status'),
     code: text('the machine-readable error code'),
-    reason: optional(
-      word(ERROR_REASONS, 'a more specific cause, for some `conflict`, `not-found` and `unauthorized` errors'),
+    reason: optional(word(ERROR_REASONS, 'a more specific cause, for some errors')),
+    subject: optional(
+      as(
+        object({ kind: text('such as `job` or `run`'), name: text('its name or ID') }),
+        'what the error is about, for some errors',
+      ),
     ),
-    detail: text('a human-readable explanation'),
+    detail: text('a human-readable explanation, whose wording may change'),
     errors: optional(
       listOf(
         object({

@@ -34,9 +34,9 @@ export function isItemRefusal(error: unknown): error is CodedError {
 export function afterWrite(error: unknown, stored: string): unknown {
   // With a reused ID, the earlier parts were answered from memory, so this request has stored nothing.
   if (!(error instanceof CodedError) || error.code === 'internal' || error.code === 'request-id-reused') return error;
-  const { code, message, faults, reason } = error;
+  const { code, message, faults, reason, subject } = error;
   const text = `${stored}. The rest of the request failed: ${message}`;
-  return new CodedError(REFUSALS.has(code) ? code : 'outcome-unknown', text, { cause: error, faults, reason });
+  return new CodedError(REFUSALS.has(code) ? code : 'outcome-unknown', text, { cause: error, faults, reason, subject });
 }
 
 /** For the read that builds the response to a write. */

@@ -1,6 +1,13 @@
 /** Error responses, called problems after RFC 9457 (Problem Details), and the HTTP status of each error code. */
 
-import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
+import {
+  CodedError,
+  type ErrorCode,
+  type ErrorFacts,
+  type ErrorSubject,
+  jobSubject,
+  type ValidationError,
+} from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
 import { withMonthHint } from '../jobs/schedule/time/months.ts';
 import { type JsonOut, shorten, shortenValue } from './json.ts';
@@ -133,7 +140,7 @@ export function notReadyYet(reason: string): ApiResponse {
 /** Unexpected errors become `internal`, and are logged with the message `what`. */
 export function problemOf(error: unknown, log: Log, what: string, fields: LogFields = {}): ApiResponse {
   if (error instanceof RefusalError || (error instanceof CodedError && error.code !== 'internal'))
-    return problem(error.code, error.message, { faults: error.faults, reason: error.reason });
+    return problem(error.code, error.message, error);
   log.error(what, { ...fields, error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   return problem('internal', "internal error: see the node's log for details");
 }
@@ -144,9 +151,8 @@ export class RefusalError extends CodedError {}
 export function problem(
   code: ErrorCode,
   detail: string,
-  options: {
+  options: ErrorFacts & {
     readonly faults?: readonly ValidationError[];
-    readonly reason?: ErrorReason | undefined;
     readonly status?: number;
     readonly job?: JsonOut;
   } = {},
@@ -154,6 +160,7 @@ export function problem(
   const row = PROBLEMS[code];
   const status = options.status ?? row.status;
   const { retryAfterSeconds } = row;
+  const { subject } = options;
   const errors = (options.faults ?? []).map((fault): JsonOut => ({ ...fault, value: shortenValue(fault.value) }));
   return {
     status,
@@ -165,6 +172,7 @@ export function problem(
       status,
       code,
       ...(options.reason === undefined ? {} : { reason: options.reason }),
+      ...(subject === undefined ? {} : { subject: { kind: subject.kind, name: shorten(subject.name, 255) } }),
       detail: shorten(detail, 1_000),
       ...(errors.length === 0 ? {} : { errors }),
       ...(options.job === undefined ? {} : { job: options.job }),
@@ -175,15 +183,25 @@ export function problem(
 export const VALIDATION_ERRORS_MAX = 20;
 
 /** Builds an `invalid` error. Its message describes the first validation error, and it carries all of them. */
-export function invalid(subject: string, found: readonly ValidationError[]): CodedError {
+export function invalid(about: string | ErrorSubject, found: readonly ValidationError[]): CodedError {
   const faults = found.map(withMonthHint);
-  const [first] = faults;
-  if (first === undefined) return new CodedError('invalid', `${subject} is not valid`);
+  const [title, subject] = typeof about === 'string' ? [about] : [`${about.kind} ${shorten(about.name, 60)}`, about];
+  if (faults.length === 0) return new CodedError('invalid', `${title} is not valid`, { subject });
+  return new CodedError('invalid', describeFaults(faults, title), {
+    faults,
+    subject,
+    bareMessage: describeFaults(faults),
+  });
+}
+
+/** Describes the first of one or more validation errors. */
+export function describeFaults(faults: readonly ValidationError[], title = ''): string {
+  const first = faults[0] as ValidationError;
   const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
   const isEmpty = first.value === null || first.value === undefined || first.value === '';
   const value = isEmpty ? '' : ` ${JSON.stringify(shortenValue(first.value))}`;
-  const field = [subject, first.field].filter((part) => part !== '').join(': ');
-  return new CodedError('invalid', `${field}${value}: ${first.message}; allowed: ${first.allowed}${more}`, { faults });
+  const field = [title, first.field].filter((part) => part !== '').join(': ');
+  return `${field}${value}: ${first.message}; allowed: ${first.allowed}${more}`;
 }
 
 /** Dkron operations that this API lacks, with their alternatives. */
@@ -205,7 +223,10 @@ export function unknownRouteMessage(method: string, path: string): string {
 }
 
 export function unknownJob(name: string): CodedError {
-  return new CodedError('not-found', `there is no job ${quotedName(name)}`);
+  return new CodedError('not-found', `there is no job ${quotedName(name)}`, {
+    reason: 'unknown-name',
+    subject: jobSubject(name),
+  });
 }
 
 export function quotedName(name: string): string {

@@ -29,7 +29,7 @@ import type { People } from './access/people.ts';
 import type { TokenCache } from './access/token-cache.ts';
 import type { Backend } from './backend.ts';
 import type { BackupStatus } from './backup/schemas.ts';
-import { levelIssues } from './cluster/level-issues.ts';
+import { causeOf, levelIssues } from './cluster/level-issues.ts';
 import type { DiskUsage } from './disk/schemas.ts';
 import type { JsonOut } from './json.ts';
 import type { Tested } from './notifications/schemas.ts';
@@ -299,7 +299,12 @@ export async function jobWallClock(context: ApiContext, job: unknown): Promise<W
 /** Throws `conflict` unless the cluster has reached the feature level, meaning that all servers support it. */
 export async function requireFeatureLevel(context: ApiContext, what: string, level: number): Promise<void> {
   if (await hasFeatureLevel(context, level)) return;
-  throw new CodedError('conflict', `cannot use ${what} ${untilLevel(context, level)}`, { reason: 'upgrade-pending' });
+  const isHeld = context.backend.cluster.serverLevels().some((server) => causeOf(server, level) === 'held');
+  const subject = isHeld ? { kind: 'setting', name: 'hold-feature-level' } : undefined;
+  throw new CodedError('conflict', `cannot use ${what} ${untilLevel(context, level)}`, {
+    reason: 'upgrade-pending',
+    subject,
+  });
 }
 
 /** Ends a refusal with the required feature level, and what keeps the cluster from it. */

@@ -1,10 +1,10 @@
 /** Submits writes. An intent describes a change; the leader appends it to the Raft log and every server applies it. */
 
 import assert from 'node:assert/strict';
-
 import type { Writable } from '../base/defined-fields.ts';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
+import { factsOfRefusal } from '../jobs/older-wording.ts';
 import { removedRunOf } from '../jobs/runs/removed-run.ts';
 import type { AuditNote } from '../scheduler/state/model/audit-rows.ts';
 import type { Intent, Refusal, Result, Submission } from '../scheduler/state/model/intent.ts';
@@ -68,11 +68,10 @@ export function expectResult<Type extends Result['type']>(result: Submitted, typ
   return result as Extract<Submitted, { readonly type: Type }>;
 }
 
-function errorOf(refusal: Refusal): RefusalError {
-  const { code, message } = refusal;
-  if (removedRunOf(refusal) === undefined) return new RefusalError(code, message);
-  const detail = `${message}. ${ALREADY_ACCEPTED}`;
-  return new RefusalError(code, detail, { reason: 'expired' });
+export function errorOf(refusal: Refusal): RefusalError {
+  const facts = factsOfRefusal(refusal);
+  const advice = removedRunOf(facts) === undefined ? '' : `. ${ALREADY_ACCEPTED}`;
+  return new RefusalError(refusal.code, `${refusal.message}${advice}`, facts);
 }
 
 export function isReusedId(error: unknown): boolean {

@@ -46,8 +46,28 @@ export const ERROR_REASONS = [
   'provider-unavailable',
   'expired',
   'attempt-ended',
+  'unknown-name',
+  'time-not-missing',
+  'cluster-not-new',
+  'stale-job',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
+
+/** What an error is about, such as the job `report`. */
+export interface ErrorSubject {
+  readonly kind: string;
+  readonly name: string;
+}
+
+/** What code may know about an error besides its code. It must never read the message. */
+export interface ErrorFacts {
+  readonly reason?: ErrorReason | undefined;
+  readonly subject?: ErrorSubject | undefined;
+}
+
+export interface Explanation extends ErrorFacts {
+  readonly message: string;
+}
 
 /** An invalid field: its name, its value, and what is allowed. */
 export interface ValidationError {
@@ -63,27 +83,49 @@ export class CodedError extends Error {
   readonly code: ErrorCode;
   readonly faults: readonly ValidationError[];
   readonly reason: ErrorReason | undefined;
+  readonly subject: ErrorSubject | undefined;
+  /** The message without a leading `job report: `, for a caller that shows the subject itself. */
+  readonly bareMessage: string;
 
   constructor(
     code: ErrorCode,
-    message: string,
-    options: {
+    explanation: string | Explanation,
+    options: ErrorFacts & {
       readonly cause?: unknown;
       readonly faults?: readonly ValidationError[];
-      readonly reason?: ErrorReason | undefined;
+      readonly bareMessage?: string | undefined;
     } = {},
   ) {
+    const { message, reason, subject } =
+      typeof explanation === 'string' ? { ...options, message: explanation } : explanation;
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'CodedError';
     this.code = code;
     this.faults = options.faults ?? [];
-    this.reason = options.reason;
+    this.reason = reason;
+    this.subject = subject;
+    this.bareMessage = options.bareMessage ?? message;
   }
 }
 
-/** The CLI matches this wording to append a spelling suggestion. */
-export function noSuch(kind: string, name: string): string {
-  return `there is no ${kind} '${name}'`;
+export function noSuch(kind: string, name: string): Explanation {
+  return { message: `there is no ${kind} '${name}'`, reason: 'unknown-name', subject: { kind, name } };
+}
+
+export function jobSubject(name: string): ErrorSubject {
+  return { kind: 'job', name };
+}
+
+/** An error whose message starts with its subject, or with a title such as `the body`. */
+export function errorAbout(code: ErrorCode, about: string | ErrorSubject, bareMessage: string): CodedError {
+  if (typeof about === 'string') return new CodedError(code, `${about}: ${bareMessage}`, { bareMessage });
+  return new CodedError(code, `${about.kind} ${about.name}: ${bareMessage}`, { subject: about, bareMessage });
+}
+
+/** Prefixes the message with the job's name, unless the error is about that job already. */
+export function aboutJob(name: string, error: CodedError): CodedError {
+  const isNamed = error.subject?.kind === 'job' && error.subject.name === name;
+  return isNamed ? error : errorAbout(error.code, jobSubject(name), error.message);
 }
 
 /** For the default branch of an exhaustive `switch`: an unhandled variant fails to compile. */

@@ -2,7 +2,7 @@
 import type { Agent } from 'node:http';
 import type { OperationName } from '../api/operation-table.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
-import { CodedError, type ErrorCode, type ErrorReason, messageOf, type ValidationError } from '../base/errors.ts';
+import { CodedError, type ErrorCode, type ErrorFacts, messageOf, type ValidationError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
 
@@ -122,10 +122,9 @@ export interface ClientFile extends Pick<ClientReply, 'header'> {
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 
-export interface Problem {
+export interface Problem extends ErrorFacts {
   readonly type?: string;
   readonly code?: ErrorCode | undefined;
-  readonly reason?: ErrorReason | undefined;
   readonly detail?: string;
   readonly errors?: readonly ValidationError[] | undefined;
 }
@@ -147,7 +146,7 @@ export class ForeignResponseError extends CodedError {
 export function throwIfError(reply: ClientReply, target: Target, where = ''): ClientReply {
   const { status } = reply;
   if (status < 300) return reply;
-  const { type, code, detail, errors, reason } = readProblem(reply.text);
+  const { type, code, detail, errors, reason, subject } = readProblem(reply.text);
   // A proxy's JSON may have the same fields with other types.
   const text = typeof detail === 'string' ? detail : foreignResponseText(reply, target);
   const problem = {
@@ -155,6 +154,7 @@ export function throwIfError(reply: ClientReply, target: Target, where = ''): Cl
     detail: status === 401 ? `${text}\n${target.names.token}` : text,
     errors: Array.isArray(errors) ? errors : [],
     reason,
+    subject,
   };
   const error = failureOf(problem, where);
   if (String(type).startsWith('urn:carillon:problem:')) throw error;
@@ -183,10 +183,14 @@ export function reportStaleness({ onStale }: ClientOptions, header: ClientReply[
 }
 
 /** Converts a problem response into an error that lists all its validation errors. */
-export function failureOf({ code = 'invalid', detail = '', errors = [], reason }: Problem, where: string): CodedError {
+export function failureOf(
+  { code = 'invalid', detail = '', errors = [], reason, subject }: Problem,
+  where: string,
+): CodedError {
+  const [first, ...rest] = errors.map(validationErrorText);
+  const withRest = (text: string): string => [withConnectionFlags(text, where), ...rest].join('\n  ');
   // `detail` already contains the first validation error.
-  const others = errors.slice(1).map((fault) => `  ${validationErrorText(fault)}`);
-  return new CodedError(code, [withConnectionFlags(detail, where), ...others].join('\n'), { reason });
+  return new CodedError(code, withRest(detail), { reason, subject, bareMessage: first && withRest(first) });
 }
 
 export function validationErrorText({ field, value, message, allowed }: ValidationError): string {

@@ -38,7 +38,7 @@ export type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 export type { Batch, BatchResult } from '../api/runs/batch-schemas.ts';
 export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts';
 export type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../api/workflows/schemas.ts';
-export type { ErrorCode } from '../base/errors.ts';
+export type { ErrorCode, ErrorReason, ErrorSubject } from '../base/errors.ts';
 export type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 export type { BatchOptions, BatchRun, FollowUp } from './batches.ts';
 export type { CrashHook, WorkerDefinition } from './command/definition.ts';

@@ -133,7 +133,7 @@ export class FakeBackend implements Backend {
         const finished = this.finished.get(intent.run);
         const job = finished && this.stored.get(finished.run.job);
         if (finished === undefined || job === undefined) {
-          return { type: 'refused', code: 'not-found', message: noSuch('run', intent.run) };
+          return { type: 'refused', code: 'not-found', ...noSuch('run', intent.run) };
         }
         return { type: 'run', job, run: finished.run, ...(waitMs === undefined ? {} : { finished }) };
       }
@@ -167,7 +167,7 @@ export class FakeBackend implements Backend {
           jobs: intent.results.map(({ name }): JobResult => {
             const job = this.stored.get(name);
             if (job !== undefined) return { type: 'job', job, change: 'changed' };
-            return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
+            return { type: 'refused', code: 'not-found', ...noSuch('job', name) };
           }),
         };
       case 'drain-node':
@@ -186,7 +186,7 @@ export class FakeBackend implements Backend {
         return { type: 'refused', code: 'invalid', message: 'not here' };
       default: {
         const job = this.stored.get(intent.name);
-        if (job === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', intent.name) };
+        if (job === undefined) return { type: 'refused', code: 'not-found', ...noSuch('job', intent.name) };
         if (intent.type === 'delete-job') this.stored.delete(intent.name);
         if (intent.type === 'run-jobs' && intent.events !== undefined)
           return { type: 'runs', batch: '', runs: intent.events.map(() => ({ type: 'run', run: this.#run(job) })) };

@@ -69,9 +69,9 @@ class Request(BaseHTTPRequestHandler):
         self.wfile.write(data)
         self.finished.set()
 
-    def refuse(self, status, code, detail="refused"):
+    def refuse(self, status, code, detail="refused", **facts):
         self.close_connection = True
-        self.respond({"code": code, "detail": detail}, status, {"Connection": "close"})
+        self.respond({"code": code, "detail": detail, **facts}, status, {"Connection": "close"})
 
     def accept(self, headers=()):
         """Uses each payload as the ID of its run."""

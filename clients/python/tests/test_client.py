@@ -33,7 +33,7 @@ class EnqueueTest(ServerTest):
     def test_a_repeated_call_returns_a_run_that_retention_has_removed(self):
         outcome = self.call(self.mail.enqueue, 1, request_id="own")
 
-        self.server.take().refuse(404, "not-found", "run r1 was made, and is no longer kept")
+        self.server.take().refuse(404, "not-found", reason="expired", subject={"kind": "run", "name": "r1"})
 
         run = outcome()
         self.assertEqual((run.id, run.repeated), ("r1", True))

@@ -25,7 +25,7 @@ const SENTENCES = {
 
 type Cause = keyof typeof SENTENCES;
 
-function causeOf({ offeredLevel, heldLevel = Infinity }: ServerLevel, level: number): Cause | undefined {
+export function causeOf({ offeredLevel, heldLevel = Infinity }: ServerLevel, level: number): Cause | undefined {
   if (offeredLevel === null) return 'absent';
   if (heldLevel < level) return 'held';
   return offeredLevel < level ? 'old' : undefined;

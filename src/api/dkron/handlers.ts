@@ -1,6 +1,6 @@
 /** Handlers for compatibility with the Dkron scheduler: job import, history deletion, statistics and shutdown. */
 
-import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { CodedError, jobSubject, type ValidationError } from '../../base/errors.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
 import type { Json } from '../../jobs/job.ts';
@@ -8,6 +8,7 @@ import { withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { choice, count, time } from '../../jobs/values/field-types.ts';
 import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
+import type { Problem } from '../common-schemas.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';
 import { hasNumberOfTargets } from '../jobs/choose-defaults.ts';
 import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
@@ -17,7 +18,7 @@ import { withFieldNames } from '../jobs/unknown-fields.ts';
 import { checkJson, parseBody, shorten } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite } from '../partial-write.ts';
-import { invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
+import { describeFaults, invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { droppedNote } from '../selection/dropped-note.ts';
@@ -55,12 +56,15 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
       const part: SaveRequest = { ...request, requestId: `${requestId} ${start}`, body, isRestore: true };
       const list = await putList(context, part);
       const outcomes = list.body as readonly {
-        readonly problem?: { readonly detail: string };
+        readonly problem?: Problem;
         readonly warnings?: string[];
       }[];
       for (const warning of outcomes.flatMap(({ warnings = [] }) => warnings))
         if (isDroppedFieldWarning(warning)) dropped.add(warning);
-      const reasons = outcomes.map(({ problem }) => problem?.detail);
+      const reasons = outcomes.map(
+        ({ problem }) =>
+          problem && (problem.subject && problem.errors ? describeFaults(problem.errors) : problem.detail),
+      );
       saved += reasons.filter((reason) => reason === undefined).length;
       const earlier = some.flatMap((job, index) =>
         reasons[index] === undefined && hasRun(job.earlier) ? [job.earlier] : [],
@@ -83,7 +87,7 @@ function asRestored({ defaults: _defaults, ...document }: Document, hasTargets: 
 
 function outcomeText(name: string, reason: string | undefined): string {
   if (reason === undefined) return `success create ${name}`;
-  return `fail create ${name}: ${reason.replace(`job ${name}: `, '')}`;
+  return `fail create ${name}: ${reason}`;
 }
 
 function readDocuments(value: Json): readonly Document[] {
@@ -133,7 +137,7 @@ function readImportedResults(document: Document): ImportedResults {
     lastErrorMs: read(time, 'last_error') ?? null,
     status: read(STATUS, 'status') ?? '',
   };
-  if (faults.length > 0) throw invalid(`job ${shorten(results.name, 60)}`, faults.slice(0, VALIDATION_ERRORS_MAX));
+  if (faults.length > 0) throw invalid(jobSubject(results.name), faults.slice(0, VALIDATION_ERRORS_MAX));
   return results;
 }
 

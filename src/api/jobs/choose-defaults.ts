@@ -1,6 +1,6 @@
 /** Completes the document of a job that is being saved, with the values that it keeps and with the defaults. */
 
-import { CodedError } from '../../base/errors.ts';
+import { CodedError, jobSubject } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import {
   decidingFields,
@@ -22,9 +22,8 @@ import { valuesToKeep, withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { keptFieldsOf, type MigrationSettings, migratedJob } from '../../jobs/migration.ts';
 import { errexitRefusal, pipefailRefusal } from '../../jobs/shell-refusals.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
-import { type DesiredJob, STALE_DEFAULTS_MESSAGE } from '../../scheduler/state/model/intent.ts';
+import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import { type FormedCluster, hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
-import { shorten } from '../json.ts';
 import { invalid } from '../problem.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import type { JobLookup } from './job-lookup.ts';
@@ -108,7 +107,7 @@ export function hasNumberOfTargets({ defaultTargets }: MigrationSettings): boole
 
 function oldDefaultsError(name: string): CodedError {
   const message = `is no longer supported: ${OLD_DEFAULTS_REMEDY}`;
-  return invalid(`job ${shorten(name, 60)}`, [{ field: 'defaults', value: OLD_DEFAULTS, allowed: 'none', message }]);
+  return invalid(jobSubject(name), [{ field: 'defaults', value: OLD_DEFAULTS, allowed: 'none', message }]);
 }
 
 /** Refuses a new command in which the default `pipefail` could change a branch. */
@@ -116,7 +115,7 @@ async function checkPipeline(name: string, document: JsonMap, before: Job | null
   const line = shellLineOf(document);
   if (before?.pipefail === true && shellLineOf(decidingFields(before)) === line) return;
   const refusal = await pipefailRefusal(line, 'true');
-  if (refusal !== undefined) throw invalid(`job ${shorten(name, 60)}`, [refusal]);
+  if (refusal !== undefined) throw invalid(jobSubject(name), [refusal]);
 }
 
 /** Refuses a new script in which the default `errexit` would skip commands. */
@@ -126,7 +125,7 @@ async function checkScript(name: string, document: JsonMap, before: Job | null):
   const gainsCodes = hasCodes && isBlank(before?.executorConfig?.['success_exit_codes']);
   if (before?.errexit === true && shellLineOf(decidingFields(before)) === line && !gainsCodes) return;
   const refusal = await errexitRefusal(line, hasCodes);
-  if (refusal !== undefined) throw invalid(`job ${shorten(name, 60)}`, [refusal]);
+  if (refusal !== undefined) throw invalid(jobSubject(name), [refusal]);
 }
 
 const LEFTOVER_RULE =
@@ -159,7 +158,7 @@ export async function retryOnStaleDefaults<Saved>(
 }
 
 export function isStaleDefaults(error: unknown): boolean {
-  return error instanceof CodedError && error.message === STALE_DEFAULTS_MESSAGE;
+  return error instanceof CodedError && error.reason === 'stale-job';
 }
 
 function lookupOf(context: ApiContext, request: ApiRequest): JobLookup {

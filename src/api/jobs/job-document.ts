@@ -1,5 +1,5 @@
 /** Validates a client's job document and normalises it into the job to propose. Jobs are normalised only here. */
-import type { ValidationError } from '../../base/errors.ts';
+import { type ErrorSubject, jobSubject, type ValidationError } from '../../base/errors.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../jobs/job-check.ts';
@@ -143,9 +143,9 @@ function withCommand(job: Job, command: string, errors: ValidationError[]): Job 
   return { ...job, executor: 'shell', executorConfig: { ...config, command, shell: 'true' } };
 }
 
-function subjectOf(value: object): string {
+function subjectOf(value: object): ErrorSubject | string {
   const { name } = value as { readonly name?: Json };
-  return typeof name === 'string' && name !== '' ? `job ${shorten(name, 60)}` : 'job';
+  return typeof name === 'string' && name !== '' ? jobSubject(name) : 'job';
 }
 
 /** Field paths include client-supplied map keys of any length. */

@@ -2,7 +2,7 @@
  * Refuses job values that can be parsed, but would be ignored or misread. Stored jobs may have them, so a value is accepted
  * with a warning if the stored job has it already, or if the job is restored or copied from a cluster.
  */
-import type { ValidationError } from '../../base/errors.ts';
+import { jobSubject, type ValidationError } from '../../base/errors.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { jobMistakes, passedTime } from '../../jobs/job-mistakes.ts';
 import type { JsonMap } from '../../jobs/values/field-types.ts';
@@ -33,8 +33,7 @@ export async function refuseMistakes(
     const known = stored === undefined ? [] : [...jobMistakes(stored, programs), ...passedTime(stored, nowMs)];
     const ids = new Set(known.map(idOf));
     const added = all.filter((mistake) => !ids.has(idOf(mistake)));
-    if (added.length > 0)
-      throw invalid(`job ${shorten(job.name, 60)}`, added.slice(0, VALIDATION_ERRORS_MAX).map(shortened));
+    if (added.length > 0) throw invalid(jobSubject(job.name), added.slice(0, VALIDATION_ERRORS_MAX).map(shortened));
   }
   return mistakes.slice(0, VALIDATION_ERRORS_MAX).map(({ field, message }) => `${shorten(field, 200)} ${message}`);
 }

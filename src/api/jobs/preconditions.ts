@@ -1,6 +1,6 @@
 /** Optimistic concurrency for job writes: `If-Match` and `If-None-Match`. The ETag is the job's `modified_index`. */
 
-import { CodedError, noSuch } from '../../base/errors.ts';
+import { CodedError, jobSubject, noSuch } from '../../base/errors.ts';
 import type { VersionCondition } from '../../scheduler/state/model/intent.ts';
 import { writeJob } from '../job-json.ts';
 import { invalid, problem } from '../problem.ts';
@@ -55,7 +55,7 @@ export async function withStoredJob(
     if (!(error instanceof CodedError && error.code === 'changed')) throw error;
     const found = await context.backend.jobs.get(name).catch(() => undefined);
     const job = found === undefined ? null : writeJob(found.job, clusterNow(context));
-    return problem(error.code, error.message, { job });
+    return problem(error.code, error.message, { job, subject: jobSubject(name) });
   }
 }
 

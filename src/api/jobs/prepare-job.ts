@@ -1,7 +1,7 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
 import { definedFields } from '../../base/defined-fields.ts';
-import type { CodedError } from '../../base/errors.ts';
+import { type CodedError, jobSubject } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
@@ -19,7 +19,7 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { DesiredJob, Refusal } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { jobSkipWarnings } from '../calendars/skip-warnings.ts';
-import { parseJson, shorten } from '../json.ts';
+import { parseJson } from '../json.ts';
 import { channelWarnings, ownerWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
 import { readFields } from '../query.ts';
@@ -153,9 +153,7 @@ async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: J
   const field = masked.find((path) => secrets.includes(path) && !placeholders.includes(path));
   if (field === undefined) return;
   const allowed = `the secret, or \${secret:NAME} for one that is stored`;
-  throw invalid(`job ${shorten(name, 60)}`, [
-    { field, value: MASK, allowed, message: 'is a masked secret, not the real value' },
-  ]);
+  throw invalid(jobSubject(name), [{ field, value: MASK, allowed, message: 'is a masked secret, not the real value' }]);
 }
 
 function whyNotRun(job: Job): string | undefined {
@@ -241,5 +239,5 @@ export function jobError(
           value: parents.join(', '),
           allowed: 'the name of another job that is stored and does not descend from this one',
         };
-  return invalid(`job ${shorten(full.name, 60)}`, [{ ...fault, message }]);
+  return invalid(jobSubject(full.name), [{ ...fault, message }]);
 }

@@ -2,7 +2,7 @@
  * Handlers that save a list of jobs, with a separate outcome for each. Jobs are batched into Raft log entries. They are
  * saved one by one if they changed concurrently or if the batch is too large.
  */
-import { CodedError, type ErrorCode } from '../../base/errors.ts';
+import { CodedError, type ErrorCode, jobSubject } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Json } from '../../jobs/job.ts';
@@ -93,7 +93,7 @@ function versionIn(document: Json): VersionCondition {
     return { expectedIndex: version };
   const allowed = 'the modified_index returned by plan, or null for a new job';
   const fault = { field: 'modified_index', value: version, allowed, message: 'is not a job version' };
-  throw invalid(`job ${shorten(String(name), 60)}`, [fault]);
+  throw invalid(jobSubject(String(name)), [fault]);
 }
 
 export function readList({ body, ifMatch, ifNoneMatch }: ApiRequest): readonly Json[] {
@@ -214,11 +214,10 @@ function writePut(
 /** A rejected item, with the problem that a single put would return. */
 export function writeRejectedJob(document: unknown, error: unknown): JsonOut {
   if (!(error instanceof CodedError)) throw error;
-  const { code, message, faults } = error;
   const { name = null } = (document ?? {}) as { readonly name?: unknown };
   return {
     name: typeof name === 'string' ? shorten(name, 255) : null,
     outcome: 'refused',
-    problem: problem(code, message, { faults }).body,
+    problem: problem(error.code, error.message, error).body,
   };
 }

@@ -1,5 +1,5 @@
 /** Detects unknown fields in job documents. Most are typos, so a similar missing field is suggested. */
-import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { CodedError, type ErrorSubject, errorAbout, type ValidationError } from '../../base/errors.ts';
 import { equivalentOf, withEquivalent } from '../../base/text/foreign-names.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
@@ -33,16 +33,16 @@ export function unknownFieldFaults(document: Document): ValidationError[] {
 }
 
 /** For callers that check a document before it is parsed. `subject` is the job or the document's source. */
-export function unknownFieldsError(document: Document, subject: string): CodedError | undefined {
+export function unknownFieldsError(document: Document, about: string | ErrorSubject): CodedError | undefined {
   const names = unknownFields(document);
   if (names.length === 0) return undefined;
   if (Array.isArray(document['jobs']))
-    return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
+    return errorAbout('invalid', about, 'expected a plain list of jobs, not an object with a jobs field');
   const fields = names.length === 1 ? 'field' : 'fields';
   const missing = missingFields(document);
   const hasHints = names.every((name) => equivalentOf('job', name) ?? nearestName(name, missing));
   const allowed = hasHints ? '' : `; fields of a job: ${NAMES.join(', ')}`;
-  return new CodedError('invalid', `${subject}: unknown ${fields} ${shownNames(names, document)}${allowed}`);
+  return errorAbout('invalid', about, `unknown ${fields} ${shownNames(names, document)}${allowed}`);
 }
 
 export function unknownFields(document: Document): string[] {

@@ -22,7 +22,7 @@ import { invalid, problem } from '../problem.ts';
 import { listProblem } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
-import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
+import { errorOf, expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { hasUnusedRetry } from './check-options.ts';
 import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
 import { fullJobOf, mayBeOutdated, withJobToRun } from './job-to-run.ts';
@@ -317,12 +317,12 @@ function readRun(
 }
 
 export function writeOutcome(outcome: ListedOutcome) {
-  if (outcome.type === 'refused') return refusal(new CodedError(outcome.code, outcome.message));
+  if (outcome.type === 'refused') return refusal(errorOf(outcome));
   const { id, state } = outcome.run;
   return outcome.isRepeated === true ? { id, state, repeated: true } : { id, state };
 }
 
 export function refusal(error: unknown) {
   if (!(error instanceof CodedError)) throw error;
-  return { problem: problem(error.code, error.message, { faults: error.faults, reason: error.reason }).body };
+  return { problem: problem(error.code, error.message, error).body };
 }

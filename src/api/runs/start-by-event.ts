@@ -11,7 +11,7 @@ import type { EventHeaders, EventRun, Intent, ListedOutcome } from '../../schedu
 import type { Submitted } from '../backend.ts';
 import { RefusalError } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
-import { expectResult, submit } from '../submit.ts';
+import { errorOf, expectResult, submit } from '../submit.ts';
 import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
 import { changeField } from './prepare-run.ts';
@@ -92,7 +92,7 @@ async function startByEvent(
 }
 
 function asRemoved(job: string, result: Submitted): Started | undefined {
-  const id = result.type === 'refused' ? removedRunOf(result) : undefined;
+  const id = result.type === 'refused' ? removedRunOf(errorOf(result)) : undefined;
   return id === undefined ? undefined : { type: 'removed', job, id };
 }
 
@@ -214,7 +214,7 @@ async function submitBatch(
     );
     return runs.map((outcome) => {
       if (outcome.type === 'run') return outcome;
-      return asRemoved(name, outcome) ?? { type: 'failed', error: new RefusalError(outcome.code, outcome.message) };
+      return asRemoved(name, outcome) ?? { type: 'failed', error: errorOf(outcome) };
     });
   } catch (error) {
     return events.map(() => ({ type: 'failed', error }));

@@ -8,7 +8,8 @@ export async function unknownRun({ backend }: ApiContext, id: string, job = ''):
   const whose = job === '' ? 'there is' : `job ${quotedName(job)} has`;
   const unknown = `${whose} no run ${quotedName(id)}`;
   const owner = await backend.runs.jobOfExpired(id);
-  if (owner === undefined || (job !== '' && owner !== job)) return new CodedError('not-found', unknown);
+  if (owner === undefined || (job !== '' && owner !== job))
+    return new CodedError('not-found', unknown, { reason: 'unknown-name', subject: { kind: 'run', name: id } });
   const fields = 'keep_results_for, keep_failures_for, keep_runs';
   const message = `${unknown} any more: it has expired (see ${fields} of job ${quotedName(owner)})`;
   return new CodedError('not-found', message, { reason: 'expired' });

@@ -1,6 +1,6 @@
 /** Handlers for secrets. The receiving server encrypts them, so the Raft log and the state never hold plaintext. */
 
-import { CodedError } from '../../base/errors.ts';
+import { CodedError, noSuch } from '../../base/errors.ts';
 import { MASKED_CHARACTERS_MIN } from '../../base/text/mask.ts';
 import type { SecretBox } from '../../cluster/secret-box.ts';
 import { formatCaller } from '../../jobs/caller.ts';
@@ -166,7 +166,7 @@ const SHOWN_MAX = 10;
 
 async function find({ backend }: ApiContext, name: string): Promise<RecordRow<'secret'>> {
   const found = (await backend.secrets.list()).find((row) => row.name === name);
-  if (found === undefined) throw new CodedError('not-found', `there is no secret '${shorten(name, 80)}'`);
+  if (found === undefined) throw new CodedError('not-found', noSuch('secret', shorten(name, 80)));
   return found;
 }
 

@@ -24,4 +24,7 @@ export function describeRepair({ state, run, backfill }: Work): string {
 }
 
 /** The message of the refusal that `missing` causes. The command line recognises it. */
-export const NOT_MISSING = 'the time is no longer missing: it is done or in progress';
+export const NOT_MISSING = {
+  reason: 'time-not-missing',
+  message: 'the time is no longer missing: it is done or in progress',
+} as const;

@@ -20,15 +20,14 @@ import { isKnownWrite } from '../state/core/writes.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
 import { hasFeature } from '../state/model/feature-level.ts';
-import {
-  type CompleteAnswer,
-  type DesiredJob,
-  type Intent,
-  type RequestKey,
-  type Result,
-  STALE_DEFAULTS_MESSAGE,
-  type VersionCondition,
-  type WriteCall,
+import type {
+  CompleteAnswer,
+  DesiredJob,
+  Intent,
+  RequestKey,
+  Result,
+  VersionCondition,
+  WriteCall,
 } from '../state/model/intent.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
@@ -131,7 +130,12 @@ function hasStaleDefaults({ state }: CompletionContext, { job, assumesDefaults, 
 /** Not logged, so that a retry with the same request ID can succeed. */
 const STALE_DEFAULTS: Completed = {
   type: 'result',
-  result: { type: 'refused', code: 'overloaded', message: STALE_DEFAULTS_MESSAGE },
+  result: {
+    type: 'refused',
+    code: 'overloaded',
+    reason: 'stale-job',
+    message: "this server has not seen the job's latest version yet: try again",
+  },
 };
 
 function completePut(
@@ -386,7 +390,7 @@ function withJob(
 ): Completed {
   const row = jobNamed(state, name);
   if (row !== undefined) return then(row);
-  return command({ type: 'refuse', nowMs, request, name, uid: null, message: noSuch('job', name) });
+  return command({ type: 'refuse', nowMs, request, name, uid: null, message: noSuch('job', name).message });
 }
 
 function command(command: ClientCommand, targets: readonly Target[] = []): Completed {

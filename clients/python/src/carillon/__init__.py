@@ -13,6 +13,7 @@ from ._declaration import Arguments
 from ._errors import (
     Cancelled,
     CarillonError,
+    ErrorSubject,
     Fail,
     RefusedRunsError,
     ResultOmittedError,
@@ -47,6 +48,7 @@ __all__ = [
     "Duration",
     "EndedBatch",
     "EnqueueRequest",
+    "ErrorSubject",
     "Fail",
     "FollowUp",
     "FunctionType",

@@ -2,7 +2,6 @@
 
 import functools
 import math
-import re
 import threading
 import time
 from collections import deque
@@ -23,8 +22,6 @@ _ENVELOPE_BYTES = len(b'{"runs":[]}')
 # Servers close the connection on a larger body, which would look like an outage.
 _BODY_BYTES_MAX = 2 * 1024 * 1024
 _OVERLOADED_PAUSE_SECONDS = 0.5
-# The response to a repeated request whose run retention has removed. The first request was accepted.
-_REMOVED_RUN = re.compile(r"run (\S+) was made, and is no longer kept")
 
 
 @dataclass(eq=False)
@@ -199,9 +196,10 @@ class Enqueuer:
             try:
                 response = await request("POST", path, runs[0], request_id=request_id)
             except CarillonError as error:
-                if error.code != "not-found" or not (removed := _REMOVED_RUN.match(str(error))):
+                if error.reason != "expired" or error.subject is None or error.subject.kind != "run":
                     raise
-                response = {"run": {"id": removed[1]}, "repeated": True}
+                # An earlier copy of the request was accepted, and retention has removed its run.
+                response = {"run": {"id": error.subject.name}, "repeated": True}
         self._responded_at, self._last_error = time.monotonic(), None
         if request_id is not None:
             return [Accepted(response["run"]["id"], response.get("repeated", False))]

@@ -1,14 +1,27 @@
 """The exceptions that the library raises, and those that a handler raises to end its attempt."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from ._options import Duration, format_duration
 
 
-class CarillonError(Exception):
-    """A request failed. `code` is the API error code, and `status` the HTTP status (0 without a response)."""
+class ErrorSubject(NamedTuple):
+    """What an error is about, such as `("job", "report")`."""
 
+    kind: str
+    name: str
+
+
+class CarillonError(Exception):
+    """A request failed. `code` is the API error code, and `status` the HTTP status (0 without a response).
+
+    For some errors, `reason` narrows the code down, and `subject` says what the error is about. The message is for
+    people, and its wording may change.
+    """
+
+    reason = ""
+    subject: ErrorSubject | None = None
     _is_from_proxy = False
     _retry_after_seconds = 0
 
@@ -117,4 +130,9 @@ def error_from_problem(problem: Mapping[str, Any], status: int = 0) -> CarillonE
     status = status or problem.get("status", 0)
     code = str(problem.get("code") or _CODES.get(status, "internal" if status >= 500 else "invalid"))
     kind = CarillonError if code in _PERMANENT_CODES and status != 408 else UnavailableError
-    return kind(str(problem.get("detail", code)), code, status)
+    error = kind(str(problem.get("detail", code)), code, status)
+    error.reason = str(problem.get("reason", ""))
+    match problem.get("subject"):
+        case {"kind": str(subject_kind), "name": str(name)}:
+            error.subject = ErrorSubject(subject_kind, name)
+    return error

@@ -2,7 +2,7 @@
  * Applies a plan: saves calendars and limits, then jobs, and deletes in the opposite order. Whatever has changed since
  * the plan was made is left untouched.
  */
-import { CodedError } from '../../../base/errors.ts';
+import { aboutJob, CodedError } from '../../../base/errors.ts';
 import { failureOf, isRequestError, type Problem } from '../../../client/client.ts';
 import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
@@ -163,8 +163,7 @@ async function remove(session: Session, job: RemovedJob, deleted: string[]): Pro
   return undefined;
 }
 
-function withJobName({ code, message }: CodedError, job: Document | undefined, retry: string): CodedError {
-  const name = cellText(job?.['name']);
-  const advice = code === 'changed' ? `: it was left as it is; ${retry}` : '';
-  return new CodedError(code, `${message.includes(name) ? '' : `job ${name}: `}${message}${advice}`);
+function withJobName(error: CodedError, job: Document | undefined, retry: string): CodedError {
+  const { code, message } = aboutJob(cellText(job?.['name']), error);
+  return new CodedError(code, code === 'changed' ? `${message}: it was left as it is; ${retry}` : message);
 }

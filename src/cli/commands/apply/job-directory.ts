@@ -151,7 +151,7 @@ async function readJob(value: unknown, at: FilePosition, faults: string[]): Prom
   try {
     document = readDocument('a job', value);
   } catch (error) {
-    faults.push(`${await where()}: ${messageOf(error).replace(/^a job: /, '')}`);
+    faults.push(`${await where()}: ${error instanceof CodedError ? error.bareMessage : messageOf(error)}`);
     return undefined;
   }
   const { name } = document;

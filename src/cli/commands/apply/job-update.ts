@@ -1,7 +1,7 @@
 /** `carillon job update`: edits stored jobs, and saves them as `apply` does. */
 import type { Command } from 'commander';
 import type { PlannedJob } from '../../../api/job-schemas.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { CodedError, errorAbout, jobSubject } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { failureOf, type Problem } from '../../../client/client.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
@@ -144,9 +144,10 @@ async function planUpdates(session: Session, jobs: readonly JsonMap[], edit: Edi
 function refusalOf(document: Document, planned: PlannedJob, where: string): CodedError | undefined {
   const { name, problem, parents = [] } = planned;
   if (problem !== undefined) return failureOf(problem as Problem, where);
-  if (parents.includes(String(name))) return new CodedError('invalid', `job ${name}: the dependencies form a cycle`);
+  if (parents.includes(String(name)))
+    return errorAbout('invalid', jobSubject(String(name)), 'the dependencies form a cycle');
   const missing = parentsIn(document).find((parent) => !parents.includes(parent));
   return missing === undefined
     ? undefined
-    : new CodedError('invalid', `job ${name}: there is no parent job ${missing}`);
+    : errorAbout('invalid', jobSubject(String(name)), `there is no parent job ${missing}`);
 }

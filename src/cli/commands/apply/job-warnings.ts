@@ -25,10 +25,14 @@ export function warnAboutJobs({ warn }: Session, jobs: readonly WarnedJob[], pri
 export function failJobs({ fail, isJson }: Session, errors: readonly unknown[]): void {
   const namesByText = new Map<string, string[]>();
   for (const error of errors) {
-    const [, name, text] = (error instanceof CodedError && /^job (\S+): (.*)$/s.exec(error.message)) || [];
-    if (isJson || name === undefined || text === undefined) fail(error);
-    else if (namesByText.has(text)) namesByText.get(text)?.push(name);
-    else namesByText.set(text, [name]);
+    if (
+      isJson ||
+      !(error instanceof CodedError) ||
+      error.subject?.kind !== 'job' ||
+      error.bareMessage === error.message
+    )
+      fail(error);
+    else namesByText.set(error.bareMessage, [...(namesByText.get(error.bareMessage) ?? []), error.subject.name]);
   }
   for (const [text, names] of namesByText) fail(new CodedError('invalid', `${jobsText(names)}: ${text}`));
 }

@@ -2,7 +2,7 @@
 
 import type { BackfillTimeJson } from '../../../api/backfills/schemas.ts';
 import type { MissedLine } from '../../../api/job-schemas.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { aboutJob, CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { isRequestError } from '../../../client/client.ts';
 import { REPEATS_WARNING_START } from '../../../jobs/runs/backfill.ts';
@@ -112,9 +112,7 @@ export async function backfillWaves<Line extends { readonly job: string }>(
       if (left > 0) note(stoppedText(name, outcome, isMissingOnly ? undefined : 'backfill them by name'));
     } catch (error) {
       if (!(error instanceof CodedError && isRequestError(error))) throw error;
-      session.fail(
-        new CodedError(error.code, `${error.message.startsWith('job ') ? '' : `job ${name}: `}${error.message}`),
-      );
+      session.fail(aboutJob(name, error));
       exitCode = CLIENT_FAILED;
     }
   };

@@ -8,7 +8,6 @@ import { pollUntilFinished } from '../../../client/client.ts';
 import { fetchWorkflow, pollWorkflow } from '../../../client/workflows.ts';
 import { countedAs, BACKFILL_TIMES_MAX as TIMES_MAX } from '../../../jobs/runs/backfill.ts';
 import { type BackfillNeeds, backfillRefusal, type Period, PeriodTimes } from '../../../jobs/runs/backfill-rules.ts';
-import { NOT_MISSING } from '../../../jobs/runs/work-state.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
@@ -50,7 +49,7 @@ export async function backfillTimes(
       const { value: time } = next.next();
       if (time === undefined) return;
       const started = await runFor(session, name, time, { inputs, isMissingOnly }).catch((error: unknown) => {
-        if (!(error instanceof CodedError && error.message.includes(NOT_MISSING))) throw error;
+        if (!(error instanceof CodedError && error.reason === 'time-not-missing')) throw error;
       });
       counts.left -= 1;
       if (started === undefined) {

@@ -95,7 +95,7 @@ export function restoreCommand(): Command {
     // Check first: once a restore has begun, the cluster refuses other writes.
     backup.assertRestorable();
     await restoreAll(session, backup, keepWaiting).catch(async (error: unknown) => {
-      if (!(error instanceof CodedError && /the cluster has (had )?jobs/.test(error.message))) throw error;
+      if (!(error instanceof CodedError && error.reason === 'cluster-not-new')) throw error;
       // A job may have been created during the replay.
       await requireNewCluster(session, file, flags);
       throw usedCluster(session, file, flags);
@@ -236,7 +236,7 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
       return await ask();
     } catch (error) {
       const isForming = error instanceof CodedError && error.reason === 'upgrade-pending';
-      if (!isForming || error.message.includes('hold-feature-level') || performance.now() > untilMs) throw error;
+      if (!isForming || error.subject?.name === 'hold-feature-level' || performance.now() > untilMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   }

@@ -1,5 +1,5 @@
 /** Adds "did you mean" and similar hints to errors about unknown names. */
-import { CodedError, noSuch } from '../../../base/errors.ts';
+import { CodedError } from '../../../base/errors.ts';
 import { nearestName } from '../../../base/text/nearest-name.ts';
 import type { Client } from '../../../client/client.ts';
 
@@ -23,12 +23,10 @@ const LISTS: Readonly<Record<string, string>> = {
   'agent identity': 'carillon node identities',
 };
 
-const NO_SUCH = new RegExp(`^${noSuch(`(${Object.keys(LISTS).join('|')})`, '(.+)')}$`);
-
 export async function withSuggestion(failure: unknown, { client, where }: Lookup): Promise<unknown> {
-  const message = failure instanceof CodedError ? failure.message : '';
-  const [, kind = '', name = ''] = NO_SUCH.exec(message) ?? [];
-  if (name === '') return failure;
+  if (!(failure instanceof CodedError) || failure.reason !== 'unknown-name') return failure;
+  const { message, subject: { kind = '', name = '' } = {} } = failure;
+  if (!Object.hasOwn(LISTS, kind)) return failure;
   const known = kind === 'job' || kind === 'run' ? await jobNames(client) : [];
   const list = `${LISTS[kind]}${where}`;
   const advice =

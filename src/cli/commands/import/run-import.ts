@@ -215,7 +215,7 @@ export function checkJobs(
       for (const text of warnings) found.push({ place: job.place, job: job.document.name, text });
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
-      found.push({ place: job.place, text: error.message.replace(`job ${job.document.name}: `, ''), isLeftOut: true });
+      found.push({ place: job.place, text: error.bareMessage, isLeftOut: true });
     }
   }
   return { ...source, jobs: good, notes: [...notes, ...found] };

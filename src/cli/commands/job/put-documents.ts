@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { unknownFieldsError, withFieldNames } from '../../../api/jobs/unknown-fields.ts';
 import { mergeFields, QUEUE_DEFAULTS } from '../../../api/queues/queue-document.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { CodedError, errorAbout } from '../../../base/errors.ts';
 import { withNearestName } from '../../../base/text/nearest-name.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import { kindOf } from '../../../jobs/executor-kinds/executor-kinds.ts';
@@ -105,10 +105,8 @@ async function readValues(file: string, { name, schedule, json = false }: PutFla
 }
 
 export function readDocument(subject: string, value: unknown): Document {
-  if (!isJsonMap(value)) {
-    const message = `${subject}: a job is a JSON object such as {"name": "a", "schedule": "@hourly"}`;
-    throw new CodedError('invalid', message);
-  }
+  if (!isJsonMap(value))
+    throw errorAbout('invalid', subject, 'a job is a JSON object such as {"name": "a", "schedule": "@hourly"}');
   const document = declaresQueue(value) ? jobOfQueue(value) : withFieldNames(value);
   return Object.fromEntries(Object.entries(document).map(([name, own]) => [name, withoutQuotes(name, own)]));
 }

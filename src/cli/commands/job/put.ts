@@ -3,7 +3,7 @@
 import type { Job, PutOutcome } from '../../../api/job-schemas.ts';
 import { unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../../api/json.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { aboutJob, CodedError, jobSubject } from '../../../base/errors.ts';
 import { failureOf, isRequestError, type Problem } from '../../../client/client.ts';
 import { describeDependencies } from '../../../jobs/dependencies.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
@@ -60,9 +60,7 @@ export async function putJobs(
         if (outcome instanceof CodedError) {
           if (documents.length === 1 || !isRequestError(outcome)) throw outcome;
           refused += 1;
-          const subject = subjectOf(documents[stored + refused - 1]);
-          const about = outcome.message.startsWith(subject) ? '' : `${subject}: `;
-          session.fail(new CodedError(outcome.code, `${about}${outcome.message}`));
+          session.fail(aboutJob(cellText(documents[stored + refused - 1]?.['name']), outcome));
         } else {
           stored += 1;
           reportStored(session, outcome);
@@ -128,7 +126,7 @@ async function putKnown(
   batch: readonly Document[],
   context: PutContext,
 ): Promise<readonly (Stored | CodedError)[]> {
-  const errors = batch.map((document) => unknownFieldsError(document, subjectOf(document)));
+  const errors = batch.map((document) => unknownFieldsError(document, jobSubject(cellText(document['name']))));
   const known = batch.filter((_document, place) => errors[place] === undefined);
   const outcomes = known.length === 0 ? [] : [...(await putBatch(session, known, context))];
   return errors.map((error) => error ?? (outcomes.shift() as Stored | CodedError));

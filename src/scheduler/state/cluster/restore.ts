@@ -8,6 +8,7 @@
  * A row that exceeds a log entry arrives in parts (`row-parts.ts`).
  */
 
+import type { Explanation } from '../../../base/errors.ts';
 import { depthOfJson } from '../../../base/text/json-depth.ts';
 import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
@@ -233,11 +234,14 @@ function startRestore(state: State, backup: string, level: number, keepsWaiting:
 function refusalOf(
   { meta }: State,
   { backup, level, version }: Extract<RestoreStep, { step: 'begin' }>,
-): string | undefined {
+): string | Explanation | undefined {
   if (meta.restored?.backup === backup) return 'the cluster was restored from this backup already';
   // Uids of earlier jobs could collide with the backup's, and their rows may remain.
   if (meta.jobs > 0 || meta.namesIndex > 0)
-    return `the cluster has ${meta.jobs > 0 ? '' : 'had '}jobs, and a whole backup goes into a new one only; --jobs-only adds jobs to this one`;
+    return {
+      reason: 'cluster-not-new',
+      message: `the cluster has ${meta.jobs > 0 ? '' : 'had '}jobs, and a whole backup goes into a new one only; --jobs-only adds jobs to this one`,
+    };
   if (level <= meta.featureLevel) return undefined;
   return `the backup was made at feature level ${level}, and this cluster works at level ${meta.featureLevel}: it takes carillon ${version} or a newer one on all servers`;
 }

@@ -1,3 +1,4 @@
+import type { Explanation } from '../../../base/errors.ts';
 import { lruSet } from '../../../base/lru-map.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import { causeOfRun, partsOfRun, type RunOrder, uidKey } from '../../../jobs/ids.ts';
@@ -137,8 +138,8 @@ export function appliedToJobs(jobs: readonly JobResult[]): Applied {
   return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
 }
 
-export function refused(code: Refusal['code'], message: string): Applied {
-  const refusal = { type: 'refused', code, message } as const;
+export function refused(code: Refusal['code'], why: string | Explanation): Applied {
+  const refusal = { type: 'refused', code, ...(typeof why === 'string' ? { message: why } : why) } as const;
   return { result: refusal, answer: refusal };
 }
 

@@ -5,12 +5,14 @@
  * id, which a server's resends share: a delete that found no job must not succeed a second later, but the client may
  * try again. Requests with sequenced keys share one row per producer, which holds the newest response.
  */
+
 import type { Writable } from '../../../base/defined-fields.ts';
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
-import { deletedRunMessage, removedRunMessage } from '../../../jobs/runs/removed-run.ts';
+import { deletedRunMessage, removedRun } from '../../../jobs/runs/removed-run.ts';
 import { readSequencedKey } from '../../../jobs/runs/sequenced-key.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type {
   DesiredJob,
   Intent,
@@ -118,13 +120,25 @@ function isRerunRequest(state: State, { again }: RequestKey, { answer }: Request
 export function storeResponse(applying: ApplyContext, request: RequestKey, given: RequestRow['answer']): void {
   const { state, loggedMs } = applying;
   const { bodyHash, callId, holder, producer, sequence = 0 } = request;
-  const answer = given.type === 'run' ? { callId, ...given } : given;
+  const answer = given.type === 'run' ? { callId, ...given } : storable(state, given);
   const isSequenced = producer !== undefined && answer.type !== 'refused';
   const scope = isSequenced ? producer : answer.type === 'refused' ? callId : request.scope;
   const row = { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer } as const;
   if (isSequenced) putResponse(state, scope, Object.assign(row, { sequence }));
   else if (holder !== undefined && answer.type !== 'refused') putHeldResponse(applying, scope, holder || scope, row);
   else putResponse(state, scope, row);
+}
+
+/** Servers of the previous release store a refusal without its facts. */
+function storable(state: State, answer: RequestRow['answer']): RequestRow['answer'] {
+  if (hasFeature(state, 'recorded-reasons')) return answer;
+  if (answer.type === 'refused') return withoutFacts(answer);
+  if (answer.type !== 'runs') return answer;
+  return { ...answer, runs: answer.runs.map((kept) => (kept.type === 'run' ? kept : withoutFacts(kept))) };
+}
+
+function withoutFacts({ reason: _reason, subject: _subject, ...refusal }: Refusal): Refusal {
+  return refusal;
 }
 
 /** Rebuilds a response from the ids stored in the row and the current state. */
@@ -150,7 +164,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   const run = state.get(keys.run(uid, key));
   const job = jobRow(state, uid) as JobRow | undefined;
   if (job === undefined && !hasDeletedItself(state, uid)) return notFound(deletedRunMessage(answer.run));
-  if (job === undefined || run === undefined) return notFound(removedRunMessage(answer.run));
+  if (job === undefined || run === undefined) return { type: 'refused', code: 'not-found', ...removedRun(answer.run) };
   const isCopy = answer.callId === callId;
   return { type: 'run', job: jobView(state, job), run: runView(run), ...(isCopy ? {} : { isRepeated: true }) };
 }
@@ -160,7 +174,7 @@ function rebuildRun(state: State, kept: { readonly run: string; readonly isRepea
   // A deleted job's runs are removed gradually, so the row may still exist.
   if (!state.has(keys.job(uid)) && !hasDeletedItself(state, uid)) return notFound(deletedRunMessage(kept.run));
   const run = state.get(keys.run(uid, key));
-  if (run === undefined) return { ...notFound(removedRunMessage(kept.run)), removedRun: kept.run };
+  if (run === undefined) return { type: 'refused', code: 'not-found', ...removedRun(kept.run), removedRun: kept.run };
   return { ...kept, type: 'run', run: runView(run) };
 }
 

@@ -3,7 +3,7 @@
  * job: the command's `closing` accounts for the old schedule up to now, and its `opening` starts the new one.
  */
 
-import { noSuch } from '../../../base/errors.ts';
+import { jobSubject, noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { uidOf } from '../../../jobs/ids.ts';
 import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.ts';
@@ -209,7 +209,7 @@ function versionConflict(
       : expectedIndex === null
         ? `there is a job '${name}' already`
         : `job '${name}' has been changed since it was read`;
-  return { type: 'refused', code: 'changed', message };
+  return { type: 'refused', code: 'changed', message, subject: jobSubject(name) };
 }
 
 export function toggleJob(applying: ApplyContext, command: Extract<Command, { type: 'toggle-job' }>): Applied {
@@ -286,7 +286,7 @@ function deletedView({
 export function refuse({ state }: ApplyContext, command: Extract<Command, { type: 'refuse' }>): Applied {
   const uid = state.get(keys.name(command.name))?.uid ?? null;
   if (uid !== command.uid) throw new StaleCommand();
-  return refused('not-found', command.message);
+  return refused('not-found', uid === null && command.name !== '' ? noSuch('job', command.name) : command.message);
 }
 
 function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening): void {

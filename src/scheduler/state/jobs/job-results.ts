@@ -25,7 +25,7 @@ export function importResults(applying: ApplyContext, results: readonly Imported
   const { state } = applying;
   const jobs = results.map(({ name, ...earlier }): JobResult => {
     const row = jobNamed(state, name);
-    if (row === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
+    if (row === undefined) return { type: 'refused', code: 'not-found', ...noSuch('job', name) };
     const { successCount, errorCount, lastSuccessMs, lastErrorMs, status } = statusRow(state, row.uid);
     patchStatus(state, row.uid, {
       successCount: Math.max(successCount, earlier.successCount),

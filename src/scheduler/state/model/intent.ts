@@ -4,7 +4,7 @@
  * after applying that command.
  */
 
-import type { ErrorCode } from '../../../base/errors.ts';
+import type { ErrorCode, Explanation } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
 import type { Label, Pause, SharedPause } from '../../../jobs/pause.ts';
@@ -46,9 +46,6 @@ export interface CheckedVersion {
   /** Only asks for the stored response to an earlier copy of the request. Refused as `request-id-reused` without one. */
   readonly isLookup?: true;
 }
-
-/** The leader's refusal of a wrong assumption about a job. Servers recognise it by this text, which 0.17 sends too. */
-export const STALE_DEFAULTS_MESSAGE = "this server has not seen the job's latest version yet: try again";
 
 export interface DesiredJob extends VersionCondition, WithRemains {
   readonly job: ShortJob;
@@ -387,10 +384,9 @@ export type RunOutcome = { readonly type: 'run'; readonly run: RunView; readonly
 export type ListedOutcome =
   { readonly type: 'run'; readonly run: Pick<RunView, 'id' | 'job' | 'state'>; readonly isRepeated?: true } | Refusal;
 
-export interface Refusal {
+export interface Refusal extends Explanation {
   readonly type: 'refused';
   readonly code: ErrorCode;
-  readonly message: string;
   /** The invalid job field, unless it is `parent_job`. */
   readonly field?: 'limits' | 'calendars';
   /** The run that an earlier request with the same ID created, and that retention has removed since. */

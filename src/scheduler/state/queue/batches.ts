@@ -54,7 +54,7 @@ function newFollowUp(
 ): FollowUp | Refusal {
   const { state } = applying;
   const row = jobNamed(state, name);
-  if (row === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
+  if (row === undefined) return { type: 'refused', code: 'not-found', ...noSuch('job', name) };
   const refusal = followUpRefusal(state, row) ?? admitPayload(applying, row, change);
   return (
     refusal ?? {

@@ -120,7 +120,7 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
     return { type: 'refused', code: 'conflict', message: `run ${again} is already ${describeRepair(work)}` };
   }
   const repeats = repeatsTime(applying, command);
-  if (repeats === 'yes' && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
+  if (repeats === 'yes' && command.isMissingOnly) return { type: 'refused', code: 'conflict', ...NOT_MISSING };
   const isGone = answer?.type === 'run' && answer.run === again && (work === undefined || hasUnknownRetry(state, work));
   const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats !== 'no' || isGone });
   const latest = failed && (findRun(state, work?.run ?? failed.id) ?? failed);

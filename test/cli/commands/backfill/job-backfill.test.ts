@@ -296,7 +296,7 @@ test('`job backfill --input` gives every run the input, and a mistyped one runs 
 
 test('`job backfill --missing` skips a time that is no longer missing, and fails on any other refusal', async (t) => {
   for (const [message, isSkipped] of [
-    [NOT_MISSING, true],
+    [{ ...NOT_MISSING, message: 'in other words' }, true],
     ['the job is quarantined', false],
   ] as const) {
     const { cli, backend } = await setup();

@@ -194,6 +194,6 @@ test('updating a limit keeps the fields that the update omits', () => {
   assert.deepEqual(machine.submit({ type: 'set-limit', name: 'mial', rate: null }), {
     type: 'refused',
     code: 'not-found',
-    message: noSuch('limit', 'mial'),
+    ...noSuch('limit', 'mial'),
   });
 });
