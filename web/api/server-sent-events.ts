@@ -1,4 +1,5 @@
 /** Reads server-sent events from a `fetch` body, because `EventSource` cannot send a token. */
+import { createParser } from 'eventsource-parser';
 
 export interface ServerEvent<Event> {
   readonly id: string;
@@ -12,21 +13,17 @@ const SILENCE_MS = 20_000;
 export async function* eventsOf<Event>(body: Response['body']): AsyncGenerator<ServerEvent<Event>> {
   if (body === null) return;
   const reader = body.pipeThrough(new TextDecoderStream() as ReadableWritablePair<string, Uint8Array>).getReader();
-  let rest = '';
+  const events: ServerEvent<Event>[] = [];
+  const parser = createParser({
+    onEvent: ({ id = '', data }) => events.push({ id, event: JSON.parse(data) as Event }),
+  });
   try {
     for (;;) {
       const silence = setTimeout(() => void reader.cancel().catch(() => undefined), SILENCE_MS);
       const { done, value } = await reader.read().finally(() => clearTimeout(silence));
       if (done) return;
-      const blocks = (rest + value).split('\n\n');
-      rest = blocks.pop() ?? '';
-      for (const block of blocks) {
-        // Not a regular expression, which would also end a line at a U+2028 in the data.
-        const lines = block.split('\n');
-        const fieldOf = (name: string) => lines.find((line) => line.startsWith(`${name}: `))?.slice(name.length + 2);
-        const data = fieldOf('data');
-        if (data !== undefined) yield { id: fieldOf('id') ?? '', event: JSON.parse(data) as Event };
-      }
+      parser.feed(value);
+      yield* events.splice(0);
     }
   } finally {
     await reader.cancel().catch(() => undefined);
