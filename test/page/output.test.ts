@@ -40,7 +40,10 @@ test('ANSI colours are rendered, and other escape sequences are hidden', async (
     "printf '\\033]0;title\\007\\033[1;31mFAIL\\033[0m orders\\033[K\\n50%%\\r100%%\\n'",
   );
 
-  await tab.locator('.log-line .fg1.bold').filter({ hasText: 'FAIL' }).waitFor();
+  await tab.locator('.log-line .bold').filter({ hasText: 'FAIL' }).waitFor();
+  const look =
+    "(({ color, fontWeight }) => [color, fontWeight])(getComputedStyle(document.querySelector('.log .bold')))";
+  assert.deepEqual(await tab.evaluate(look), ['rgb(240, 131, 124)', '700']);
   await tab
     .locator('.log-line')
     .filter({ hasText: /^1FAIL orders$/ })

@@ -1,6 +1,6 @@
 /** The output viewer. The list is virtualised, so that megabytes of output scroll smoothly. */
 import { useVirtualizer } from '@tanstack/react-virtual';
-import { type CSSProperties, useEffect, useMemo, useRef, useState } from 'react';
+import { useEffect, useMemo, useRef, useState } from 'react';
 import { flushSync } from 'react-dom';
 import type { Execution } from '../../src/api/runs/schemas.ts';
 import { encodeSegment, fetchResponse, query } from '../api/client.ts';
@@ -8,7 +8,7 @@ import { saveResponse } from '../api/download.ts';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
-import { segmentsOf, type TextStyle } from './ansi.ts';
+import { segmentsOf } from './ansi.ts';
 import type { OutputLine, OutputSnapshot } from './output-buffer.ts';
 
 const LINE_PX = 21;
@@ -198,23 +198,14 @@ function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
         {number}
       </button>
       <span>
-        {segmentsOf(raw.slice(0, SHOWN_MAX), style).pieces.map((piece, at) => (
+        {segmentsOf(raw.slice(0, SHOWN_MAX), style).segments.map(({ text: part, ...look }, at) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: segments have no ID and no state.
-          <StyledSegment key={at} {...piece} />
+          <span key={at} {...look}>
+            {part}
+          </span>
         ))}
         {more > 0 && <i> … {more.toLocaleString('en')} more characters in the download</i>}
       </span>
-    </span>
-  );
-}
-
-function StyledSegment({ text, style }: { readonly text: string; readonly style: TextStyle }) {
-  const { marks, color, background } = style;
-  if (marks.size === 0 && color === undefined && background === undefined) return text;
-  const colors: CSSProperties = { ...(color && { color }), ...(background && { background }) };
-  return (
-    <span className={[...marks].join(' ')} style={colors}>
-      {text}
     </span>
   );
 }
