@@ -1,5 +1,6 @@
 /** A text input with suggestions, which the arrow keys and Enter select. */
-import { type KeyboardEvent, type ReactNode, useId, useState } from 'react';
+import { useCombobox } from 'downshift';
+import type { ChangeEvent, KeyboardEvent, ReactNode } from 'react';
 import type { Attributes } from '../fields.tsx';
 
 export interface Suggestion {
@@ -26,84 +27,67 @@ interface ComboboxProps {
 
 export function Combobox(props: ComboboxProps): ReactNode {
   const { attributes, text, placeholder, suggestions, emptyText, onText, onPick = onText, onDone } = props;
-  const id = useId();
-  /** The highlighted suggestion; undefined while the list is closed. */
-  const [active, setActive] = useState<number>();
-  const selected = active === undefined ? undefined : suggestions[active];
-  const pick = ({ value, isPrefix }: Suggestion): void => {
-    setActive(isPrefix ? 0 : undefined);
-    onPick(value);
-  };
-  const finish = (): void => {
-    setActive(undefined);
-    onDone?.();
-  };
+  const { isOpen, highlightedIndex, getInputProps, getMenuProps, getItemProps } = useCombobox({
+    items: [...suggestions],
+    inputValue: text,
+    // The text is the value, so the same suggestion can be picked again.
+    selectedItem: null,
+    defaultHighlightedIndex: 0,
+    stateReducer: (_, { type, changes }) => {
+      if (type === InputBlur) return { ...changes, selectedItem: null };
+      if (type === InputClick || changes.selectedItem?.isPrefix)
+        return { ...changes, isOpen: true, highlightedIndex: 0 };
+      return changes;
+    },
+  });
+  const isShown = isOpen && suggestions.length > 0;
+  // Pick within the event, not in Downshift's later callback, so that `onPick` can render and move the focus at once.
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.nativeEvent.isComposing) return;
-    if (event.key === 'ArrowDown') setActive(Math.min((active ?? -1) + 1, suggestions.length - 1));
-    else if (event.key === 'ArrowUp') setActive(Math.max((active ?? 0) - 1, 0));
-    else if (event.key === 'Escape') setActive(undefined);
-    else if (event.key !== 'Enter') return;
-    else if (selected === undefined) finish();
-    else pick(selected);
+    // These keys move the cursor, not the highlight.
+    if (event.key === 'Home' || event.key === 'End') Object.assign(event, { preventDownshiftDefault: true });
+    if (event.key !== 'Enter' || event.nativeEvent.isComposing) return;
+    // Enter must not submit the form.
     event.preventDefault();
+    const picked = isOpen ? suggestions[highlightedIndex] : undefined;
+    if (picked === undefined) onDone?.();
+    else onPick(picked.value);
   };
+  const onChange = ({ target }: ChangeEvent<HTMLInputElement>): void => onText(target.value);
   return (
     <div className="combobox">
       <input
+        {...getInputProps({ onChange, onKeyDown, onBlur: () => onDone?.() })}
         {...attributes}
         role="combobox"
-        aria-autocomplete="list"
-        aria-expanded={selected !== undefined}
-        aria-controls={selected && id}
-        aria-activedescendant={selected && `${id}-${active}`}
-        autoComplete="off"
+        aria-labelledby={attributes['aria-labelledby']}
+        aria-expanded={isShown}
         autoCapitalize="off"
         spellCheck={false}
-        value={text}
         placeholder={placeholder}
-        onClick={() => setActive(0)}
-        onBlur={finish}
-        onKeyDown={onKeyDown}
-        onChange={({ target }) => {
-          setActive(0);
-          onText(target.value);
-        }}
       />
-      {selected !== undefined && (
-        <div
-          id={id}
-          role="listbox"
-          aria-label="Suggestions"
-          tabIndex={-1}
-          onMouseDown={(event) => event.preventDefault()}
-        >
-          {suggestions.map((suggestion, at) => (
-            <button
-              key={suggestion.value}
-              ref={at === active ? reveal : null}
-              id={`${id}-${at}`}
-              type="button"
-              role="option"
-              tabIndex={-1}
-              aria-selected={at === active}
-              onClick={() => pick(suggestion)}
+      <div {...getMenuProps({ 'aria-label': 'Suggestions', tabIndex: -1, hidden: !isShown })}>
+        {isShown &&
+          suggestions.map((item, index) => (
+            <div
+              key={item.value}
+              {...getItemProps({
+                item,
+                index,
+                onClick: () => onPick(item.value),
+                'aria-selected': index === highlightedIndex,
+              })}
             >
-              {suggestion.label ?? suggestion.value}
-              {suggestion.note && <small>{suggestion.note}</small>}
-            </button>
+              {item.label ?? item.value}
+              {item.note && <small>{item.note}</small>}
+            </div>
           ))}
-        </div>
-      )}
+      </div>
       {emptyText && <small role="status">{suggestions.length === 0 && emptyText}</small>}
     </div>
   );
 }
 
-function reveal(option: HTMLElement | null): void {
-  option?.parentElement?.scrollIntoView({ block: 'nearest' });
-  option?.scrollIntoView({ block: 'nearest' });
-}
+const { InputBlur, InputClick } = useCombobox.stateChangeTypes;
 
 const SUGGESTIONS_MAX = 500;
 
