@@ -1,8 +1,7 @@
 import type { LiveNode } from '../job-check.ts';
 import type { JobOfRun, NodeShortage } from '../run.ts';
-import { type HasExecutors, hasExecutor } from './node-executors.ts';
-import { matchesTags, parseTags } from './placement.ts';
-import { type HasTypes, NO_TYPE, takesType } from './worker-types.ts';
+import { isSelected, mayTake, mayTakeSomeType, requirementsOf } from './requirements.ts';
+import { NO_TYPE } from './worker-types.ts';
 
 /** Returns why none of the live nodes can run the job, or undefined if one can once it has a free slot. */
 export function shortageAmong(
@@ -11,14 +10,13 @@ export function shortageAmong(
 ): NodeShortage | undefined {
   if (job.node !== undefined && nodes.some(({ fullDisk }) => [fullDisk?.node, fullDisk?.name].includes(job.node)))
     return { matching: 1, full: 1, drained: 0, diskFull: 1 };
-  const parsed = parseTags(job.tags);
-  if (parsed.type === 'fault') return undefined;
-  const matching = nodes.filter((node) => matchesTags(node, parsed.conditions));
-  const isCapable = (node: HasExecutors & HasTypes): boolean =>
-    hasExecutor(node, job) && takesType(node, job.name, job.runType);
-  if (matching.some((node) => isCapable(node) && !node.fullDisk)) return undefined;
-  const full = matching.filter(isCapable).length;
-  const hasWorker = matching.some((node) => hasExecutor(node, job));
+  // Live nodes are listed without their names, so a pin cannot be checked.
+  const required = { ...requirementsOf(job), node: undefined };
+  const matching = nodes.map((row) => ({ row, tags: row.tags })).filter((node) => isSelected(node, required));
+  const capable = matching.filter((node) => mayTake(node, required));
+  if (capable.some(({ row }) => !row.fullDisk)) return undefined;
+  const full = capable.length;
+  const hasWorker = matching.some((node) => mayTakeSomeType(node, required));
   const why = full > 0 ? { diskFull: full } : lackingType(job, matching.length, hasWorker);
   const incapable = matching.length - full;
   return { matching: matching.length, full, drained: 0, incapable, ...why };

@@ -67,7 +67,7 @@ export function matchesTags(node: { readonly tags: Tags }, conditions: Tags): bo
   return hasTags(node.tags, Object.entries(conditions));
 }
 
-function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[]): boolean {
+export function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[]): boolean {
   return wanted.every(([key, value]) => matchesSelector(Object.hasOwn(tags, key) ? tags[key] : undefined, value));
 }
 
@@ -154,24 +154,14 @@ export type Placement =
 export const RUN_TARGETS_MAX = 5_000;
 
 /**
- * For `all`, every live matching node becomes a target as soon as one has a free slot. A full node does not block the
- * others: it refuses its attempt and gets it again later. For a number, picks the nodes with the most free slots,
- * breaking ties at random; if fewer nodes match, all of them are used. The run waits for awaited nodes that it needs.
+ * Chooses among the nodes that may take the run. For `all`, every live one becomes a target as soon as one has a free
+ * slot. A full node does not block the others: it refuses its attempt and gets it again later. For a number, picks the
+ * nodes with the most free slots, breaking ties at random; if there are fewer, all of them are used. The run waits for
+ * awaited nodes that it needs.
  */
-export function placeRun(request: {
-  readonly nodes: readonly PlacementNode[];
-  readonly tags: ParsedTags;
-  readonly targets: Job['targets'];
-  readonly defaultTargets: number | 'all';
-  readonly random: Random;
-}): Placement {
-  const { nodes, tags, targets, defaultTargets, random } = request;
-  const conditions = Object.entries(tags.conditions);
-  const candidates = nodes.filter(
-    (node) => (node.isLive || node.isAwaited) && node.slots > 0 && hasTags(node.tags, conditions),
-  );
+export function placeRun(nodes: readonly PlacementNode[], wanted: number | 'all', random: Random): Placement {
+  const candidates = nodes.filter((node) => (node.isLive || node.isAwaited) && node.slots > 0);
   if (!candidates.some((node) => node.isLive)) return { type: 'no-target' };
-  const wanted = wantedTargets(tags.count, targets, defaultTargets);
   const number = wanted === 'all' ? candidates.length : Math.min(wanted, candidates.length);
   if (number > RUN_TARGETS_MAX) return { type: 'too-many' };
   const live = candidates.filter((node) => node.isLive);

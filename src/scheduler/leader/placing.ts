@@ -4,7 +4,6 @@
  * that `wait-queue.ts` gives. After a pass that ends early the next one continues, so every lane is reached.
  */
 
-import { declaredTypes, takesType } from '../../jobs/placement/worker-types.ts';
 import type { Random } from '../../base/random.ts';
 import {
   hasFreeUnits,
@@ -17,8 +16,9 @@ import {
   withRunStarted,
   withUnitsAcquired,
 } from '../../jobs/placement/concurrency-limit.ts';
-import { hasExecutor } from '../../jobs/placement/node-executors.ts';
-import { isCandidate, runsOnAllNodes } from '../../jobs/placement/placement.ts';
+import { runsOnAllNodes } from '../../jobs/placement/placement.ts';
+import { mayTake, requirementsOf } from '../../jobs/placement/requirements.ts';
+import { declaredTypes } from '../../jobs/placement/worker-types.ts';
 import type { Blocker } from '../../jobs/runs/blockers.ts';
 import { jobOfRun, statusRow, withPlacement } from '../state/core/apply-context.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
@@ -347,15 +347,17 @@ export class Placing {
   #nodeOf({ run, node, tries, fromMs }: Wait, nowMs: number): string | null {
     const { state, cache } = this.#options;
     const { roster } = cache;
-    const row = node === null ? undefined : roster.row(node);
-    if (node === null || row === undefined) return null;
+    const entry = node === null ? undefined : roster.node(node);
+    const job = entry && jobOfRun(state, run);
+    if (node === null || entry === undefined || job === undefined) return null;
+    const { row } = entry;
     const takesWork = roster.takesWork(node);
     const mayTakeSoon = row.isOpen && row.isDrained !== true && nowMs - fromMs < SILENT_MS;
-    const job = jobOfRun(state, run);
-    // The job's executor or the worker's types may have changed since the last attempt.
-    if (job === undefined || !hasExecutor(row, job) || !takesType(row, job.name, job.runType)) return null;
-    if (tries > 0 && (takesWork || mayTakeSoon)) return node;
-    if (tries === 0) return takesWork && isCandidate(row, job) ? node : null;
+    const required = { ...requirementsOf(job), node: undefined };
+    if (tries === 0) return takesWork && entry.slots > 0 && mayTake(entry, required) ? node : null;
+    // The job's executor or the worker's types may have changed since the last attempt. Changed tags move no retry.
+    if (!mayTake(entry, { ...required, tags: [] })) return null;
+    if (takesWork || mayTakeSoon) return node;
     const mayReturn = row.isOpen || nowMs - (row.closedMs ?? 0) < RESTART_MS;
     return mayReturn && runsOnAllNodes(job, state.meta.settings.defaultTargets) ? node : null;
   }

@@ -12,6 +12,7 @@ import {
   tagsOfNode,
   wantedTargets,
 } from '../../../src/jobs/placement/placement.ts';
+import { mayTake, requirementsOf } from '../../../src/jobs/placement/requirements.ts';
 import { fc, testRandom } from '../../helpers/seed.ts';
 
 const random = testRandom();
@@ -27,8 +28,10 @@ function node(name: string, changes: Partial<PlacementNode> = {}): PlacementNode
   return { nodeId: `id-${name}`, name, tags: { role: 'web' }, slots: 2, freeSlots: 2, ...liveness, ...changes };
 }
 
-function place(nodes: readonly PlacementNode[], tags: Job['tags'], targets: Job['targets'] = null) {
-  return placeRun({ nodes, tags: tagsOf(tags), targets, defaultTargets: 'all', random });
+function place(nodes: readonly PlacementNode[], tags: Job['tags'], targets: Job['targets'] = null, draw = random) {
+  const required = requirementsOf({ name: 'report', executor: 'shell', tags });
+  const matching = nodes.filter((one) => mayTake({ row: {}, tags: one.tags }, required));
+  return placeRun(matching, wantedTargets(required.count, targets, 'all'), draw);
 }
 
 test('job tags are parsed into node conditions, and the smallest node count suffix (as in web:2) applies', () => {
@@ -140,15 +143,8 @@ test('placement picks the requested number of distinct, live, matching nodes, an
       const all = nodeSpecs.map(({ used, ...spec }, index) =>
         node(`${index}`, { ...spec, freeSlots: Math.max(0, spec.slots - used) }),
       );
-      const tags = tagsOf({ role: count === null ? 'web' : `web:${count}` });
 
-      const placement = placeRun({
-        nodes: all,
-        tags,
-        targets: null,
-        defaultTargets: 'all',
-        random: seededRandom(drawSeed),
-      });
+      const placement = place(all, { role: count === null ? 'web' : `web:${count}` }, null, seededRandom(drawSeed));
 
       const candidates = all.filter(
         (candidate) => candidate.isLive && candidate.slots > 0 && candidate.tags['role'] === 'web',
@@ -185,7 +181,7 @@ test('ties between nodes with equally many free slots are broken uniformly at ra
   const fixedRandom = seededRandom(1);
 
   for (let round = 0; round < 5_000; round += 1) {
-    const placement = placeRun({ nodes, tags: tagsOf(null), targets: 2, defaultTargets: 'all', random: fixedRandom });
+    const placement = placeRun(nodes, 2, fixedRandom);
     assert(placement.type === 'placed');
     for (const nodeId of placement.nodes) pickCounts.set(nodeId, (pickCounts.get(nodeId) ?? 0) + 1);
   }

@@ -8,16 +8,15 @@ import type { Random } from '../../../base/random.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits, type SharedLimit, type Units, withRunStarted } from '../../../jobs/placement/concurrency-limit.ts';
 import { lackingType } from '../../../jobs/placement/live-shortage.ts';
-import { hasExecutor, workerExecutorName } from '../../../jobs/placement/node-executors.ts';
+import { placeRun, type Tags, wantedTargets } from '../../../jobs/placement/placement.ts';
 import {
-  isCandidate,
-  matchesTags,
-  parseTags,
-  placeRun,
-  type Tags,
-  wantedTargets,
-} from '../../../jobs/placement/placement.ts';
-import { declaredTypes, type TypeFilter, takesType } from '../../../jobs/placement/worker-types.ts';
+  isSelected,
+  mayTake,
+  mayTakeSomeType,
+  type Requirements,
+  requirementsOf,
+} from '../../../jobs/placement/requirements.ts';
+import { declaredTypes, type TypeFilter } from '../../../jobs/placement/worker-types.ts';
 import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
 import type { State } from '../../state/core/state.ts';
 import type { Target } from '../../state/model/command.ts';
@@ -29,6 +28,8 @@ import { NodeSlots } from './node-slots.ts';
 export type Placed =
   | { readonly type: 'placed'; readonly targets: readonly Target[] }
   | { readonly type: 'no-target' | 'no-slot' | 'too-many' };
+
+type IsTaken = (node: string) => boolean;
 
 /** Nodes examined per event loop turn: about 10 ms, during which Raft's ticks and heartbeats wait. */
 const NODES_PER_TURN = 100_000;
@@ -181,12 +182,12 @@ export class Roster {
     count: number,
     hasWork: (types: ReadonlySet<string>) => boolean,
   ): readonly Target[] | null {
-    const pool = this.#poolOf(job);
-    const tags = parseTags(job.tags);
-    if (pool === undefined || pool.shared > 0 || tags.type === 'fault' || !this.#isLoaded) return null;
+    const required = requirementsOf(job);
+    const pool = this.#pools.get(required.executor);
+    if (pool === undefined || pool.shared > 0 || !this.#isLoaded) return null;
     const isMatch = (worker: NodeSlots): boolean => {
       const types = declaredTypes(worker.row, job.name);
-      return (job.tags === null || matchesTags(worker, tags.conditions)) && (types === undefined || hasWork(types));
+      return mayTakeSomeType(worker, required) && (types === undefined || hasWork(types));
     };
     const targets: Target[] = [];
     let worker = pool.emptiest(isMatch);
@@ -201,84 +202,55 @@ export class Roster {
 
   /** Returns the run types of the job's workers: of all, or of those that match and have a free slot. */
   typesOfWorkers(job: JobOfRun, which: 'connected' | 'free'): TypeFilter {
-    const pool = this.#poolOf(job);
-    const tags = parseTags(job.tags);
+    const required = requirementsOf(job);
+    const pool = this.#pools.get(required.executor);
     if (which === 'connected') return typesAmong(pool?.nodes ?? [], job.name, () => true);
-    if (job.executor !== 'worker' || !pool?.typed || tags.type === 'fault') return undefined;
-    const isMatch = (worker: NodeSlots): boolean => matchesPin(worker.row, job) && matchesTags(worker, tags.conditions);
-    return typesAmong(pool.withFreeSlots(), job.name, isMatch);
+    if (job.executor !== 'worker' || !pool?.typed) return undefined;
+    return typesAmong(pool.withFreeSlots(), job.name, (worker) => mayTakeSomeType(worker, required));
   }
 
   /** Whether a worker with declared types has an open session for the job. */
   hasTypedWorker(job: JobOfRun): boolean {
-    return (this.#poolOf(job)?.typed ?? 0) > 0;
+    return (this.#pools.get(requirementsOf(job).executor)?.typed ?? 0) > 0;
   }
 
   /** Chooses nodes for a whole run, by tags, `targets` and free slots. The `preferred` worker is tried first. */
   place(job: JobOfRun, defaultTargets: 'all' | number, random: Random, preferred?: string): Placed {
-    const tags = parseTags(job.tags);
-    if (tags.type === 'fault' || !this.#isLoaded) return { type: 'no-target' };
-    if (job.executor === 'worker' && wantedTargets(tags.count, job.targets, defaultTargets) === 1)
-      return this.#placeOnWorker(job, tags.conditions, preferred);
-    const nodes = this.#withExecutor(job);
-    const placement = placeRun({ nodes, tags, targets: job.targets, defaultTargets, random });
-    if (placement.type !== 'placed') return { type: placement.type };
-    return { type: 'placed', targets: placement.nodes.map((node) => this.#target(node)) };
+    const required = requirementsOf(job);
+    return this.#place(job, required, wantedTargets(required.count, job.targets, defaultTargets), random, preferred);
   }
 
-  /** Chooses a node for one retried target: the pinned `node`, or any matching node that is not taken. */
-  placeOne(
-    job: JobOfRun,
-    node: string | null,
-    random: Random,
-    isTaken = (_: string) => false,
-    preferred?: string,
-  ): Placed {
-    const tags = parseTags(job.tags);
-    if (tags.type === 'fault' || !this.#isLoaded) return { type: 'no-target' };
-    if (job.executor === 'worker' && node === null)
-      return this.#placeOnWorker(job, tags.conditions, preferred, isTaken);
-    const nodes =
-      node === null
-        ? this.#withExecutor(job).filter(({ nodeId }) => !isTaken(nodeId))
-        : [this.#nodes.get(node)].filter((entry) => entry !== undefined);
-    const conditions = node === null ? tags : { ...tags, conditions: {} };
-    const placement = placeRun({ nodes, tags: { ...conditions, count: 1 }, targets: 1, defaultTargets: 1, random });
-    if (placement.type !== 'placed') return { type: placement.type };
-    return { type: 'placed', targets: placement.nodes.map((chosen) => this.#target(chosen)) };
+  /** Chooses a node for one retried target: the `node` that it waits for, or any matching node that is not taken. */
+  placeOne(job: JobOfRun, node: string | null, random: Random, isTaken?: IsTaken, preferred?: string): Placed {
+    if (node === null) return this.#place(job, requirementsOf(job), 1, random, preferred, isTaken);
+    const entry = this.#isLoaded ? this.#nodes.get(node) : undefined;
+    return this.#placeAmong(entry === undefined ? [] : [entry], 1, random);
   }
 
   /** Returns the names of matching nodes that take no work because their disks are nearly full. */
   fullFor(job: JobOfRun): readonly string[] {
-    return [...this.#nodes.values()]
-      .filter(({ isFull, row }) => isFull && matchesRun(row, job) && isCandidate(row, job))
-      .map(({ name }) => name);
+    return this.#namesFor(job, ({ isFull }) => isFull);
   }
 
   drainedFor(job: JobOfRun): readonly string[] {
-    return this.rows
-      .filter((row) => row.isDrained && row.isOpen && matchesRun(row, job) && isCandidate(row, job))
-      .map(({ name }) => name)
-      .sort();
+    return this.#namesFor(job, ({ row }) => row.isDrained === true && row.isOpen).sort();
   }
 
   /** Counts matching nodes by why they cannot take the job. */
   lackFor(job: JobOfRun): NodeShortage {
-    const tags = parseTags(job.tags);
-    const conditions = tags.type === 'tags' ? tags.conditions : {};
-    const isMatch = (node: NodeSlots): boolean =>
-      node.row.isOpen && node.slots > 0 && matchesPin(node.row, job) && matchesTags(node, conditions);
-    const selector = JSON.stringify([conditions, job.node]);
+    const required = requirementsOf(job);
+    const isMatch = (node: NodeSlots): boolean => node.row.isOpen && node.slots > 0 && isSelected(node, required);
+    const selector = JSON.stringify([required.tags, required.node]);
     const matching = this.#matching.get(selector) ?? [...this.#nodes.values()].filter(isMatch).length;
     lruSet(this.#matching, selector, matching, SELECTORS_MAX);
-    const capable = this.#withExecutor(job).filter(isMatch);
+    const withExecutor = [...(this.#pools.get(required.executor)?.nodes ?? [])].filter(isMatch);
+    const capable = withExecutor.filter((node) => mayTake(node, required));
     const undrained = capable.filter(({ row }) => row.isDrained !== true);
     const full = undrained.filter(({ isFull, freeSlots }) => isFull || freeSlots === 0).length;
     const diskFull = undrained.filter(({ isFull, row }) => isFull && row.isDiskFull).length;
     const lack = { matching, full, drained: capable.length - undrained.length, ...(diskFull > 0 && { diskFull }) };
     const incapable = matching - capable.length;
-    const workers = capable.length > 0 ? [] : [...(this.#poolOf(job)?.nodes ?? [])].filter(isMatch);
-    const type = capable.length === 0 && lackingType(job, matching, workers.length > 0);
+    const type = capable.length === 0 && lackingType(job, matching, withExecutor.length > 0);
     return { ...lack, ...(incapable > 0 && { incapable }), ...type };
   }
 
@@ -286,12 +258,11 @@ export class Roster {
   lackToRecord(state: State, job: JobOfRun): NodeShortage {
     const lack = this.lackFor(job);
     if (job.executor === 'worker') return lack;
-    const tags = parseTags(job.tags);
+    const required = requirementsOf(job);
     let lostNode: string | undefined;
     for (const node of this.#nodes.values()) {
       const { row } = node;
-      if (node.slots === 0 || !hasExecutor(row, job) || !matchesPin(row, job)) continue;
-      if (tags.type === 'fault' || !matchesTags(node, tags.conditions)) continue;
+      if (node.slots === 0 || !mayTake(node, required)) continue;
       if (node.isLive || node.isAwaited || node.isFull) return lack;
       if ((lostNode === undefined || row.name < lostNode) && isExpectedAgent(state, row)) lostNode = row.name;
     }
@@ -426,33 +397,40 @@ export class Roster {
     entry.counted = free;
   }
 
-  #placeOnWorker(job: JobOfRun, conditions: Tags, preferred?: string, isTaken = (_: string) => false): Placed {
-    const isMatch = (one: NodeSlots): boolean =>
-      matchesRun(one.row, job) && matchesTags(one, conditions) && !isTaken(one.nodeId);
-    const pool = this.#poolOf(job);
+  #place(
+    job: JobOfRun,
+    required: Requirements,
+    wanted: number | 'all',
+    random: Random,
+    preferred?: string,
+    isTaken?: IsTaken,
+  ): Placed {
+    const pool = this.#pools.get(required.executor);
+    if (pool === undefined || !this.#isLoaded) return { type: 'no-target' };
+    const isMatch = (node: NodeSlots): boolean => mayTake(node, required) && !isTaken?.(node.nodeId);
+    if (job.executor !== 'worker' || wanted !== 1)
+      return this.#placeAmong([...pool.nodes].filter(isMatch), wanted, random);
+    // A queue may have thousands of workers, so its pool keeps them in order.
     const first = preferred === undefined ? undefined : this.#nodes.get(preferred);
-    const worker = first?.isLive && pool?.nodes.has(first) && isMatch(first) ? first : pool?.emptiest(isMatch);
+    const worker = first?.isLive && isMatch(first) ? first : pool.emptiest(isMatch);
     if (worker === undefined) return { type: 'no-target' };
     return worker.freeSlots > 0 ? { type: 'placed', targets: [this.#target(worker.nodeId)] } : { type: 'no-slot' };
   }
 
-  #poolOf({ executor, name }: JobOfRun): NodePool | undefined {
-    return this.#pools.get(executor === 'worker' ? workerExecutorName(name) : executor);
+  #placeAmong(nodes: readonly NodeSlots[], wanted: number | 'all', random: Random): Placed {
+    const placement = placeRun(nodes, wanted, random);
+    if (placement.type !== 'placed') return placement;
+    return { type: 'placed', targets: placement.nodes.map((node) => this.#target(node)) };
   }
 
-  #withExecutor(job: JobOfRun): readonly NodeSlots[] {
-    return [...(this.#poolOf(job)?.nodes ?? [])].filter(({ row }) => matchesRun(row, job) && hasExecutor(row, job));
+  #namesFor(job: JobOfRun, isListed: (node: NodeSlots) => boolean): string[] {
+    const required = requirementsOf(job);
+    return [...this.#nodes.values()]
+      .filter((node) => isListed(node) && node.slots > 0 && mayTake(node, required))
+      .map(({ name }) => name);
   }
 
   #target(node: string): Target {
     return { node, session: (this.#nodes.get(node) as NodeSlots).row.session };
   }
-}
-
-function matchesRun(row: NodeRow, job: JobOfRun): boolean {
-  return matchesPin(row, job) && takesType(row, job.name, job.runType);
-}
-
-function matchesPin(row: NodeRow, { node }: JobOfRun): boolean {
-  return node === undefined || row.name === node || row.node === node;
 }

@@ -7,6 +7,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { RUN_TARGETS_MAX, runsOnAllNodes } from '../../../jobs/placement/placement.ts';
+import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { CAUSE, type SkippedNodes } from '../../../jobs/run.ts';
 import { runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -51,11 +52,22 @@ export function freeNodesFor(
   return isAnyFree ? { targets: [], leftOut: { nodes: [], count: 0 } } : null;
 }
 
-/** Returns the targets' nodes, or null if there are none or any has since changed session or been drained. */
-export function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[] | null {
+/**
+ * The check before every attempt, whoever has chosen its slot. Returns the targets' nodes, or null if there are none,
+ * or if one has since changed its session, been drained or stopped taking the run's type.
+ */
+export function confirmTargets(
+  state: State,
+  job: string,
+  { options }: Pick<Run, 'options'>,
+  targets: readonly Target[],
+): readonly NodeRow[] | null {
   const nodes = targets.map(({ node }) => state.get(keys.node(node)));
-  const isOpen = nodes.every((row, at): row is NodeRow => isAvailable(row) && row.session === targets[at]?.session);
-  return isOpen && nodes.length > 0 ? nodes : null;
+  const isConfirmed = nodes.every(
+    (row, at): row is NodeRow =>
+      isAvailable(row) && row.session === targets[at]?.session && takesType(row, job, options?.type),
+  );
+  return isConfirmed && nodes.length > 0 ? nodes : null;
 }
 
 /** Returns the targets for a run that has waited. They are empty if it skips busy nodes and all are busy. */

@@ -8,7 +8,6 @@
 import type { FireReason, NotRun } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
 import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
-import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
 import { describeReason } from '../../../jobs/runs/describe-outcome.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
@@ -23,7 +22,7 @@ import type { JobRow, NodeRow } from '../model/rows.ts';
 import { isStale } from '../model/run-expiry.ts';
 import type { RunRequest, RunRow } from '../model/run-row.ts';
 import { startBlocker } from '../queue/blocker.ts';
-import { freeNodesFor, openNodes, type PartialPlacement } from '../queue/busy-nodes.ts';
+import { confirmTargets, freeNodesFor, type PartialPlacement } from '../queue/busy-nodes.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
 import { cancelActiveRun } from './apply-ends.ts';
 import { isBusyFor, isOverlapping, makeWay, takesOver } from './overlaps.ts';
@@ -134,10 +133,10 @@ function positionFor(
   if (isKeyBusy(applying, row, run)) return { type: 'wait', on: 'key' };
   const leftOut = skipped && { leftOut: skipped };
   // A stale run waits for its timer, which is due already.
-  const nodes = isStale(run, nowMs) ? null : openNodes(state, targets);
+  const nodes = isStale(run, nowMs) ? null : confirmTargets(state, row.job.name, run, targets);
   // The leader may have chosen the nodes before a pause or an edit.
   if (
-    nodes?.every((node) => takesType(node, row.job.name, run.options?.type)) === true &&
+    nodes !== null &&
     startBlocker(state, row, leftOut ? { ...run, ...leftOut } : run, undefined, { nowMs, attempts: nodes.length }) ===
       null
   )

@@ -1,7 +1,6 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
 
 import { executionIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
-import { takesType } from '../../../jobs/placement/worker-types.ts';
 import { CAUSE, type Cause, isRequestedCause } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
@@ -21,7 +20,7 @@ import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type
 import { unitNotes, unitOfJoin } from '../model/unit-index.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { blockerOf, needsUnits } from '../queue/blocker.ts';
-import { openNodes, placeAfterWait } from '../queue/busy-nodes.ts';
+import { confirmTargets, placeAfterWait } from '../queue/busy-nodes.ts';
 import { endTargetWait, findWait, startWaiting } from '../queue/job-queue.ts';
 import { chargeKeyRate, reviewKey, revokeTurns, takeTurn } from '../queue/key-turns.ts';
 import { queueKeyOfJob } from '../queue/serial-queues.ts';
@@ -95,9 +94,8 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const { ordinal, tries, untilMs, endMs = 0 } = wait;
   const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };
-  const nodes = openNodes(state, targets);
-  const isTaken = nodes?.every((node) => takesType(node, row.job.name, run.options?.type));
-  if (!nodes || !isTaken || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
+  const nodes = confirmTargets(state, row.job.name, run, targets);
+  if (!nodes || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
     return void events.push({ type: 'waiting', wait });
   if (ordinal === null) {
     const parents = run.needsSinceMs === undefined ? null : parentRunsSince(state, row, run.needsSinceMs);
