@@ -4,19 +4,12 @@
  * may select with a read, which the server does not check.
  */
 import { CodedError } from '../base/errors.ts';
+import { FAILURE_FIELDS, flagOfField, SELECTOR_FIELDS } from '../jobs/runs/selector-fields.ts';
 import type { OperationName } from './operation-table.ts';
 
-const FAILURES = ['group', 'since', 'until', 'type', 'key', 'run'];
-/** Spelled out, so that the client need not load the parsers of `SELECTOR_PARAMS`. */
-export const RUN_FIELDS =
-  'job metadata phase since until due_since due_until type key concurrency_key schedule_key header batch node group text'.split(
-    ' ',
-  );
-const RUNS = [...RUN_FIELDS, 'preview'];
-const RUN_FLAGS =
-  '--job --label --phase --since --until --due-since --due-until --type --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
-    ' ',
-  );
+const FAILURES = Object.keys(FAILURE_FIELDS);
+const RUNS = [...Object.keys(SELECTOR_FIELDS), 'preview'];
+const RUN_FLAGS = Object.keys(SELECTOR_FIELDS).map(flagOfField);
 
 /** By operation, or by command line. A command's arguments are in angle brackets. */
 export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
@@ -26,9 +19,9 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'carillon run discard': RUN_FLAGS,
   'carillon restore': ['--job'],
   'queue-retry': [...FAILURES, 'as_scheduled'],
-  'carillon queue retry': FAILURES.map((name) => `--${name}`),
+  'carillon queue retry': FAILURES.map(flagOfField),
   'queue-discard': FAILURES,
-  'carillon queue discard': FAILURES.map((name) => `--${name}`),
+  'carillon queue discard': FAILURES.map(flagOfField),
   'queue-run-now': ['only', 'group', 'key'],
   'carillon run now': ['<run>', ...RUN_FLAGS],
   'queue-purge': ['only', 'preview'],

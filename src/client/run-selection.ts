@@ -1,8 +1,7 @@
 /** The handle that `Connection.runs` returns: finds, counts and repairs any number of runs, in short requests. */
 import type { ListedRun } from '../api/runs/schemas.ts';
-import type { SELECTOR_PARAMS } from '../api/selection/selector.ts';
-import { RUN_FIELDS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
+import { SELECTOR_FIELDS } from '../jobs/runs/selector-fields.ts';
 import { checkOptions } from './check-options.ts';
 import type { ClientCall, SendRequest } from './client.ts';
 import type { CallOptions } from './options.ts';
@@ -12,7 +11,7 @@ import { serializeCall } from './typed-call.ts';
 
 /** A run must match all fields. `metadata` holds job labels, and `header` is `name=value`. */
 export type RunSelector = {
-  readonly [Field in Exclude<keyof typeof SELECTOR_PARAMS, 'metadata' | TimeField>]?: string;
+  readonly [Field in Exclude<keyof typeof SELECTOR_FIELDS, 'metadata' | TimeField>]?: string;
 } & {
   readonly metadata?: Readonly<Record<string, string>>;
 } & { readonly [Field in TimeField]?: Date | string };
@@ -47,7 +46,7 @@ export class RunSelection {
   readonly #selector: RunSelector;
 
   constructor(ask: SendRequest, selector: RunSelector) {
-    checkOptions('runs(selector)', selector, RUN_FIELDS);
+    checkOptions('runs(selector)', selector, Object.keys(SELECTOR_FIELDS));
     // Ignoring a missing customer ID would select every customer.
     for (const [field, value] of Object.entries(selector))
       if ((value ?? '') === '' || JSON.stringify(value) === '{}')

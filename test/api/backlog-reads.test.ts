@@ -5,8 +5,8 @@ import { runCursor } from '../../src/api/query-parsers.ts';
 import { QueueReader } from '../../src/api/queues/list-queues.ts';
 import { listJobExecutions, listJobRuns } from '../../src/api/runs/job-runs.ts';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from '../../src/api/runs/list-runs.ts';
-import { readRunsQuery } from '../../src/api/runs/read-handlers.ts';
 import { oldestWaitMs, WaitingRuns } from '../../src/api/runs/waiting-runs.ts';
+import { readRunsQuery } from '../../src/api/selection/list-by-time.ts';
 import { DiskReader } from '../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../src/api/state/job-entry.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
@@ -68,7 +68,7 @@ function setupBacklog(waiting: number, retries = 1) {
   const reader = new DiskReader(() => meteredStorage as Storage);
   const jobs = new JobEntries(reader);
   for (const name of ['first', 'mail', 'last']) jobs.read(machine.uid(name) as string);
-  const filterOf = (query: Record<string, string>) => readRunsQuery(query, { nowMs: machine.nowMs, zone: UTC });
+  const filterOf = (query: Record<string, string>) => readRunsQuery({ query }, { nowMs: machine.nowMs, zone: UTC });
   const allIds = (query: Record<string, string>) => idsOfAllPages(reader, filterOf(query));
   const runs = { running, ready, backoff, keyed, backlog, others };
   return {

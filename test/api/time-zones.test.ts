@@ -46,7 +46,7 @@ test("the `since` filter of a job's run list is interpreted in the job's time zo
     query: { job: 'pay', since: TIME },
   });
 
-  assert.equal(inKathmandu(backend.runFilter?.sinceMs ?? 0), TIME);
+  assert.equal(inKathmandu(backend.runFilter?.selector.sinceMs ?? 0), TIME);
 });
 
 test('pausing jobs in different time zones warns which zone is used', async () => {

@@ -130,7 +130,13 @@ export const BUGS: readonly Bug[] = [
       file: 'api/selection/agreement',
       title: 'for any selector and token, the lists, the count, the preview and',
     },
-    changes: [{ file: 'api/selection/run-fields.js', from: 'matchesKey(key, row.key)', to: 'true' }],
+    changes: [
+      {
+        file: 'api/selection/run-fields.js',
+        from: 'selector[field] === undefined',
+        to: "field === 'key' || !selector[field]",
+      },
+    ],
   },
   {
     name: 'stream-read-during-restore',

@@ -13,7 +13,7 @@ export function scopedRuns({ unscoped, own, job, requireOwner, scopedRead }: Sco
       return found;
     },
     async list(filter) {
-      if (filter.job !== null) await job(filter.job);
+      if (filter.selector.job !== undefined) await job(filter.selector.job);
       return unscoped.runs.list({ ...filter, ...own });
     },
     ofJob: scopedRead(unscoped.runs.ofJob),

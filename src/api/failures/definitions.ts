@@ -1,19 +1,9 @@
 /** Operations on a job's kept failures: the failed runs whose payload waits to be retried or discarded. */
 
+import { FAILURE_FIELDS } from '../../jobs/runs/selector-fields.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
-import {
-  durationUpToDay,
-  endOf,
-  numberUpTo,
-  past,
-  plain,
-  type QueryParser,
-  runId,
-  runKey,
-  runType,
-  wholeNumber,
-  yesOrNo,
-} from '../query-parsers.ts';
+import { durationUpToDay, numberUpTo, type QueryParser, runId, wholeNumber, yesOrNo } from '../query-parsers.ts';
+import { paramsOf } from '../selection/selector.ts';
 import type { FailureRange } from '../state/failure-rows.ts';
 import { DISCARDED_FAILURES, KEPT_FAILURES, RETRIED_FAILURES, RETRYING_RUNS } from './schemas.ts';
 
@@ -29,14 +19,7 @@ export function writeFailureCursor({ from, to }: FailureRange): string {
   return `${from}.${to}`;
 }
 
-export const FAILURE_FILTERS = {
-  group: param(plain, 'the ID of an error group'),
-  since: param(past, 'runs that failed since this time'),
-  until: param(endOf(past), 'runs that failed by this time'),
-  type: param(runType, 'an exact run type'),
-  key: param(runKey, 'an exact deduplication key or concurrency key'),
-  run: param(runId, 'one run'),
-};
+export const FAILURE_FILTERS = paramsOf(FAILURE_FIELDS);
 
 const CURSOR = param(failureCursor, 'the `next` of the previous response');
 

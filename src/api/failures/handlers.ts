@@ -11,7 +11,7 @@ import type { Settled } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
-import { readFields, readPeriod } from '../query.ts';
+import { readFields } from '../query.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -23,9 +23,11 @@ import {
 import { writeResolvedEnd } from '../resolved-ends.ts';
 import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
+import { readSelector } from '../selection/scan.ts';
+import { type RunSelector, selectsBeyond } from '../selection/selector.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
-import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
+import type { FoundFailure } from './kept-failures.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { replayRuns } from './replay-runs.ts';
 import type { RetryReview } from './retry-review.ts';
@@ -112,8 +114,8 @@ function writeFailure(
 
 async function retryFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const selection = await readSelection(context, request, 'queue-retry');
-  const { run, ...others } = selection.filter;
-  const isSingle = run !== undefined && Object.values(others).every((value) => value === undefined);
+  const { run } = selection.filter;
+  const isSingle = run !== undefined && !selectsBeyond(selection.filter, 'run');
   const tally = await (isSingle ? retryOne(context, request, selection, run) : settleAll(context, request, selection));
   const { done: retried, skipped, skippedBecause, lastRun } = tally;
   const own = { retried, skipped, skipped_because: skippedBecause, run: run && lastRun };
@@ -148,7 +150,7 @@ interface Selection {
   readonly view: JobView;
   readonly review: RetryReview;
   readonly action: 'retry' | 'discard';
-  readonly filter: KeptFailureFilter;
+  readonly filter: RunSelector;
   readonly cursor: FailureRange | undefined;
   readonly timeoutMs: number;
 }
@@ -163,15 +165,15 @@ async function readSelection(
   await context.backend.catchUp();
   const view = await jobOf(context, request.name);
   const filter = readFilter(context, request, view);
-  if (all !== 'true' && Object.values(filter).every((value) => value === undefined))
+  if (all !== 'true' && !selectsBeyond(filter))
     throw new CodedError('invalid', 'select failures with group, since, until, type, key or run, or set all to true');
   const review = startReview(context, request);
   return { view, review, action: operation === 'queue-retry' ? 'retry' : 'discard', filter, cursor, timeoutMs };
 }
 
-function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): KeptFailureFilter {
-  const { group, since, until, type, key, run } = readFields(FAILURE_FILTERS, query);
-  return { group, ...readPeriod(query, wallClockIn(context, zone), [since, until]), type, key, run };
+function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): RunSelector {
+  const { key, ...selector } = readSelector(query, wallClockIn(context, zone), FAILURE_FILTERS);
+  return { ...selector, eitherKey: key };
 }
 
 async function jobOf({ backend }: ApiContext, name: string): Promise<JobView> {

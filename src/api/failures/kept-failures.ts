@@ -1,27 +1,20 @@
 /** Reads a job's kept failures by filter. Only the listed page reads run rows. */
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
+import { ATTRIBUTE_NAMES, type AttributeName } from '../../jobs/runs/run-attributes.ts';
 import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
 import { causeOfFailure, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { type RunSelector, selectsBeyond } from '../selection/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { ALL_FAILURES, type FailureRange, failureRows } from '../state/failure-rows.ts';
 
-export interface KeptFailureFilter {
-  readonly group?: string | undefined;
-  readonly sinceMs?: number | undefined;
-  readonly untilMs?: number | undefined;
-  readonly type?: string | undefined;
-  /** A deduplication key or a concurrency key. */
-  readonly key?: string | undefined;
-  readonly run?: string | undefined;
-}
-
 export interface KeptFailuresQuery {
-  readonly filter: KeptFailureFilter;
+  readonly filter: RunSelector;
   readonly range: FailureRange;
   readonly limit: number;
   /** `list`: newest first, with errors and, on the first page, groups. `settle`: oldest first, without either. */
@@ -66,7 +59,7 @@ export async function readKeptFailures(
       return { items, next, groups, status };
     }
     if (isList ? row.atMs < (filter.sinceMs ?? 0) : row.atMs > (filter.untilMs ?? row.atMs)) break;
-    if (!matchesFailure(`${uid}-${row.run}`, row, filter)) continue;
+    if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
     const run = isList ? reader.get(keys.run(uid, row.run)) : undefined;
     items.push({ ...row, number, run: `${uid}-${row.run}`, ...(run && { error: causeOfFailure(reader, run).error }) });
     if (isList && items.length % RUNS_PER_TURN === 0) await pause();
@@ -79,16 +72,23 @@ function rangeOfRun(reader: DiskReader, run: string, { from, to }: FailureRange)
   return number === undefined ? { from: 0, to: 0 } : { from: Math.max(from, number), to: Math.min(to, number + 1) };
 }
 
+/** Tests the `FAILURE_FIELDS` on what a failure has copied from its run. Only other attributes need the run itself. */
 export function matchesFailure(
+  reader: DiskReader,
   id: string,
   row: Omit<FoundFailure, 'number' | 'run'>,
-  { group, sinceMs, untilMs, type, key, run }: KeptFailureFilter,
+  selector: RunSelector,
 ): boolean {
-  const hasKey = matchesEitherKey(key, row.key, row.concurrencyKey);
-  const isInTime = isInPeriod(row.atMs, { sinceMs, untilMs });
-  const isRun = run === undefined || run === id;
-  const hasType = type === undefined || row.runType === type;
-  return hasKey && hasType && isInTime && isRun && (group === undefined || row.group === group);
+  const { run = id, group = row.group, eitherKey } = selector;
+  const attributeOf = (name: AttributeName): string | undefined =>
+    name === 'type' ? row.runType : findRun(reader, id)?.options?.[name];
+  return (
+    run === id &&
+    group === row.group &&
+    isInPeriod(row.atMs, selector) &&
+    matchesEitherKey(eitherKey, row.key, row.concurrencyKey) &&
+    ATTRIBUTE_NAMES.every((name) => selector[name] === undefined || selector[name] === attributeOf(name))
+  );
 }
 
 /** Uses the stored counts if possible. A filter by time, type or key scans the failures, which `keep_failures` bounds. */
@@ -96,16 +96,16 @@ async function countGroups(
   reader: DiskReader,
   uid: string,
   status: StatusRow,
-  filter: KeptFailureFilter,
+  filter: RunSelector,
   range: FailureRange,
 ): Promise<readonly ErrorGroup[]> {
-  const { group, ...others } = filter;
+  const { group } = filter;
   const stored = groupsOf(reader, uid).filter(({ id }) => group === undefined || id === group);
-  if (Object.values(others).every((value) => value === undefined)) return stored;
+  if (!selectsBeyond(filter, 'group')) return stored;
   const counted = new Map<string, Pick<ErrorGroup, 'count' | 'firstMs' | 'lastMs'>>();
   for await (const { row } of failureRows(reader, uid, status, range, true)) {
     if (row.atMs < (filter.sinceMs ?? 0)) break;
-    if (!matchesFailure(`${uid}-${row.run}`, row, filter)) continue;
+    if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
     const { count = 0, lastMs = row.atMs } = counted.get(row.group) ?? {};
     counted.set(row.group, { count: count + 1, firstMs: row.atMs, lastMs });
   }

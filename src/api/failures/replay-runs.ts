@@ -11,8 +11,9 @@ import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { writeResolvedEnd } from '../resolved-ends.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
-import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
+import { readRunsQuery } from '../selection/list-by-time.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';
@@ -25,11 +26,13 @@ const SUPERSEDED = {};
 export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   await backend.catchUp();
-  const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
-  if (filter.states?.some((state) => !isFinished(state)) !== false)
+  const query = { state: FAILED, ...request.query };
+  const filter = readRunsQuery({ ...request, query }, await jobWallClock(context, request.query['job']));
+  const { job: only, states, sinceMs = null, untilMs } = filter.selector;
+  if (states?.every(isFinished) !== true)
     throw new CodedError('invalid', 'only finished runs can be retried, but state includes an unfinished state');
   const page = await backend.runs.list(filter);
-  if (page === undefined) throw unknownJob(filter.job ?? '');
+  if (page === undefined) throw unknownJob(only ?? '');
   // An expired run is retried only if the caller has asked for its state.
   const isWanted = ({ isDiscarded, reason }: RunView): boolean =>
     isDiscarded !== true && (reason !== EXPIRED || request.query['state'] !== undefined);
@@ -40,13 +43,13 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   const { requestId: _requestId, ...own } = request;
   const outcomes = new Map<string, object>();
   const dropped: JsonOut[] = [];
-  for (const name of new Set(filter.job === null ? listed.map(({ job }) => job) : [filter.job])) {
+  for (const name of new Set(only === undefined ? listed.map(({ job }) => job) : [only])) {
     // Oldest first, to preserve the order of runs with the same concurrency key.
     const runs = listed.filter(({ job }) => job === name).toReversed();
     const left = () => runs.filter(({ id }) => !outcomes.has(id));
     try {
       const view = (await backend.jobs.get(name))?.job;
-      if (view !== undefined) dropped.push(...droppedFailures(view, filter.sinceMs, context.clock.now()));
+      if (view !== undefined) dropped.push(...droppedFailures(view, sinceMs, context.clock.now()));
       for (const run of runs) {
         const missing = view && missingParentsError(run, view);
         if (missing !== undefined) outcomes.set(run.id, refusal(missing));
@@ -80,7 +83,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
     body: {
       items,
       next,
-      resolved_until: writeResolvedEnd(filter.untilMs),
+      resolved_until: writeResolvedEnd(untilMs),
       ...(dropped.length === 0 ? {} : { dropped }),
     },
   };

@@ -8,11 +8,12 @@ import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import type { RunSelector } from '../selection/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
-import { type FoundFailure, type KeptFailureFilter, matchesFailure } from './kept-failures.ts';
+import { type FoundFailure, matchesFailure } from './kept-failures.ts';
 
 export interface RetryingQuery {
-  readonly filter: KeptFailureFilter;
+  readonly filter: RunSelector;
   readonly limit: number;
   /** Stop at `limit` matches, instead of counting the others too. */
   readonly isSample: boolean;
@@ -69,7 +70,7 @@ export async function readRetrying(
       ...keysOfRun(run),
       ...definedFields({ runType: type }),
     };
-    if (!matchesFailure(id, found, filter)) continue;
+    if (!matchesFailure(reader, id, found, filter)) continue;
     if (++count <= limit) items.push(found);
     const { count: before = 0, firstMs = atMs, lastMs = atMs } = groups.get(group) ?? {};
     const times = { firstMs: Math.min(firstMs, atMs), lastMs: Math.max(lastMs, atMs) };

@@ -13,19 +13,18 @@ import {
   WAIT_PARAMS,
 } from '../operation-definition.ts';
 import {
-  endOf,
   logOffsets,
   numberUpTo,
   oneOf,
   past,
   plain,
   runCursor,
-  runKey,
   runStates,
   shortWait,
   wholeNumber,
   yesOrNo,
 } from '../query-parsers.ts';
+import { SELECTOR_PARAMS } from '../selection/selector.ts';
 import { BATCH, BATCH_RESULT } from './batch-schemas.ts';
 import {
   ENQUEUED_RUNS,
@@ -45,16 +44,20 @@ const OUTPUT_SIZE = {
   output_size_limit: param(wholeNumber, 'return only this many bytes from the end of each output'),
 };
 
-export const RUN_FILTERS = {
+/** The filters of the routes that go through all jobs' runs by time. */
+export const HISTORY_FILTERS = {
   state: param(runStates, 'comma-separated run states'),
-  since: param(past, 'active runs, and runs that finished since this time'),
-  until: param(endOf(past), 'runs that finished by this time'),
-  job: param(plain, 'an exact job name'),
+  since: param(SELECTOR_PARAMS.since, 'active runs, and runs that finished since this time'),
+  until: param(SELECTOR_PARAMS.until, 'runs that finished by this time'),
+  job: SELECTOR_PARAMS.job,
   q: param(plain, 'a case-insensitive substring of the job name or display name'),
+  node: param(SELECTOR_PARAMS.node, 'the name of a node that the run was assigned to'),
+  key: param(SELECTOR_PARAMS.key, 'an exact deduplication key; also lists delayed runs'),
+  metadata: SELECTOR_PARAMS.metadata,
+};
+
+export const HISTORY_PAGE = {
   group: param(oneOf('job'), '`job`: only the newest run of each job'),
-  node: param(plain, 'the name of a node that the run was assigned to'),
-  key: param(runKey, 'an exact deduplication key; also lists delayed runs'),
-  metadata: LABELS,
   limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
   cursor: param(runCursor, 'the `next` of the previous page'),
 };
@@ -81,7 +84,7 @@ export const RUN_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/runs/again'],
     nats: 'run.again',
-    query: { ...RUN_FILTERS, ...RETRY_PARAMS },
+    query: { ...HISTORY_FILTERS, ...HISTORY_PAGE, ...RETRY_PARAMS },
     answer: REPEATED_RUNS,
     status: 202,
     changes: 'runs',
@@ -185,7 +188,7 @@ export const RUN_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/batches/:id/results'],
     nats: 'job.batch-results',
-    query: { limit: RUN_FILTERS.limit, cursor: param(wholeNumber, 'the `next` of the previous page') },
+    query: { limit: HISTORY_PAGE.limit, cursor: param(wholeNumber, 'the `next` of the previous page') },
     answer: pageOf(BATCH_RESULT),
     isRead: true,
   },

@@ -5,16 +5,18 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isFinished, type RunPhase, type RunState } from '../../jobs/run.ts';
+import { isFinished, RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
-import { matchesKey } from '../../jobs/runs/run-matching.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
+import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import { matchesRun, type Visibility } from '../selection/run-fields.ts';
+import { type RunSelector, selectsBeyond } from '../selection/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
@@ -28,25 +30,12 @@ import { ACTIVITY_LISTS, RUN_LISTS, type RunCursor } from './run-cursor.ts';
 import type { OmittedRuns } from './schemas.ts';
 
 export interface RunFilter extends JobScope {
-  /** Null matches any state. */
-  readonly states: readonly RunState[] | null;
-  /** Selects runs that are active or finished since this time. */
-  readonly sinceMs: number | null;
-  /** Selects runs that finished by this time, which excludes active runs. */
-  readonly untilMs: number | null;
-  readonly job: string | null;
-  /** Case-insensitive substring of the job's name or display name; '' matches all. */
-  readonly text: string;
+  readonly selector: RunSelector;
+  readonly visible: Visibility;
   /** Return only the newest run of each job. */
-  readonly isByJob: boolean;
-  /** Name of a node that the run was assigned to. */
-  readonly node: string | null;
-  readonly key?: string;
-  readonly metadata: Readonly<Record<string, string>>;
-  /** A further condition. */
-  readonly where?: (row: RunRow, reader: DiskReader) => boolean;
-  /** Present for `view=activity`: backlogs and delayed runs come last, and `where` applies the period. */
-  readonly activity?: { readonly phases: readonly RunPhase[] };
+  readonly isByJob?: boolean;
+  /** For `view=activity`: backlogs and delayed runs come last. */
+  readonly isActivity?: boolean;
   readonly limit: number;
   /** The caller will load whole payloads, so their size also ends a page. */
   readonly loadsPayloads?: boolean;
@@ -81,16 +70,18 @@ export async function listRuns(
   reader: DiskReader,
   filter: RunFilter,
 ): Promise<(RunsPage & { readonly rows: number }) | undefined> {
-  const { cursor, limit, untilMs, key, activity } = filter;
-  const lists = filter.states ?? (key === undefined ? LISTED : [...LISTED, 'delayed']);
-  const uid = filter.job === null ? null : reader.get(keys.name(filter.job))?.uid;
+  const { selector, visible, cursor, limit, isActivity = false } = filter;
+  const { job, phases = RUN_PHASES, sinceMs = null, untilMs = null, key, node } = selector;
+  const states = statesToList(filter);
+  const uid = job === undefined ? null : reader.get(keys.name(job))?.uid;
   if (uid === undefined) return undefined;
   const items: ListedRun[] = [];
   // The lists are not read atomically, so a run can move to a later one meanwhile.
   const listed = new Set<string>();
-  const isOfWantedJob = jobMatcher(reader, filter);
-  const isStartedOnly = filter.node !== null || !lists.includes('pending');
-  const skipsLanes = activity?.phases.includes('waiting') === false;
+  const isOfWantedJob = jobMatcher(reader, jobFilterOf(filter));
+  const isStartedOnly = node !== undefined || !states.includes('pending');
+  const skipsLanes = isActivity && !phases.includes('waiting');
+  const delayedKinds = isActivity ? delayedKindsOf(phases) : undefined;
   const active = new ActiveRuns(reader, { uid, isStartedOnly, skipsLanes, key, isOfWantedJob });
   const fills = pageBudget(true);
   let [rows, pausedAt, isFull] = [0, 0, false];
@@ -99,18 +90,20 @@ export async function listRuns(
     rows += count;
     return true;
   };
-  const order = activity === undefined ? RUN_LISTS : ACTIVITY_LISTS;
+  const order = isActivity ? ACTIVITY_LISTS : RUN_LISTS;
   for (const list of order.slice(cursor === null ? 0 : order.indexOf(cursor.list))) {
-    if (list !== 'ended' && untilMs !== null && activity === undefined) continue;
-    if (!lists.some((state) => listOf(state) === (list === 'backlog' ? 'open' : list))) continue;
+    if (list !== 'ended' && untilMs !== null && !isActivity) continue;
+    if (!states.some((state) => listOf(state) === (list === 'backlog' ? 'open' : list))) continue;
     const after = cursor?.list === list ? cursor : null;
-    const runs = runsFrom(reader, active, { ...filter, list, uid, after, trySkip });
+    const runs = runsFrom(reader, active, { sinceMs, untilMs, states, key, delayedKinds, list, uid, after, trySkip });
     for await (const { place, state, skipped = 0, isPassed } of runs) {
       rows += 1 + skipped;
-      if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
-        const found = readListedRun(reader, place.run, filter.where);
-        rows += found?.rows ?? 1;
-        if (found !== undefined && matches(found, filter) && !listed.has(place.run)) {
+      if (isPassed !== true && isWanted(state, states) && isOfWantedJob(place.run)) {
+        const row = findRun(reader, place.run);
+        const found = row && matchesRun(reader, row, selector, visible) ? listedUnlessDeleted(reader, row) : undefined;
+        // Testing the node has read the run's attempts.
+        rows += found?.rows ?? (row && node !== undefined ? 2 + row.targets * row.attempts : 1);
+        if (found !== undefined && !listed.has(place.run)) {
           listed.add(place.run);
           items.push(await withNextTry(reader, found));
           isFull = filter.loadsPayloads === true && fills(found.item.run);
@@ -125,15 +118,33 @@ export async function listRuns(
   return { items, next: null, rows };
 }
 
-/** By default, list active and finished runs (one state stands for each), but not the many delayed runs. */
-const LISTED: readonly RunState[] = ['pending', 'succeeded'];
+/** A list with no other fields omits delayed runs, which may be very many. */
+export const BROAD_FIELDS = ['job', 'jobText', 'labels', 'states', 'sinceMs', 'periodOf'] as const;
+
+function statesToList({ selector, isActivity }: RunFilter): readonly RunState[] {
+  const { states, phases = RUN_PHASES } = selector;
+  const hasDelayed = isActivity || selectsBeyond(selector, ...BROAD_FIELDS, 'untilMs', 'node');
+  return states ?? phases.flatMap(statesOf).filter((state) => hasDelayed || state !== 'delayed');
+}
+
+/** The inverse of `stateOf`. */
+function statesOf(phase: RunPhase): readonly RunState[] {
+  if (phase === 'waiting') return ['delayed', 'pending', 'running'];
+  return phase === 'retrying' ? ['pending', 'running'] : [phase];
+}
 
 function listOf(state: RunState): RunCursor['list'] {
   if (state === 'delayed') return state;
   return isFinished(state) ? 'ended' : 'open';
 }
 
-interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key' | 'activity'> {
+interface Wanted {
+  readonly sinceMs: number | null;
+  readonly untilMs: number | null;
+  /** Null matches any state. */
+  readonly states: readonly RunState[] | null;
+  readonly key?: string | undefined;
+  readonly delayedKinds?: readonly DelayedKind[] | undefined;
   readonly list: RunCursor['list'];
   /** Null for all jobs. */
   readonly uid: string | null;
@@ -142,15 +153,15 @@ interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key
   readonly trySkip: (count: number) => boolean;
 }
 
-function isWanted(state: RunState | undefined, states: RunFilter['states']): boolean {
+function isWanted(state: RunState | undefined, states: Wanted['states']): boolean {
   return state === undefined || states === null || states.includes(state);
 }
 
 function runsFrom(reader: DiskReader, active: ActiveRuns, wanted: Wanted): AsyncIterable<Found> {
-  const { list, uid, after, key, activity } = wanted;
+  const { list, uid, after, key, delayedKinds } = wanted;
   if (list === 'delayed')
     return key === undefined
-      ? delayedRuns(reader, uid, after, activity && delayedKindsOf(activity.phases))
+      ? delayedRuns(reader, uid, after, delayedKinds)
       : delayedRunsWithKey(reader, uid, key, after);
   if (list === 'open') return active.open(after);
   if (list === 'backlog') return active.backlog(after);
@@ -205,17 +216,23 @@ async function* endedRunsOf(
   }
 }
 
+interface JobFilter extends JobScope {
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly text: string;
+}
+
+export function jobFilterOf({ selector: { labels = {}, jobText = '' }, fits }: RunFilter): JobFilter {
+  return { metadata: labels, text: jobText, fits };
+}
+
 export function isListedJob(
   job: Parameters<typeof hasText>[0] & JobScopeFields,
-  { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
+  { metadata, text, fits }: JobFilter,
 ): boolean {
   return hasMetadata(job, metadata) && hasText(job, text) && fits?.(job) !== false;
 }
 
-export function jobMatcher(
-  reader: DiskReader,
-  filter: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
-): (run: string) => boolean {
+export function jobMatcher(reader: DiskReader, filter: JobFilter): (run: string) => boolean {
   const { metadata, text, fits } = filter;
   if (Object.keys(metadata).length === 0 && text === '' && fits === undefined) return () => true;
   const known = new Map<string, boolean>();
@@ -238,12 +255,14 @@ interface ReadRun {
   readonly isIdle: boolean;
 }
 
-/** Undefined if the run was pruned, fails the condition, or belongs to a deleted job. */
-export function readListedRun(reader: DiskReader, run: string, where?: RunFilter['where']): ReadRun | undefined {
-  const [uid, key] = partsOfRun(run);
-  const row = reader.get(keys.run(uid, key));
-  if (row === undefined || where?.(row, reader) === false) return undefined;
-  return reader.get(keys.status(uid)) && listedRunOf(reader, row);
+/** Undefined if the run was pruned, or belongs to a deleted job. */
+export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
+  const row = findRun(reader, run);
+  return row && listedUnlessDeleted(reader, row);
+}
+
+function listedUnlessDeleted(reader: DiskReader, row: RunRow): ReadRun | undefined {
+  return reader.get(keys.status(partsOfRun(row.id)[0])) && listedRunOf(reader, row);
 }
 
 export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
@@ -268,11 +287,6 @@ async function withNextTry(reader: DiskReader, { item, isIdle }: ReadRun): Promi
   return nextMs === null ? item : { ...item, nextTryMs: nextMs };
 }
 
-function matches({ item: { run, nodes } }: ReadRun, { states, node, key }: RunFilter): boolean {
-  const hasKey = matchesKey(key, run.key);
-  return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && hasKey;
-}
-
 /** Jobs examined per response, most recently active first. */
 const NEWEST_JOBS_MAX = 2_000;
 /** Run rows read per response. A job may have many runs and no matching one. */
@@ -288,20 +302,21 @@ export async function listNewestRuns(
   filter: RunFilter,
   rowsMax = NEWEST_ROWS_MAX,
 ): Promise<RunsPage | undefined> {
-  const { limit } = filter;
+  const { selector, limit } = filter;
+  const wanted = jobFilterOf(filter);
   const chosen = await selectPage(jobs, {
-    fits: (job) => (filter.job === null || job.name === filter.job) && isListedJob(job, filter),
+    fits: (job) => job.name === (selector.job ?? job.name) && isListedJob(job, wanted),
     compare: (left, right) => lastMsOf(right) - lastMsOf(left) || (left.name < right.name ? -1 : 1),
     start: 0,
     end: NEWEST_JOBS_MAX,
   });
-  if (filter.job !== null && chosen.total === 0) return undefined;
+  if (selector.job !== undefined && chosen.total === 0) return undefined;
   const items: ListedRun[] = [];
   const fills = pageBudget(true);
   let [jobCount, rows] = [0, 0];
   for (const { name } of chosen.items) {
     if (items.length === limit || rows >= rowsMax) break;
-    const page = await listRuns(reader, { ...filter, job: name, limit: 1 });
+    const page = await listRuns(reader, { ...filter, selector: { ...selector, job: name }, limit: 1 });
     jobCount += 1;
     await pause();
     rows += page?.rows ?? 0;

@@ -2,8 +2,9 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { selectsBeyond } from '../selection/selector.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
-import { isListedJob, type RunFilter } from './list-runs.ts';
+import { BROAD_FIELDS, isListedJob, jobFilterOf, type RunFilter } from './list-runs.ts';
 import type { OmittedRuns } from './schemas.ts';
 
 const JOBS_PER_TURN = 200;
@@ -14,14 +15,16 @@ export async function countOmitted(
   filter: RunFilter,
   index: number,
 ): Promise<OmittedRuns | undefined> {
-  const { job, states, cursor, untilMs, node, key, where } = filter;
-  if ((cursor ?? untilMs ?? node ?? key ?? where) !== undefined) return undefined;
-  if (states !== null && (states.includes('delayed') || !states.includes('pending'))) return undefined;
+  const { selector, isActivity, cursor } = filter;
+  const { job, states } = selector;
+  if (cursor !== null || isActivity || selectsBeyond(selector, ...BROAD_FIELDS)) return undefined;
+  if (states !== undefined && (states.includes('delayed') || !states.includes('pending'))) return undefined;
+  const jobs = jobFilterOf(filter);
   const uids: string[] = [];
-  const row = job === null ? undefined : jobNamed(reader, job);
-  if (row !== undefined && isListedJob(row.job, filter)) uids.push(row.uid);
-  for (const entry of job === null ? await jobIndex.entries(index) : [])
-    if ((entry.queue?.delayed || entry.queue?.hasRunsOutsideLanes) && isListedJob(entry, filter)) uids.push(entry.uid);
+  const row = job === undefined ? undefined : jobNamed(reader, job);
+  if (row !== undefined && isListedJob(row.job, jobs)) uids.push(row.uid);
+  for (const entry of job === undefined ? await jobIndex.entries(index) : [])
+    if ((entry.queue?.delayed || entry.queue?.hasRunsOutsideLanes) && isListedJob(entry, jobs)) uids.push(entry.uid);
   const omitted = { count: 0, behind_key: 0, include: 'state=delayed' };
   for (const [at, uid] of uids.entries()) {
     if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();

@@ -4,7 +4,6 @@ import { CodedError } from '../../base/errors.ts';
 import { MASK } from '../../base/text/mask-sign.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
-import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { Checkpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
@@ -12,7 +11,7 @@ import { maySeeSecrets } from '../access/redact.ts';
 import { type JsonOut, RawJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
-import { readExecutionsQuery, readFields, readMetadata, readPeriod } from '../query.ts';
+import { readExecutionsQuery, readFields } from '../query.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -24,8 +23,6 @@ import {
   whileWaiting,
 } from '../request.ts';
 import { writeExecution, writeInstantOrNull, writeOverrides, writeRun, writeRunOptions } from '../view-json.ts';
-import { RUN_FILTERS } from './definitions.ts';
-import type { RunFilter } from './list-runs.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { runAsSupplied } from './run-as-supplied.ts';
 import type { RunCursor } from './run-cursor.ts';
@@ -131,17 +128,6 @@ function truncationWarning(
   what: string,
 ): Record<string, string> {
   return warningHeader(page.isCut === true ? [`only the newest ${page.total} ${what} are listed: there are more`] : []);
-}
-
-const RUNS_DEFAULT = 100;
-
-export function readRunsQuery(query: Query, clock: WallClock): RunFilter {
-  const { since, until, group, key, ...fields } = readFields(RUN_FILTERS, query);
-  const { state: states = null, job = null, q: text = '', node = null, limit = RUNS_DEFAULT, cursor = null } = fields;
-  const { sinceMs = null, untilMs = null } = readPeriod(query, clock, [since, until]);
-  const isByJob = group === 'job';
-  const own = key === undefined ? {} : { key };
-  return { ...own, states, sinceMs, untilMs, job, text, node, metadata: readMetadata(query), isByJob, limit, cursor };
 }
 
 export function writeRunCursor({ list, at, run }: RunCursor): string {

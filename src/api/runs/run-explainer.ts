@@ -23,6 +23,7 @@ import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { missingParents } from '../../jobs/triggers.ts';
 import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import type { Backend } from '../backend.ts';
+import { visibilityFor } from '../selection/visibility.ts';
 import { isOpen } from '../view-json.ts';
 import type { RunFilter } from './list-runs.ts';
 import type { AwaitedLimit } from './schemas.ts';
@@ -166,8 +167,10 @@ function awaitedParents(run: Waiting, { job, arrived = [] }: JobView): readonly 
 
 /** The runs that are searched for holders of a shared limit. */
 const RUNNING: RunFilter = {
-  ...{ states: ['running'], sinceMs: null, untilMs: null, job: null, text: '', isByJob: false, node: null },
-  ...{ metadata: {}, limit: 1_000, cursor: null },
+  selector: { states: ['running'] },
+  visible: visibilityFor({}),
+  limit: 1_000,
+  cursor: null,
 };
 
 export function endingOf({ state, exitCode, signal, reason, reasonCode }: ExecutionView): string {

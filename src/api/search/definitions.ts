@@ -1,8 +1,20 @@
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { endOf, numberUpTo, oneOf, past, runStates } from '../query-parsers.ts';
+import { numberUpTo, oneOf } from '../query-parsers.ts';
+import { HISTORY_FILTERS } from '../runs/definitions.ts';
 import { scanCursor } from '../selection/cursor.ts';
 import { SELECTOR_PARAMS } from '../selection/selector.ts';
 import { SEARCH_PAGE } from './schemas.ts';
+
+export const SEARCH_FILTERS = {
+  ...SELECTOR_PARAMS,
+  text: param(
+    SELECTOR_PARAMS.text,
+    'the text to find (required); letter case and spaces around JSON punctuation are ignored',
+  ),
+  state: HISTORY_FILTERS.state,
+  since: HISTORY_FILTERS.since,
+  until: param(SELECTOR_PARAMS.until, 'runs that were created by this time'),
+};
 
 export const SEARCH_OPERATIONS = {
   'run-search': {
@@ -11,14 +23,7 @@ export const SEARCH_OPERATIONS = {
     http: ['GET /v1/search'],
     nats: 'run.search',
     query: {
-      ...SELECTOR_PARAMS,
-      text: param(
-        SELECTOR_PARAMS.text,
-        'the text to find (required); letter case and spaces around JSON punctuation are ignored',
-      ),
-      state: param(runStates, 'comma-separated run states'),
-      since: param(past, 'active runs, and runs that finished since this time'),
-      until: param(endOf(past), 'runs that were created by this time'),
+      ...SEARCH_FILTERS,
       period: param(
         oneOf('overlap', 'selector'),
         '`selector`: `since` and `until` select the same runs as in counts and bulk operations; default: `overlap`',

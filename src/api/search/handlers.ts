@@ -3,7 +3,6 @@
  * overlapping run.
  */
 
-import { stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import { invalidField, readFields } from '../query.ts';
 import {
@@ -21,7 +20,7 @@ import { listedMatch } from '../selection/handlers.ts';
 import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
 import type { TextHit } from '../selection/text-search.ts';
 import { visibilityFor } from '../selection/visibility.ts';
-import { SEARCH_OPERATIONS } from './definitions.ts';
+import { SEARCH_FILTERS, SEARCH_OPERATIONS } from './definitions.ts';
 
 export const SEARCH_HANDLERS = { 'run-search': searchRuns };
 
@@ -29,24 +28,20 @@ const HITS_DEFAULT = 100;
 
 async function searchRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const fields = readFields(SEARCH_OPERATIONS['run-search'].query, request.query);
-  const { text, job, state: states, period, limit = HITS_DEFAULT, cursor = null } = fields;
+  const { text, job, period, limit = HITS_DEFAULT, cursor = null } = fields;
   if (text === undefined) throw invalidField('text', '', 'the text to find', 'is required');
   const clock = await jobWallClock(context, job);
-  const given = readSelector(request.query, clock);
-  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...anyTime } = given;
+  const selector = readSelector(request.query, clock, SEARCH_FILTERS);
   const found: { readonly run: ListedRun; readonly hit: TextHit | undefined }[] = [];
   const page = await scanRuns(context, {
-    // The selector's period is the narrower one.
-    selector: period === 'selector' ? given : anyTime,
+    selector: period === 'selector' ? selector : { ...selector, periodOf: 'overlap' },
     visible: visibilityFor(request),
     cursor,
     nowMs: clock.nowMs,
     timeoutMs: STEP_MS,
-    where: (row) =>
-      row.createdMs <= untilMs && (row.finishedMs ?? sinceMs) >= sinceMs && states?.includes(stateOf(row)) !== false,
     visit: (match) => found.push({ run: listedMatch(match, clock.nowMs), hit: match.hit }) < limit,
   });
-  const dropped = await droppedNote(context, given, { cursor, states });
+  const dropped = await droppedNote(context, selector, cursor);
   const runs = await writeListedRuns(
     context,
     request,
@@ -62,7 +57,7 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
     ...dropped.fields,
   };
   return withWarnings({ status: 200, headers: indexHeader(page.index), body }, [
-    ...periodWarnings({ selector: given, ...clock }),
+    ...periodWarnings({ selector, ...clock }),
     ...dropped.warnings,
   ]);
 }

@@ -6,8 +6,9 @@ import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, NodeRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { CountBy } from './definitions.ts';
-import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, keyOf, timeOf } from './run-fields.ts';
+import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, ROW_VALUES, timeOf } from './run-fields.ts';
 import type { Selection } from './scan.ts';
 import type { Match } from './scan-step.ts';
 import type { CountGroup } from './schemas.ts';
@@ -19,28 +20,24 @@ const BYTES_MAX = 400_000;
 
 export class CountGroups {
   readonly #field: CountBy['field'];
-  readonly #valueOf: (match: Match) => string | undefined;
+  readonly #valueOf: (row: RunRow, match: Match) => string | undefined;
   readonly #groups = new Map<string | null, Group>();
   #bytes = 0;
 
   constructor({ field, name }: CountBy, { visible, zone }: Selection) {
     const writeMinute = cacheLast((minute: number) => writeInstantIn(minute * MINUTE_MS, zone));
-    const localTime = ({ row }: Match): string => writeMinute(Math.floor(timeOf(row) / MINUTE_MS));
-    const readers: Record<CountBy['field'], (match: Match) => string | undefined> = {
-      job: ({ job }) => job.name,
-      label: ({ job: { metadata } }) =>
+    const localTime = (row: RunRow): string => writeMinute(Math.floor(timeOf(row) / MINUTE_MS));
+    const readers: Record<CountBy['field'], (row: RunRow, match: Match) => string | undefined> = {
+      ...ROW_VALUES,
+      job: (_row, { job }) => job.name,
+      label: (_row, { job: { metadata } }) =>
         metadata !== null && Object.hasOwn(metadata, name) ? metadata[name] : undefined,
-      phase: ({ row }) => row.phase,
-      type: ({ row }) => row.options?.type,
-      hour: (match) => localTime(match).replace(/:\d\d/, ':00'),
-      day: (match) => localTime(match).slice(0, 10),
-      key: ({ row }) => keyOf(row),
-      concurrency_key: ({ row }) => row.line,
-      schedule_key: ({ row }) => row.schedule,
-      header: ({ row }) => headerOf(row, name, visible),
-      batch: ({ row }) => row.batch,
-      node: ({ row }) => row.attempt?.nodeName,
-      group: ({ reader, row }) => errorGroupIdOf(reader, row),
+      phase: (row) => row.phase,
+      hour: (row) => localTime(row).replace(/:\d\d/, ':00'),
+      day: (row) => localTime(row).slice(0, 10),
+      header: (row) => headerOf(row, name, visible),
+      node: (row) => row.attempt?.nodeName,
+      group: (row, { reader }) => errorGroupIdOf(reader, row),
     };
     this.#field = field;
     this.#valueOf = readers[field];
@@ -51,7 +48,7 @@ export class CountGroups {
     const attempts = attemptsOf(match.reader, match.row);
     if (this.#field === 'node' && attempts.length > 1)
       for (const [name, own] of byNode(attempts)) this.#count(name, match, own);
-    else this.#count(this.#valueOf(match) || null, match, attempts);
+    else this.#count(this.#valueOf(match.row, match) || null, match, attempts);
     return this.#bytes < BYTES_MAX;
   }
 

@@ -1,8 +1,9 @@
+import { COUNT_FIELDS } from '../../jobs/runs/selector-fields.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, type QueryParser, shortWait, yesOrNo } from '../query-parsers.ts';
-import { RUN_FILTERS } from '../runs/definitions.ts';
+import { HISTORY_FILTERS, HISTORY_PAGE } from '../runs/definitions.ts';
 import { scanCursor } from './cursor.ts';
-import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
+import { COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
 import { SELECTOR_PARAMS } from './selector.ts';
 
 export interface CountBy {
@@ -29,9 +30,9 @@ export const SCAN_PARAMS = {
   cursor: param(scanCursor, 'the `next` of the previous response'),
 };
 
-const { phase, type, concurrency_key, schedule_key, header, batch, due_since, due_until } = SELECTOR_PARAMS;
-/** The fields that the run list takes from the selector. Its own period and `group` have other meanings. */
-export const LIST_SELECTOR = { phase, type, concurrency_key, schedule_key, header, batch, due_since, due_until };
+/** The run list searches no text, and its `group` has another meaning. */
+const { text: _text, group: _group, ...LISTED } = SELECTOR_PARAMS;
+export const LIST_FILTERS = { ...LISTED, ...HISTORY_FILTERS };
 
 export const VIEW_PARAMS = {
   view: param(
@@ -50,7 +51,7 @@ export const SELECTION_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',
-    query: { ...RUN_FILTERS, ...LIST_SELECTOR, ...VIEW_PARAMS, ...CHECK_RETRY_PARAMS, ...PAYLOAD_PARAMS },
+    query: { ...LIST_FILTERS, ...HISTORY_PAGE, ...VIEW_PARAMS, ...CHECK_RETRY_PARAMS, ...PAYLOAD_PARAMS },
     answer: RUN_LIST,
     isRead: true,
   },

@@ -1,7 +1,7 @@
 /** Tells the caller of a list, count or search over a period that retention has dropped runs of that period. */
 
 import { DAY_MS } from '../../base/time-units.ts';
-import { RUN_STATE_NAMES, type RunEnd, type RunState } from '../../jobs/run.ts';
+import { RUN_STATE_NAMES, type RunEnd } from '../../jobs/run.ts';
 import { droppedRunsText } from '../../jobs/runs/search-progress.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { STATISTICS_DAYS } from '../../jobs/statistics.ts';
@@ -15,20 +15,13 @@ export interface DroppedNote {
   readonly warnings: readonly string[];
 }
 
-interface OtherFilters {
-  /** A response that continues a list or scan has no note. */
-  readonly cursor?: unknown;
-  readonly states?: readonly RunState[] | null | undefined;
-  readonly jobText?: string;
-}
-
 const NO_NOTE: DroppedNote = { fields: {}, warnings: [] };
 
-/** Call it after reading the runs, so that it includes those that were dropped meanwhile. */
+/** Call it after reading the runs, so that it includes those dropped meanwhile. A request with a cursor gets no note. */
 export async function droppedNote(
   { backend, clock }: ApiContext,
-  { job, labels = {}, phases, sinceMs, untilMs }: RunSelector,
-  { cursor, states, jobText = '' }: OtherFilters = {},
+  { job, jobText = '', labels = {}, states, phases, sinceMs, untilMs }: RunSelector,
+  cursor: object | null = null,
 ): Promise<DroppedNote> {
   const ends = (states ?? RUN_STATE_NAMES).filter((state): state is RunEnd =>
     FINISHED_PHASES.some((phase) => phase === state && phases?.includes(phase) !== false),

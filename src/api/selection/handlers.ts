@@ -29,7 +29,7 @@ async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiRe
     found.push(listedMatch(match, context.clock.now())) < limit && !isFull(match.row);
   const progress = await scanRuns(context, { ...selection, visit });
   // The last response repeats the check, since retention can drop runs before a long export reaches them.
-  const dropped = await droppedNote(context, selection.selector, progress.next === null ? {} : selection);
+  const dropped = await droppedNote(context, selection.selector, progress.next && selection.cursor);
   const items = await writeListedRuns(context, request, found, isWhole);
   const body = { items, ...writeProgress(progress), ...dropped.fields };
   const warnings = [...periodWarnings(selection), ...dropped.warnings];
@@ -57,7 +57,7 @@ async function countRuns(context: ApiContext, request: ApiRequest): Promise<ApiR
   };
   // The store reads faster forwards.
   const progress = await scanRuns(context, { ...selection, isOldestFirst: true, visit });
-  const dropped = await droppedNote(context, selection.selector, selection);
+  const dropped = await droppedNote(context, selection.selector, selection.cursor);
   const body = { count, groups: groups?.largestFirst() ?? [], ...writeProgress(progress), ...dropped.fields };
   const warnings = [...periodWarnings(selection), ...dropped.warnings];
   return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, warnings);

@@ -3,13 +3,14 @@
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
-import { isInPeriod, matchesKey } from '../../jobs/runs/run-matching.ts';
+import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
+import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
-import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { IndexSource } from '../../scheduler/state/model/sorted-index.ts';
 import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
 import { repairOf } from '../runs/repair-view.ts';
@@ -22,23 +23,38 @@ export interface Visibility {
   readonly result: (json: string) => string;
 }
 
-/** Tests all fields but the job, its labels and the text. Those that read further rows come last. */
+/** The fields that a selector compares for equality, without reading further rows. */
+export const ROW_VALUES = {
+  ...mapAttributes((_attribute, name) => (row: RunRow) => row.options?.[name]),
+  key: keyOf,
+  concurrency_key: (row: RunRow) => row.line,
+  schedule_key: (row: RunRow) => row.schedule,
+  batch: (row: RunRow) => row.batch,
+} as const;
+
+const ROW_FIELDS = Object.keys(ROW_VALUES) as readonly (keyof typeof ROW_VALUES)[];
+
+/** Tests all fields but the text and those of the job. Those that read further rows come last. */
 export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
-  const { phases, due, type, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
+  const { run, states, phases, due, eitherKey, header, node, group } = selector;
   return (
+    (run === undefined || row.id === run) &&
+    (states === undefined || states.includes(stateOf(row))) &&
     (phases === undefined || phases.includes(row.phase)) &&
-    isInPeriod(timeOf(row), selector) &&
+    matchesPeriod(row, selector) &&
     (due === undefined || isInPeriod(dueMsOf(row), due)) &&
-    (type === undefined || row.options?.type === type) &&
-    (concurrencyKey === undefined || row.line === concurrencyKey) &&
-    (scheduleKey === undefined || row.schedule === scheduleKey) &&
-    (batch === undefined || row.batch === batch) &&
-    matchesKey(key, row.key) &&
+    ROW_FIELDS.every((field) => selector[field] === undefined || selector[field] === ROW_VALUES[field](row)) &&
+    matchesEitherKey(eitherKey, row.key, row.line) &&
     (header === undefined || headerOf(row, header[0], visible) === header[1]) &&
     (node === undefined || attemptsOf(source, row).some(({ nodeName }) => nodeName === node)) &&
     (group === undefined || errorGroupIdOf(source, row) === group) &&
     (selector.owedOnly?.includes(row.phase) !== true || isOwed(source, row))
   );
+}
+
+function matchesPeriod(row: RunRow, { periodOf, sinceMs = -Infinity, untilMs = Infinity }: RunSelector): boolean {
+  const toMs = periodOf === undefined ? timeOf(row) : (row.finishedMs ?? Infinity);
+  return toMs >= sinceMs && (periodOf === 'overlap' ? row.createdMs : toMs) <= untilMs;
 }
 
 /** Only the latest run of a unit of work is its open failure. */

@@ -32,8 +32,6 @@ export interface ScanQuery extends JobScope {
   readonly isOldestFirst?: boolean;
   /** Visits only delayed and retrying runs, the earliest first. Takes precedence over `isOldestFirst`. */
   readonly isByDueTime?: boolean;
-  /** A further condition, which is tested before the text. */
-  readonly where?: (row: RunRow) => boolean;
   /** Receives each matching run. Returns false to end the step after it. */
   readonly visit: (match: Match) => boolean;
 }
@@ -111,7 +109,7 @@ export class ScanStep {
 
   /** Returns where to continue, or null at the end of the job. */
   async #scanJob(job: ScannedJob, from: ScanCursor): Promise<ScanCursor | null> {
-    const [{ reader }, { selector, visible, where, visit }, search] = [this.#sources, this.#query, this.#search];
+    const [{ reader }, { selector, visible, visit }, search] = [this.#sources, this.#query, this.#search];
     const status = reader.get(keys.status(job.uid));
     if (status === undefined) return null;
     const start = {
@@ -127,7 +125,7 @@ export class ScanStep {
     for await (const rows of this.#pages(job.uid, status, from.run))
       for (const row of rows) {
         if (this.#isOver) return cursorAt(row);
-        if (!this.#isNew(row, start) && where?.(row) !== false && matchesRun(reader, row, selector, visible)) {
+        if (!this.#isNew(row, start) && matchesRun(reader, row, selector, visible)) {
           const hit = search && (await this.#findText(search, row, keyOf(row) === from.run ? from : RUN_START));
           if (hit !== undefined && 'ordinal' in hit) return cursorAt(row, hit);
           const isMatch = search === undefined || hit !== undefined;

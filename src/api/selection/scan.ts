@@ -2,15 +2,16 @@
 
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { endOfDay, type WallClock } from '../../jobs/schedule/time/instant.ts';
+import type { FAILURE_FILTERS } from '../failures/definitions.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readMetadata, readPeriod } from '../query.ts';
 import { type ApiContext, type ApiRequest, jobWallClock, type Query } from '../request.ts';
 import type { Indexed } from '../state/stored-state.ts';
 import { writeScanCursor } from './cursor.ts';
-import { SCAN_PARAMS } from './definitions.ts';
+import { type LIST_FILTERS, SCAN_PARAMS } from './definitions.ts';
 import type { ScanProgress, ScanQuery } from './scan-step.ts';
-import { ACTIVE_PHASES, type RunSelector, SELECTOR_FIELDS, SELECTOR_PARAMS } from './selector.ts';
+import { ACTIVE_PHASES, type RunSelector, SELECTOR_PARAMS } from './selector.ts';
 import { visibilityFor } from './visibility.ts';
 
 export type Selection = Pick<ScanQuery, 'selector' | 'visible' | 'cursor' | 'timeoutMs'> & WallClock;
@@ -29,7 +30,7 @@ export async function readSelection(context: ApiContext, request: ApiRequest): P
   const { query } = request;
   for (const [field, value] of Object.entries(query)) {
     const isLabel = /^metadata\[.+\]$/s.test(field);
-    if (!isLabel && !SELECTOR_FIELDS.includes(field)) continue;
+    if (!isLabel && !Object.hasOwn(SELECTOR_PARAMS, field)) continue;
     if (value === '' || JSON.stringify(value) === '{}')
       throw invalidField(field, '', 'a value, or omit the field', 'is empty');
   }
@@ -45,20 +46,20 @@ export async function readSelection(context: ApiContext, request: ApiRequest): P
   };
 }
 
-export function readSelector(query: Query, clock: WallClock): RunSelector {
-  const { since, until, due_since, due_until, phase, concurrency_key, schedule_key, ...fields } = readFields(
-    SELECTOR_PARAMS,
-    query,
-  );
-  const labels = readMetadata(query);
+type Filters = typeof SELECTOR_PARAMS & typeof LIST_FILTERS & typeof FAILURE_FILTERS;
+
+/** `filters` are the parameters that the route has. It ignores the others. */
+export function readSelector(query: Query, clock: WallClock, filters: Partial<Filters> = SELECTOR_PARAMS): RunSelector {
+  const { since, until, due_since, due_until, phase, state, q, ...fields } = readFields(filters as Filters, query);
+  const labels = filters.metadata ? readMetadata(query) : {};
   return {
     ...fields,
+    jobText: q,
     labels: Object.keys(labels).length === 0 ? undefined : labels,
+    states: state,
     ...phase,
     ...readPeriod(query, clock, [since, until]),
     due: (due_since ?? due_until) && readPeriod(query, clock, [due_since, due_until], 'due_'),
-    concurrencyKey: concurrency_key,
-    scheduleKey: schedule_key,
   };
 }
 

@@ -2,12 +2,6 @@ import { as, integer, listOf, object, optional, orNull, text, type ValueOf } fro
 import { LISTED_RUN, OMITTED_RUNS } from '../runs/schemas.ts';
 import { DROPPED_FIELD } from '../statistics/schemas.ts';
 
-/** The values of `by`, apart from `label:NAME` and `header:NAME`. */
-export const COUNT_FIELDS = [
-  ...(['job', 'phase', 'hour', 'day', 'key', 'concurrency_key', 'schedule_key'] as const),
-  ...(['batch', 'node', 'group', 'type'] as const),
-];
-
 /** The fields in which `text` is searched. */
 export const TEXT_FIELDS = [
   'key',

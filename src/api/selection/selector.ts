@@ -1,23 +1,33 @@
-/** The run selector: the query fields by which runs are found, counted and changed in bulk. A run must match all. */
+/** The run selector, by which every route finds, counts and changes runs. A run must match all its fields. */
 
-import { RUN_PHASES, type RunPhase } from '../../jobs/run.ts';
+import { RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
+import type { WithAttributes } from '../../jobs/runs/run-attributes.ts';
 import type { Period } from '../../jobs/runs/run-matching.ts';
-import { LABELS, param } from '../operation-definition.ts';
-import { endOf, past, plain, type QueryParser, runKey, runType, upcoming } from '../query-parsers.ts';
+import { SELECTOR_FIELDS, type SelectorFields, type SelectorKind } from '../../jobs/runs/selector-fields.ts';
+import { LABELS } from '../operation-definition.ts';
+import { endOf, past, plain, type QueryParser, runId, runKey, runType, upcoming } from '../query-parsers.ts';
 
-export interface RunSelector {
+export interface RunSelector extends WithAttributes, Period {
   readonly job?: string | undefined;
+  /** A case-insensitive substring of the job's name or display name. */
+  readonly jobText?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly run?: string | undefined;
+  readonly states?: readonly RunState[] | undefined;
   readonly phases?: readonly RunPhase[] | undefined;
   /** In these phases, only open failures match. */
   readonly owedOnly?: readonly RunPhase[] | undefined;
-  readonly sinceMs?: number | undefined;
-  readonly untilMs?: number | undefined;
+  /**
+   * What must be in the period: when the run finishes, which is in the future for an active run, or any part of its
+   * life. Default: when it finished or, if it is active, when it was created.
+   */
+  readonly periodOf?: 'finish' | 'overlap' | undefined;
   readonly due?: Period | undefined;
-  readonly type?: string | undefined;
   readonly key?: string | undefined;
-  readonly concurrencyKey?: string | undefined;
-  readonly scheduleKey?: string | undefined;
+  readonly concurrency_key?: string | undefined;
+  /** A deduplication key or a concurrency key. */
+  readonly eitherKey?: string | undefined;
+  readonly schedule_key?: string | undefined;
   readonly header?: Header | undefined;
   readonly batch?: string | undefined;
   readonly node?: string | undefined;
@@ -66,33 +76,33 @@ const searchText: QueryParser<string> = {
   read: (text) => (text.trim() === '' || text.length > TEXT_LENGTH_MAX ? undefined : text.trim()),
 };
 
-export const SELECTOR_PARAMS = {
-  job: param(plain, 'an exact job name; default: all jobs'),
-  metadata: LABELS,
-  phase: param(
-    phases,
-    'comma-separated phases, `active`, `finished`, or `owed` for open failures, including cancelled repairs',
-  ),
-  since: param(past, 'runs that finished, and active runs that were created, since this time'),
-  until: param(endOf(past), 'runs that finished, and active runs that were created, by this time'),
-  due_since: param(upcoming, 'runs that are or were due at or after this time'),
-  due_until: param(endOf(upcoming), 'runs that are or were due by this time'),
-  type: param(runType, 'an exact run type'),
-  key: param(runKey, 'an exact deduplication key'),
-  concurrency_key: param(runKey, 'an exact concurrency key'),
-  schedule_key: param(plain, 'the exact key of the queue schedule that enqueued the run'),
-  header: param(header, '`name=value`: a header of the run; the name is case-insensitive'),
-  batch: param(plain, 'the ID of the batch that created the run'),
-  node: param(plain, 'the name of the node or worker of any attempt'),
-  group: param(plain, 'the ID of an error group'),
-  text: param(
-    searchText,
-    'text in a key, header, payload, error, result or output; letter case and spaces around JSON punctuation are ignored',
-  ),
-} as const;
+const PARSERS = {
+  text: plain,
+  name: runType,
+  key: runKey,
+  run: runId,
+  search: searchText,
+  since: past,
+  until: endOf(past),
+  'due-since': upcoming,
+  'due-until': endOf(upcoming),
+  phases,
+  header,
+  labels: LABELS,
+} as const satisfies Record<SelectorKind, unknown>;
 
-export const SELECTOR_FIELDS: readonly string[] = Object.keys(SELECTOR_PARAMS);
+type ParamsOf<Fields extends SelectorFields> = {
+  readonly [Name in keyof Fields]: (typeof PARSERS)[Fields[Name]['kind']] & { readonly meaning: string };
+};
 
-export function selectsAll(selector: RunSelector): boolean {
-  return Object.values(selector).every((value) => value === undefined);
+export function paramsOf<Fields extends SelectorFields>(fields: Fields): ParamsOf<Fields> {
+  const params = Object.entries(fields).map(([name, { kind, meaning }]) => [name, { ...PARSERS[kind], meaning }]);
+  return Object.fromEntries(params) as ParamsOf<Fields>;
+}
+
+export const SELECTOR_PARAMS = paramsOf(SELECTOR_FIELDS);
+
+/** Whether the selector has any field other than these. */
+export function selectsBeyond(selector: RunSelector, ...names: readonly (keyof RunSelector)[]): boolean {
+  return Object.entries(selector).some(([name, value]) => value !== undefined && !names.some((one) => one === name));
 }

@@ -14,11 +14,7 @@ export function isInPeriod(atMs: number, { sinceMs = atMs, untilMs = atMs }: Per
   return atMs >= sinceMs && atMs <= untilMs;
 }
 
-export function matchesKey(wanted: Key, storedKey: Key): boolean {
-  return wanted === undefined || unescapeKey(storedKey ?? '') === wanted;
-}
-
 /** On the routes of a queue, `key` is a deduplication key or a concurrency key. */
 export function matchesEitherKey(wanted: Key, storedKey: Key, concurrencyKey: Key): boolean {
-  return matchesKey(wanted, storedKey) || concurrencyKey === wanted;
+  return wanted === undefined || unescapeKey(storedKey ?? '') === wanted || concurrencyKey === wanted;
 }

@@ -35,7 +35,7 @@ test('over NATS, the filters of a replay request are read from the message body'
 
   const { status } = await dispatchRequest(fakeContext(backend), 'nats', operationOf('run-again'), request);
 
-  assert.deepEqual([status, backend.runFilter?.job], [202, 'a']);
+  assert.deepEqual([status, backend.runFilter?.selector.job], [202, 'a']);
 });
 
 test('runs are retried oldest first, in batches that fit a log entry', async () => {

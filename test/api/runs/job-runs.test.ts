@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runsOfJob } from '../../../src/api/runs/job-runs.ts';
 import { listRuns, type RunFilter } from '../../../src/api/runs/list-runs.ts';
-import { readRunsQuery } from '../../../src/api/runs/read-handlers.ts';
+import { readRunsQuery } from '../../../src/api/selection/list-by-time.ts';
 import { UTC } from '../../../src/jobs/schedule/time/zone.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';
 import { diskOf } from '../machine-disk.ts';
@@ -33,7 +33,7 @@ test("a job's runs are listed newest first, followed by older retained failures"
 
 test("pagination continues from a job's recent runs to its older failures, without duplicates", async () => {
   const { machine, reader } = setup();
-  const query = readRunsQuery({ job: 'job', limit: '1' }, { nowMs: machine.nowMs, zone: UTC });
+  const query = readRunsQuery({ query: { job: 'job', limit: '1' } }, { nowMs: machine.nowMs, zone: UTC });
   const minutes: number[] = [];
 
   for (let cursor: RunFilter['cursor'] = null, pages = 0; pages < 10; pages += 1) {

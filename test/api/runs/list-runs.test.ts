@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from '../../../src/api/runs/list-runs.ts';
-import { readRunsQuery, writeRunCursor } from '../../../src/api/runs/read-handlers.ts';
+import { writeRunCursor } from '../../../src/api/runs/read-handlers.ts';
+import { readRunsQuery } from '../../../src/api/selection/list-by-time.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
@@ -34,7 +35,7 @@ function setupRuns() {
     if (count < 12) machine.finish(executionIdOf(run, 0, 1), count % 4 === 0 ? 'failed' : 'succeeded', times);
   }
   const reader = diskOf(machine);
-  const read = (query: Record<string, string>) => readRunsQuery(query, { nowMs: machine.nowMs, zone: UTC });
+  const read = (query: Record<string, string>) => readRunsQuery({ query }, { nowMs: machine.nowMs, zone: UTC });
   const withNames = (page: RunsPage | undefined) =>
     page && { ...page, names: page.items.map(({ run }) => names.get(run.id)).join(' ') };
   const list = async (query: Record<string, string>, cursor: RunFilter['cursor'] = null) =>
@@ -69,7 +70,7 @@ test('a run queued behind another run of its job is listed as active', async () 
 
   const page = await listRuns(
     diskOf(machine),
-    readRunsQuery({ state: 'pending,running' }, { nowMs: machine.nowMs, zone: UTC }),
+    readRunsQuery({ query: { state: 'pending,running' } }, { nowMs: machine.nowMs, zone: UTC }),
   );
 
   const states = page?.items.map(({ run }) => `${run.state} ${run.reason}`.trim());
@@ -84,7 +85,7 @@ test('a run between attempts shows when the next attempt starts, unless it is st
   machine.fire(uid, nodes);
   const run = machine.openRuns(uid)[0]?.id as string;
   const nextTry = async () => {
-    const page = await listRuns(diskOf(machine), readRunsQuery({}, { nowMs: machine.nowMs, zone: UTC }));
+    const page = await listRuns(diskOf(machine), readRunsQuery({ query: {} }, { nowMs: machine.nowMs, zone: UTC }));
     return page?.items[0]?.nextTryMs;
   };
 
@@ -157,7 +158,7 @@ test("each attempt of a run counts towards a list's row limit", async () => {
     const uid = machine.put({ schedule: '* * * * *' });
     machine.nowMs += 60 * SECOND_MS;
     machine.fire(uid, nodes);
-    return (await listRuns(diskOf(machine), readRunsQuery({}, { nowMs: machine.nowMs, zone: UTC })))?.rows;
+    return (await listRuns(diskOf(machine), readRunsQuery({ query: {} }, { nowMs: machine.nowMs, zone: UTC })))?.rows;
   };
 
   assert.deepEqual([await rowsOf(1), await rowsOf(6)], [4, 9]);

@@ -1,8 +1,8 @@
 /** Finds runs through the scan and the run list, and compares both with a read of every run. */
 import assert from 'node:assert/strict';
 import { listRuns, type RunFilter } from '../../../src/api/runs/list-runs.ts';
-import { readRunsQuery } from '../../../src/api/runs/read-handlers.ts';
 import type { ScanCursor } from '../../../src/api/selection/cursor.ts';
+import { readRunsQuery } from '../../../src/api/selection/list-by-time.ts';
 import { matchesRun, type Visibility } from '../../../src/api/selection/run-fields.ts';
 import { readSelector } from '../../../src/api/selection/scan.ts';
 import { type Match, type ScanQuery, ScanStep } from '../../../src/api/selection/scan-step.ts';
@@ -44,7 +44,7 @@ export async function scanSteps(
 }
 
 export function failureFilter(job: string): RunFilter {
-  return readRunsQuery({ job, state: 'failed,partially-failed,missed,cancelled' }, CLOCK);
+  return readRunsQuery({ query: { job, state: 'failed,partially-failed,missed,cancelled' } }, CLOCK);
 }
 
 /** Checks all jobs, and returns the number of matches that it has compared. */

@@ -12,7 +12,7 @@ import type { ApiContext, ApiRequest, Query } from '../../request.ts';
 import { expectResult, submitPart } from '../../submit.ts';
 import type { ScanCursor } from '../cursor.ts';
 import type { Match } from '../scan-step.ts';
-import { SELECTOR_FIELDS } from '../selector.ts';
+import { SELECTOR_PARAMS } from '../selector.ts';
 import { claimKey } from './claim-key.ts';
 
 const SELECTOR_LENGTH_MAX = 1_000;
@@ -146,7 +146,7 @@ export class BulkWriter {
 
 function describeSelector(query: Query): string {
   const fields = Object.entries(query)
-    .filter(([field]) => SELECTOR_FIELDS.includes(field.replace(/\[.*$/s, '')))
+    .filter(([field]) => Object.hasOwn(SELECTOR_PARAMS, field.replace(/\[.*$/s, '')))
     .map(([field, value]) => `${field}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   return shorten(fields.sort().join(' ') || 'all=true', SELECTOR_LENGTH_MAX);
 }

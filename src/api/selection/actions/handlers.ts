@@ -22,7 +22,7 @@ import { listedMatch } from '../handlers.ts';
 import { isOwed, keptFailureOf } from '../run-fields.ts';
 import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';
-import { ACTIVE_PHASES, FINISHED_PHASES, selectsAll } from '../selector.ts';
+import { ACTIVE_PHASES, FINISHED_PHASES, selectsBeyond } from '../selector.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { ACTION_PARAMS } from './definitions.ts';
 
@@ -53,7 +53,7 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
   await context.backend.catchUp();
   const given = await readSelection(context, request);
   const { all, preview } = readFields(ACTION_PARAMS, request.query);
-  if (all !== 'true' && selectsAll(given.selector))
+  if (all !== 'true' && !selectsBeyond(given.selector))
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
   // Retrying a tenant's finished runs must not bring back the flood that was just cancelled.
   const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));

@@ -15,20 +15,16 @@ import type { ClientCall } from '../../../client/client.ts';
 import { settleFailures } from '../../../client/failures.ts';
 import { retrying } from '../../../client/retry.ts';
 import { SAMPLE_MAX } from '../../../client/scans.ts';
+import { FAILURE_FIELDS, flagOfField } from '../../../jobs/runs/selector-fields.ts';
 import { AS_SCHEDULED, DRY_RUN, previewOfList, printPreview, retryQuery } from '../common/bulk-action.ts';
-import { oneLine, pastTime, relativeTime, tableWithTypes } from '../common/output.ts';
+import { oneLine, relativeTime, tableWithTypes } from '../common/output.ts';
 import { everyItem } from '../common/pages.ts';
 import { notingResolvedEnds } from '../common/resolved-ends.ts';
-import { answerOf, type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { type FlagsOf, type Query, queryOf } from '../common/selector-flags.ts';
+import { answerOf, type ClientFlags, cellText, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 
-interface FailureFlags extends ClientFlags {
-  readonly group?: string;
-  readonly since?: string;
-  readonly until?: string;
-  readonly type?: string;
-  readonly key?: string;
-  readonly run?: string;
+interface FailureFlags extends ClientFlags, FlagsOf<keyof typeof FAILURE_FIELDS> {
   readonly all?: boolean;
   readonly dryRun?: boolean;
   readonly asScheduled?: boolean;
@@ -107,25 +103,18 @@ async function noteOtherFailures(session: Session, { job, count, items }: KeptFa
 }
 
 function withFilters(queue: Command, name: string, description: string): Command {
-  return queue
-    .command(name)
-    .description(description)
-    .argument('<name>', 'job name')
-    .option('--group <id>', 'only this error group, as shown by carillon queue failures')
-    .option('--since <time>', 'only runs that failed after this time: 1h, 18:00 (time zone of the job) or RFC 3339')
-    .option('--until <time>', 'only runs that failed by this time')
-    .option('--type <name>', 'only runs of this type')
-    .option('--key <key>', 'only runs with this deduplication key or concurrency key')
-    .option('--run <id>', 'only this run');
+  const command = queue.command(name).description(description).argument('<name>', 'job name');
+  for (const [field, { argument, help }] of Object.entries(FAILURE_FIELDS))
+    command.option(`${flagOfField(field)} <${argument}>`, help);
+  return command;
 }
 
 function example(command: string): string {
   return `\nExamples:\n  carillon queue ${command} mail --since 1h\n  carillon queue ${command} mail --all`;
 }
 
-function filterQuery({ group, since, until, type, key, run }: FailureFlags): Readonly<Record<string, string>> {
-  const times = { since: since && pastTime('--since', since), until: until && pastTime('--until', until) };
-  const query = definedFields({ group, ...times, type, key, run });
+function filterQuery(flags: FailureFlags): Query {
+  const query = queryOf(flags, FAILURE_FIELDS);
   const [empty] = Object.entries(query).find(([, value]) => value === '') ?? [];
   if (empty !== undefined) throw new CodedError('invalid', `--${empty} is empty`);
   return query;

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { countRuns, type RunCount } from '../../../client/scans.ts';
+import { COUNT_FIELDS } from '../../../jobs/runs/selector-fields.ts';
 import { table } from '../common/output.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import { addSelectorFlags, noteNoMatch, type SelectorFlags, selectorQuery } from '../common/selector-flags.ts';
@@ -17,10 +18,7 @@ export function addRunCount(run: Command): void {
   const count = run
     .command('count')
     .description('count runs, optionally by customer, worker, error or another field')
-    .option(
-      '--by <field>',
-      'group by job, type, phase, hour, day, key, concurrency-key, schedule-key, batch, node, group, header:NAME or label:NAME',
-    );
+    .option('--by <field>', `group by ${COUNT_FIELDS.join(', ').replaceAll('_', '-')}, header:NAME or label:NAME`);
   addSelectorFlags(count)
     .option('--failed', 'only runs that were missed or failed on at least one node')
     .option('--limit <n>', `maximum number of groups (default: ${LIMIT})`)
