@@ -53,7 +53,7 @@ test('a file imports only from its own folder and from the layers below', () => 
 });
 
 test('the leases of workers import nothing from the handling of requests', () => {
-  const lease = /^src\/api\/workers\/(worker-|remote-runs|place-token|stream-(relay|messages))/;
+  const lease = /^src\/api\/workers\/(worker-|remote-attempts|place-token|stream-(relay|messages))/;
   const leaseSources = SOURCES.filter(({ path }) => lease.test(path));
 
   const violations = leaseSources.flatMap(({ path, text }) =>

@@ -32,7 +32,7 @@ export interface OutputText {
 }
 
 /** Dkron has `output_truncated` only in lists; we also set it elsewhere when it is true. */
-export function writeExecution(view: ExecutionView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
+export function writeAttempt(view: ExecutionView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
   return {
     id: view.id,
     job_name: view.job,

@@ -30,7 +30,7 @@ export function exitOnSignals(): void {
     process.once(signal, () => process.exit(SIGNAL_BASE + constants.signals[signal]));
 }
 
-export interface EndedExecution {
+export interface EndedAttempt {
   readonly id: string;
   readonly outcome: string | null;
   readonly exit_code: number | null;
@@ -38,7 +38,7 @@ export interface EndedExecution {
 }
 
 /** Returns the highest exit code among the last attempts on each node. If none failed, the run's state decides. */
-export function exitCodeOfRun(state: string, executions: readonly EndedExecution[]): number {
+export function exitCodeOfRun(state: string, executions: readonly EndedAttempt[]): number {
   if (state === 'succeeded') return 0;
   const codes = lastAttempts(executions).map(exitCodeOf);
   const highest = Math.max(0, ...codes);
@@ -59,7 +59,7 @@ export function lastAttempts<Execution extends { readonly id: string }>(executio
   return [...last.values()].map((entry) => entry.execution);
 }
 
-function exitCodeOf(execution: EndedExecution): number {
+function exitCodeOf(execution: EndedAttempt): number {
   if (execution.outcome === 'succeeded') return 0;
   if (execution.outcome === 'timed-out') return JOB_TIMED_OUT;
   if (execution.outcome === 'cancelled') return JOB_CANCELLED;

@@ -9,7 +9,7 @@ import type { ExecuteItem } from '../executors/protocol.ts';
 import { RUN_ATTRIBUTES } from '../jobs/runs/run-attributes.ts';
 import { overridesMentionSecrets } from '../jobs/secrets/payload-references.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { type ExecutionRows, rowsOf, startByMsOf } from './orders.ts';
+import { type AttemptRows, rowsOf, startByMsOf } from './orders.ts';
 
 /** Keeps an order with its list far below the size of a message, even if escapes double it. */
 const LIST_CHARACTERS_MAX = 60_000;
@@ -22,7 +22,7 @@ export function alikeOrders(
   build: (execution: string) => ExecuteItem | undefined,
 ): readonly ExecuteItem[] {
   const items: ExecuteItem[] = [];
-  let model: { readonly rows: ExecutionRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
+  let model: { readonly rows: AttemptRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
   for (const execution of executions) {
     const rows = rowsOf(state, execution);
     const payload = rows && plainPayload(rows);
@@ -51,7 +51,7 @@ export function alikeOrders(
 }
 
 /** Returns the payload if an `AlikeOrder` can hold all that the run adds to the order for its first attempt. */
-function plainPayload({ run, job, attempt }: ExecutionRows): string | undefined {
+function plainPayload({ run, job, attempt }: AttemptRows): string | undefined {
   const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
   if (scheduledAtMs !== null && run.schedule === undefined) return undefined;
   const hasContext = (parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
@@ -61,7 +61,7 @@ function plainPayload({ run, job, attempt }: ExecutionRows): string | undefined 
   return change?.acceptedFor === 'worker' && !overridesMentionSecrets(change) ? change.payload : undefined;
 }
 
-function isAlike({ job, run, row }: ExecutionRows, other: ExecutionRows): boolean {
+function isAlike({ job, run, row }: AttemptRows, other: AttemptRows): boolean {
   if (run.scheduledAtMs !== other.run.scheduledAtMs) return false;
   const { session, isTriedAgain, leaseMs } = other.row;
   return job === other.job && row.session === session && row.isTriedAgain === isTriedAgain && row.leaseMs === leaseMs;

@@ -1,7 +1,7 @@
 /** Builds a run's context from its row. */
 
 import type { Writable } from '../base/defined-fields.ts';
-import type { ParentRun, RunContext, TaskWorkflow } from '../executors/run-context.ts';
+import type { AttemptWorkflow, ParentRun, RunContext } from '../executors/run-context.ts';
 import { isResultOmitted } from '../jobs/execution.ts';
 import { attributesOf } from '../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
@@ -17,14 +17,14 @@ export function contextOfRun(state: State, run: RunRow): RunContext {
   const context: Writable<RunContext> = attributesOf(options) ?? {};
   if (change?.event !== undefined) context.event = change.event;
   if (parents !== undefined) context.parents = parentRuns(state, parents);
-  if (workflow !== undefined) context.workflow = taskWorkflow(workflow);
+  if (workflow !== undefined) context.workflow = attemptWorkflow(workflow);
   if (afterBatch !== undefined) context.batch = afterBatch;
   if (schedule !== undefined) context.scheduleKey = schedule;
   if (options?.headers !== undefined) context.headers = options.headers;
   return context;
 }
 
-function taskWorkflow(context: WorkflowContext): TaskWorkflow {
+function attemptWorkflow(context: WorkflowContext): AttemptWorkflow {
   const { id, logicalMs, inputs = {}, omittedInputs } = context;
   return {
     id,

@@ -33,7 +33,7 @@ import { withoutIgnoredLists } from './ignored-exit-codes.ts';
 const START_WINDOW_MS_MIN = 1_000;
 
 /** Builds an execution's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
-export function executeItem(state: State, execution: string): ExecuteItem | undefined {
+export function attemptOrder(state: State, execution: string): ExecuteItem | undefined {
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
@@ -80,7 +80,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   };
 }
 
-function workerContext(job: Job, { run, row: { tries } }: ExecutionRows): Partial<ExecuteItem> {
+function workerContext(job: Job, { run, row: { tries } }: AttemptRows): Partial<ExecuteItem> {
   const limits = { retries: job.retries, isLastAttempt: isLastAttempt(job, tries + 1) };
   return Object.assign(limits, { enqueuedMs: run.createdMs }, tries > 0 ? { retriesUsed: tries } : null);
 }
@@ -90,7 +90,7 @@ function checkpointFor(state: State, run: RunRow, execution: string): string | u
 }
 
 /** Returns the run's payload if no input or secret has to be put into it. */
-function payloadAsText({ run: { change = {} }, job: { job } }: ExecutionRows): string | undefined {
+function payloadAsText({ run: { change = {} }, job: { job } }: AttemptRows): string | undefined {
   const { payload = '', acceptedFor, inputValues, executorConfig } = change;
   if (acceptedFor !== job.executor || !passesAsText(job.executor, payload)) return undefined;
   if ((job.inputs ?? inputValues ?? executorConfig) !== undefined || overridesMentionSecrets(change)) return undefined;
@@ -109,8 +109,8 @@ export function startByMsOf({ startByMs, assignedMs }: ExecutionRow, expiryMs = 
   return Math.max(Math.min(startByMs, expiryMs), assignedMs + START_WINDOW_MS_MIN);
 }
 
-export function itemWithPayload(state: State, execution: string): ExecuteItem | undefined {
-  const item = executeItem(state, execution);
+export function orderWithPayload(state: State, execution: string): ExecuteItem | undefined {
+  const item = attemptOrder(state, execution);
   if (item?.payload === undefined) return undefined;
   const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
   return { ...item, payload: { ...item.payload, parts } };
@@ -134,7 +134,7 @@ export function isTriedAgain(state: State, execution: string): boolean {
   return found?.row.isTriedAgain === true;
 }
 
-export interface ExecutionRows {
+export interface AttemptRows {
   readonly row: ExecutionRow;
   readonly run: RunRow;
   readonly job: JobRow;
@@ -142,7 +142,7 @@ export interface ExecutionRows {
 }
 
 /** Returns the rows of an active execution, or undefined if it has finished or its job is deleted. */
-export function rowsOf(state: State, execution: string): ExecutionRows | undefined {
+export function rowsOf(state: State, execution: string): AttemptRows | undefined {
   const found = findAttempt(state, execution);
   if (found?.row.state !== 'assigned') return undefined;
   const { run, row } = found;

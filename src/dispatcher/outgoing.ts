@@ -6,7 +6,7 @@ import type { State } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { alikeOrders } from './alike-orders.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
-import { executeItem, itemWithPayload, type Orders, rowsOf } from './orders.ts';
+import { attemptOrder, type Orders, orderWithPayload, rowsOf } from './orders.ts';
 
 export interface OutgoingOptions {
   /** The leader's node id. */
@@ -63,7 +63,7 @@ export class Outgoing {
     for (const [execution, node] of this.#deferred) {
       if (this.#payloadBytes >= PAYLOAD_BYTES_PER_BEAT) break;
       this.#deferred.delete(execution);
-      const item = orders.isUndelivered(execution) ? undefined : this.#build(node, execution, itemWithPayload);
+      const item = orders.isUndelivered(execution) ? undefined : this.#build(node, execution, orderWithPayload);
       if (item?.payload === undefined) continue;
       this.#payloadBytes += item.payload.parts.reduce((sum, part) => sum + part.length, 0);
       toNode(node, { type: 'execute', leader, items: [item] }, onUnheard(node, [execution]));
@@ -98,7 +98,7 @@ export class Outgoing {
 
   #buildAll(node: string, executions: readonly string[]): readonly ExecuteItem[] {
     const { state } = this.#options;
-    const build = (execution: string): ExecuteItem | undefined => this.#build(node, execution, executeItem);
+    const build = (execution: string): ExecuteItem | undefined => this.#build(node, execution, attemptOrder);
     if (executions.length > 1 && state.get(keys.node(node))?.via !== undefined)
       return alikeOrders(state, executions, build);
     return executions.flatMap((execution) => build(execution) ?? []);
@@ -108,7 +108,7 @@ export class Outgoing {
    * If building the order throws, sends `reconcile` instead. A node that has an earlier copy of the order continues.
    * Otherwise it refuses the attempt, which frees the slot and returns the run to its queue.
    */
-  #build(node: string, execution: string, itemOf: typeof executeItem): ExecuteItem | undefined {
+  #build(node: string, execution: string, itemOf: typeof attemptOrder): ExecuteItem | undefined {
     const { state, quarantine, toNode } = this.#options;
     const item = quarantine.contain(uidOfExecution(execution), 'dispatch', () => itemOf(state, execution) ?? null);
     const session = item === undefined ? rowsOf(state, execution)?.row.session : undefined;

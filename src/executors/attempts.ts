@@ -29,7 +29,7 @@ import {
 import { finishKey, putStartRecord, startRecordKey } from './results/node-store.ts';
 import type { Outbox } from './results/outbox.ts';
 import type { WriteBehind } from './results/write-behind.ts';
-import { taskOfItem } from './task-of-item.ts';
+import { specOfOrder } from './task-of-item.ts';
 
 export interface AttemptsOptions extends ExecutorActorOptions {
   readonly context: ActorContext<ExecutorMessage, ExecutorReply>;
@@ -301,7 +301,7 @@ export class Attempts {
     const { execution, fence, job, run } = item;
     const startedAtMs = this.#context.clock.now();
     this.#waiting.delete(execution);
-    const task = taskOfItem(item, this.#options);
+    const task = specOfOrder(item, this.#options);
     if (typeof task === 'string') return this.#fail(item, task);
     this.#running.set(execution, { item, executor, startedAtMs });
     const elsewhere = executor.livesElsewhere === true ? { item } : {};

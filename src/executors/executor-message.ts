@@ -16,7 +16,7 @@ import type {
   ToWorkerHost,
 } from './protocol.ts';
 import type { NodeStoreState } from './results/node-store.ts';
-import type { TaskOptions } from './task-of-item.ts';
+import type { SpecOptions } from './task-of-item.ts';
 
 export type ExecutorMessage =
   | ToNode
@@ -64,7 +64,7 @@ export type ExecutorReply =
 export interface ExecutorActorOptions
   extends Required<Omit<NodeFacts, 'machine' | 'outlivedMs' | 'via' | 'sharing' | 'types'>>,
     Pick<NodeFacts, 'machine' | 'outlivedMs'>,
-    TaskOptions {
+    SpecOptions {
   readonly executors: ReadonlyMap<string, Executor>;
   /** Jobs can read the cluster's keys (`exposure.ts`). Default: false. */
   readonly isExposed?: boolean;

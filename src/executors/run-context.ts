@@ -12,7 +12,7 @@ export interface RunContext extends RunAttributes {
   readonly event?: string;
   /** The parent runs that triggered this run, in the order in which they finished. */
   readonly parents?: readonly ParentRun[];
-  readonly workflow?: TaskWorkflow;
+  readonly workflow?: AttemptWorkflow;
   /** The batch whose end started this run. */
   readonly batch?: EndedBatch;
   /** The key of the queue schedule that enqueued the run. */
@@ -44,7 +44,7 @@ export interface ParentRun {
 }
 
 /** The workflow run that an attempt belongs to. */
-export interface TaskWorkflow {
+export interface AttemptWorkflow {
   readonly id: string;
   /** ISO 8601, in UTC. */
   readonly logicalTime: string;

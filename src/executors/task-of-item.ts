@@ -11,7 +11,7 @@ import type { ExecuteItem } from './protocol.ts';
 /** How many of the last output bytes are sent to the servers. As in Dkron; it fits in one NATS message. */
 export const OUTPUT_BYTES_MAX = 256_000;
 
-export interface TaskOptions {
+export interface SpecOptions {
   readonly secretBox?: SecretOpener;
   /** Without it, a stored payload is decompressed on this thread. */
   readonly unpacker?: PayloadUnpacker;
@@ -20,7 +20,7 @@ export interface TaskOptions {
 }
 
 /** Returns the task for an executor, or an error message about a secret that is unavailable. */
-export function taskOfItem(item: ExecuteItem, { secretBox, unpacker, isTraced = false }: TaskOptions): Task | string {
+export function specOfOrder(item: ExecuteItem, { secretBox, unpacker, isTraced = false }: SpecOptions): Task | string {
   const { session: _session, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
   const opened = openSecrets(item, secretBox);
   if (typeof opened === 'string') return opened;

@@ -32,7 +32,7 @@ export interface RunIdParts {
   readonly nominalMs: number | null;
 }
 
-export interface ExecutionIdParts {
+export interface AttemptIdParts {
   readonly run: string;
   /** The zero-based index of the run's target. */
   readonly ordinal: number;
@@ -186,10 +186,10 @@ export function executionIdOf(run: string, ordinal: number, attempt: number): st
   return [run, ordinal, attempt].join('-');
 }
 
-export const parseExecutionId = cacheLast(readExecutionId);
+export const parseExecutionId = cacheLast(readAttemptId);
 
-function readExecutionId(text: string): ExecutionIdParts | undefined {
-  const match = EXECUTION_ID.exec(text);
+function readAttemptId(text: string): AttemptIdParts | undefined {
+  const match = ATTEMPT_ID.exec(text);
   if (match === null) return undefined;
   const [, run = '', uid = '', scheduledMs] = match;
   const [ordinal, attempt] = [Number(match[4]), Number(match[5])];
@@ -247,7 +247,7 @@ const UID_KEY = /^[0-9a-z]{4}-[0-9a-z]{10}$/;
 const RUN_ID = new RegExp(`^([0-9a-z]{1,10}-[0-9a-z]{1,10})-([${Object.values(CAUSE).join('')}])([0-9a-z]{1,26})$`);
 const DECIMAL = '0|[1-9][0-9]{0,15}';
 const RUN_KEY = `${CAUSE.schedule}(${DECIMAL})|(?!${CAUSE.schedule})[${Object.values(CAUSE).join('')}][a-z2-7]{26}`;
-const EXECUTION_ID = new RegExp(`^(([0-9a-z]{1,10}-[0-9a-z]{1,10})-(?:${RUN_KEY}))-(${DECIMAL})-([1-9][0-9]{0,9})$`);
+const ATTEMPT_ID = new RegExp(`^(([0-9a-z]{1,10}-[0-9a-z]{1,10})-(?:${RUN_KEY}))-(${DECIMAL})-([1-9][0-9]{0,9})$`);
 const HASH = /^[a-z2-7]{26}$/;
 
 function isIndex(value: number, max: number): boolean {

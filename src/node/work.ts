@@ -15,7 +15,7 @@ import type { PayloadUnpacker } from '../executors/payload-unpacker.ts';
 import { addressed, type FromNode, type OutputChunk, type PartResponse } from '../executors/protocol.ts';
 import { type NodeStoreState, openNodeStore, type StartRecord } from '../executors/results/node-store.ts';
 import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
-import { taskOfItem } from '../executors/task-of-item.ts';
+import { specOfOrder } from '../executors/task-of-item.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { DamageStatus } from '../store/damage-status.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
@@ -188,7 +188,7 @@ function resumeRemote(
 ): Resumed | undefined {
   const executor = options.executors.get(item?.executor ?? '');
   if (item === undefined || startedAtMs === null || executor?.livesElsewhere !== true) return undefined;
-  const task = taskOfItem(item, options);
+  const task = specOfOrder(item, options);
   if (typeof task === 'string') return undefined;
   const ending = new Promise<Ending>((resolve) => executor.start({ ...task, begunAtMs: startedAtMs }, resolve));
   return { ...item, graceMs: task.graceMs, startedAtMs, ending, executor };

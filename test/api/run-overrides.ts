@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { hashOfToken } from '../../src/api/access/token-format.ts';
 import type { ApiContext } from '../../src/api/request.ts';
-import { executeItem } from '../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../src/dispatcher/orders.ts';
 import { openSecrets } from '../../src/executors/task-of-item.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
@@ -69,7 +69,7 @@ export function overrides(changes: Partial<ApiContext> = {}): OverridesFixture {
       machine.nowMs += MINUTE_MS;
       machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [run] });
       machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-      const item = executeItem(machine.state, executionIdOf(run, 0, 1));
+      const item = attemptOrder(machine.state, executionIdOf(run, 0, 1));
       const itemWithSecrets = item && openSecrets(item, { open: (_name, sealed) => sealed });
       assert.ok(typeof itemWithSecrets === 'object', JSON.stringify(itemWithSecrets));
       return itemWithSecrets.config;

@@ -7,7 +7,7 @@ import { Outgoing } from '../../src/dispatcher/outgoing.ts';
 import type { Task } from '../../src/executors/executor.ts';
 import { functionCallOf } from '../../src/executors/functions/function-executor.ts';
 import type { ExecuteItem } from '../../src/executors/protocol.ts';
-import { taskOfItem } from '../../src/executors/task-of-item.ts';
+import { specOfOrder } from '../../src/executors/task-of-item.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { complete } from '../../src/scheduler/leader/complete.ts';
 import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
@@ -68,7 +68,7 @@ export function webhookFixture(fields: Partial<Job> = {}) {
   const start = (run: string): Task => {
     outgoing.beat();
     order(run);
-    const task = taskOfItem(items.at(-1) as ExecuteItem, {});
+    const task = specOfOrder(items.at(-1) as ExecuteItem, {});
     assert.ok(typeof task !== 'string', String(task));
     return task;
   };

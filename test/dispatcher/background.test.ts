@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeItem } from '../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import { Machine } from '../scheduler/machine.ts';
 
@@ -12,6 +12,6 @@ test('the dispatch message for a job with `background: wait` tells the node to w
   const result = machine.submit({ type: 'run-job', name: 'job' });
 
   assert.ok(result.type === 'run');
-  const item = executeItem(machine.state, executionIdOf(result.run.id, 0, 1));
+  const item = attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1));
   assert.deepEqual([item?.waitsForOutput, item?.endsBackground], [true, undefined]);
 });

@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeJson } from '../../src/api/json.ts';
 import { writeWorkerResponse } from '../../src/api/workers/handlers.ts';
-import { RemoteRuns } from '../../src/api/workers/remote-runs.ts';
+import { RemoteAttempts } from '../../src/api/workers/remote-attempts.ts';
 import { runHandler } from '../../src/client/testing.ts';
 import { executeBatches } from '../../src/dispatcher/batches.ts';
-import { executeItem } from '../../src/dispatcher/orders.ts';
-import { taskEnvironment } from '../../src/executors/hosts/system-environment.ts';
+import { attemptOrder } from '../../src/dispatcher/orders.ts';
+import { attemptEnvironment } from '../../src/executors/hosts/system-environment.ts';
 import type { ExecuteItem } from '../../src/executors/protocol.ts';
+import { contextOf } from '../../src/executors/run-context.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
 import { patchRun } from '../../src/scheduler/state/core/run-store.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine } from '../scheduler/machine.ts';
-import { contextOf } from '../../src/executors/run-context.ts';
 
 const inputs = { version: '1.10', city: '$(date) "Rome"\n', dry: false };
 const workflow = { id: '0-7-wa', logicalMs: Date.UTC(2026, 10, 30, 23, 30), offsetMs: 3_600_000, inputs };
@@ -29,11 +29,11 @@ function dispatchedItem(fields: Partial<RunRow>, prepare = (_machine: Machine) =
   assert.ok(result.type === 'run');
   patchRun(machine.state, ...partsOfRun(result.run.id), fields);
   prepare(machine);
-  return executeItem(machine.state, executionIdOf(result.run.id, 0, 1)) as ExecuteItem;
+  return attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1)) as ExecuteItem;
 }
 
 function environmentOf(item: ExecuteItem, pattern: RegExp) {
-  return Object.fromEntries(Object.entries(taskEnvironment(item)).filter(([name]) => pattern.test(name)));
+  return Object.fromEntries(Object.entries(attemptEnvironment(item)).filter(([name]) => pattern.test(name)));
 }
 
 test("a command in a workflow gets the workflow run ID, the logical date in the root job's time zone and the inputs as environment variables", () => {
@@ -141,13 +141,13 @@ test('attempts with large inputs or parent results are dispatched in several mes
 });
 
 test("a worker's handler gets the workflow run and the batch", async () => {
-  const runs = new RemoteRuns(new VirtualClock(0), () => {});
+  const runs = new RemoteAttempts(new VirtualClock(0), () => {});
   const item = dispatchedItem({ workflow, afterBatch: batch });
   runs.prepare({ ...item, config: {}, graceMs: 0, outputBytesMax: 100 })(item, () => {});
 
   const response = writeWorkerResponse({
     place: '',
-    start: runs.tasksExcept(new Set()),
+    start: runs.specsExcept(new Set()),
     stop: [],
     done: [],
     validMs: 1,
@@ -166,14 +166,14 @@ test('`CARILLON_INPUTS_OMITTED` also counts the inputs that the workflow run cou
 });
 
 test("an attempt in the short form of an order inherits nothing from the context of the order's own run", () => {
-  const runs = new RemoteRuns(new VirtualClock(0), () => {});
+  const runs = new RemoteAttempts(new VirtualClock(0), () => {});
   const item = dispatchedItem({ schedule: 'weekly', options: { type: 'mail' } });
   const start = runs.prepare({ ...item, config: {}, graceMs: 0, outputBytesMax: 100 });
 
   start(item, () => {});
   start({ execution: 'other-0-1', run: 'other', fence: 2 }, () => {});
 
-  assert.deepEqual(runs.tasksExcept(new Set()).map(contextOf), [
+  assert.deepEqual(runs.specsExcept(new Set()).map(contextOf), [
     { type: 'mail', parents: [], scheduleKey: 'weekly' },
     { parents: [] },
   ]);

@@ -20,7 +20,7 @@ import { invalidField, readFields, readLimitChange } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, pageHeaders } from '../request.ts';
 import { tailOf } from '../runs/read-output.ts';
 import { expectResult, submit } from '../submit.ts';
-import { writeExecution, writeLeader, writeMember } from '../view-json.ts';
+import { writeAttempt, writeLeader, writeMember } from '../view-json.ts';
 import { withCurrentAddress, writeLinks } from './links.ts';
 import { whyNoLeader } from './state-checks.ts';
 
@@ -146,7 +146,7 @@ async function setDrained(
   const member = members.items.find((view) => view.node === node);
   if (member === undefined) throw new CodedError('not-found', `node '${name}' was removed concurrently`);
   const running = busy.items.filter((view) => view.node === node);
-  const body = { ...writeMember(member), running: running.map((view) => writeExecution(view, tailOf(view))) };
+  const body = { ...writeMember(member), running: running.map((view) => writeAttempt(view, tailOf(view))) };
   return { status: 200, headers: {}, body };
 }
 

@@ -7,7 +7,7 @@ import type { OutputMessage, OutputReply } from '../../executors/results/output-
 import { singlePage } from '../state/page.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import { listJobExecutions } from './job-runs.ts';
-import { type ExecutionOrder, listBusy, readExecution } from './list-executions.ts';
+import { type ExecutionOrder, listBusy, readAttempt } from './list-executions.ts';
 
 export interface OutputSources {
   readonly readOutput: (execution: string) => Uint8Array | undefined;
@@ -31,7 +31,7 @@ export function executionReads({ reader, indexed, ofJob }: StoredState, { readOu
     list: (job: string, order: ExecutionOrder) => ofJob(job, ({ uid }) => listJobExecutions(reader, uid, order)),
     get: (job: string, execution: string) =>
       ofJob(job, () => {
-        const view = readExecution(reader, execution);
+        const view = readAttempt(reader, execution);
         return view?.job === job ? view : undefined;
       }),
     /** Oldest first, as in Dkron. */

@@ -12,7 +12,7 @@ import { type LogsQuery, readLogsQuery } from '../query.ts';
 import { LOGS_END } from '../query-parsers.ts';
 import type { ApiContext, ApiRequest, ApiResponse, StreamEvent } from '../request.ts';
 import { isOpen, writeRun } from '../view-json.ts';
-import { type ExecutionEvent, followExecution } from './follow-execution.ts';
+import { type AttemptEvent, followAttempt } from './follow-attempt.ts';
 import { unknownRun } from './unknown-run.ts';
 
 const POLL_MS = 500;
@@ -54,23 +54,23 @@ async function* counted<Value>({ waiting }: ApiContext, events: AsyncGenerator<V
 
 interface Step {
   readonly view: ExecutionView;
-  readonly source: AsyncGenerator<ExecutionEvent>;
-  readonly result: IteratorResult<ExecutionEvent, void>;
+  readonly source: AsyncGenerator<AttemptEvent>;
+  readonly result: IteratorResult<AttemptEvent, void>;
 }
 
 async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQuery): AsyncGenerator<StreamEvent> {
   const { backend, clock } = context;
   const { isFollowing } = query;
   const offsets = new Map(query.from);
-  const sources = new Map<string, AsyncGenerator<ExecutionEvent>>();
+  const sources = new Map<string, AsyncGenerator<AttemptEvent>>();
   const completions = new CompletionQueue<Step | null>();
   /** Active executions. Each has one outstanding read. */
   let runningCount = 0;
-  const withCursor = ({ event, next }: ExecutionEvent, view: ExecutionView): StreamEvent => {
+  const withCursor = ({ event, next }: AttemptEvent, view: ExecutionView): StreamEvent => {
     offsets.set(offsetKey(view), next ?? 'end');
     return { id: [...offsets].map(([key, offset]) => `${key}:${offset}`).join(','), event };
   };
-  const step = (view: ExecutionView, source: AsyncGenerator<ExecutionEvent>): void =>
+  const step = (view: ExecutionView, source: AsyncGenerator<AttemptEvent>): void =>
     completions.wait(source.next().then((result) => ({ view, source, result })));
   const schedulePoll = (): Timer =>
     clock.after(runningCount === 0 ? POLL_MS : SLOW_POLL_MS, () => completions.put(null));
@@ -86,7 +86,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
       for (const view of executions) {
         const from = offsets.get(offsetKey(view)) ?? 0;
         if (sources.has(view.id) || from === 'end' || !matchesNode(view, query)) continue;
-        const source = followExecution(context, view, { from, isFollowing, isOnNode });
+        const source = followAttempt(context, view, { from, isFollowing, isOnNode });
         sources.set(view.id, source);
         // Finished executions are streamed one after another; active ones are interleaved.
         if (isOpen(view.state)) {

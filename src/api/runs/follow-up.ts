@@ -48,7 +48,7 @@ export async function readFollowUp(
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
   const job = fullJob(found.job);
   const clock = wallClockIn(context, found.zone);
-  const terms = readTerms(options, clock, job, request);
+  const terms = readFollowUpOptions(options, clock, job, request);
   const change = await storePayload(context, job, prepareNestedRun(job, fields, text));
   const wanted: WrittenFollowUp['wanted'] = {
     name,
@@ -60,7 +60,7 @@ export async function readFollowUp(
   return { job, text, wanted };
 }
 
-function readTerms(given: RequestFields, clock: WallClock, job: Job, { rights }: ApiRequest): EnqueueOptions {
+function readFollowUpOptions(given: RequestFields, clock: WallClock, job: Job, { rights }: ApiRequest): EnqueueOptions {
   try {
     return readEnqueueOptions(given, clock, job, rights);
   } catch (error) {

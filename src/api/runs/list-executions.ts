@@ -102,7 +102,7 @@ function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): E
 }
 
 /** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
-export function readExecution(reader: DiskReader, id: string): ExecutionView | undefined {
+export function readAttempt(reader: DiskReader, id: string): ExecutionView | undefined {
   const found = findAttempt(reader, id);
   return found && withStoredResult(reader, found.run, executionView(found.run, found.row));
 }

@@ -22,7 +22,7 @@ import {
   warningHeader,
   whileWaiting,
 } from '../request.ts';
-import { writeExecution, writeInstantOrNull, writeOverrides, writeRun, writeRunOptions } from '../view-json.ts';
+import { writeAttempt, writeInstantOrNull, writeOverrides, writeRun, writeRunOptions } from '../view-json.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { runAsSupplied } from './run-as-supplied.ts';
 import type { RunCursor } from './run-cursor.ts';
@@ -48,7 +48,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const found = stored?.run.repair === undefined ? (ended ?? stored) : stored;
   if (found === undefined || (request.name !== '' && found.run.job !== request.name))
     throw await unknownRun(context, request.id, request.name);
-  const executions = await writeExecutions(context, found.executions, null, ended && ARRIVAL_MS);
+  const executions = await writeAttempts(context, found.executions, null, ended && ARRIVAL_MS);
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = decisiveAttempt(found.executions, ({ state }) => state);
   const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
@@ -86,7 +86,7 @@ async function listExecutions(context: ApiContext, request: ApiRequest): Promise
   const page = await context.backend.executions.list(request.name, order);
   if (page === undefined) throw unknownJob(request.name);
   const outputs = await readOutputs(context, page.items, outputBytesMax);
-  const body = outputs.map(({ view, output }) => writeExecution(view, output, 'listed'));
+  const body = outputs.map(({ view, output }) => writeAttempt(view, output, 'listed'));
   const headers = { ...pageHeaders(page), ...truncationWarning(page, 'executions') };
   return { status: 200, headers, body };
 }
@@ -96,31 +96,31 @@ async function getExecution(context: ApiContext, request: ApiRequest): Promise<A
   const found = await context.backend.executions.get(request.name, request.id);
   if (found === undefined)
     throw new CodedError('not-found', `job ${quotedName(request.name)} has no execution ${quotedName(request.id)}`);
-  const [body = null] = await writeExecutions(context, [found], outputBytesMax);
+  const [body = null] = await writeAttempts(context, [found], outputBytesMax);
   return { status: 200, headers: indexHeader(found.index), body };
 }
 
 async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const page = await context.backend.executions.active();
   const outputs = await readActiveOutputs(context, page.items);
-  const body = outputs.map(({ view, output }) => writeExecution(view, output));
+  const body = outputs.map(({ view, output }) => writeAttempt(view, output));
   return { status: 200, headers: pageHeaders(page), body };
 }
 
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
-  const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
+  const executions = await writeAttempts(context, ended.executions, null, ARRIVAL_MS);
   const { id, state, phase, reason, workflow } = ended.run;
   return { id, state, phase, reason, workflow: workflow?.id, executions };
 }
 
-async function writeExecutions(
+async function writeAttempts(
   context: ApiContext,
   views: readonly ExecutionView[],
   bytesMax: number | null,
   waitMs?: number,
 ): Promise<JsonOut[]> {
   const outputs = await readOutputs(context, views, bytesMax, waitMs);
-  return outputs.map(({ view, output }) => writeExecution(view, output));
+  return outputs.map(({ view, output }) => writeAttempt(view, output));
 }
 
 function truncationWarning(

@@ -43,7 +43,7 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext):
     const waited = run.state === 'pending' ? 'waits' : `waited ${formatDuration(waitedMs)}`;
     steps.push({ atMs: readyMs, text: `${waited}${waitReasonText(run, lacking)}`, isWait: true });
   }
-  for (const execution of shown) steps.push(...stepsOfExecution(execution));
+  for (const execution of shown) steps.push(...stepsOfAttempt(execution));
   steps.sort((left, right) => left.atMs - right.atMs);
   const left = executions.length - shown.length;
   if (left > 0) steps.push({ atMs: (steps.at(-1) as Step).atMs, text: `and ${left} more attempts on other nodes` });
@@ -60,7 +60,7 @@ function waitReasonText({ reason, lack, state }: RunView, lacking: WaitContext):
   return isKnown ? ` ${describeWait(reason, lacking)}` : ' for its turn';
 }
 
-function stepsOfExecution(execution: ExecutionView): readonly Step[] {
+function stepsOfAttempt(execution: ExecutionView): readonly Step[] {
   const { nodeName, attempt, assignedMs, startedMs, finishedMs, state, exitCode, signal, reason } = execution;
   const steps: Step[] = [{ atMs: assignedMs, text: `attempt ${attempt} was sent to ${nodeName}` }];
   if (startedMs !== null) steps.push({ atMs: startedMs, text: `it started on ${nodeName}` });

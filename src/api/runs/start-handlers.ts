@@ -104,7 +104,7 @@ async function runWithOverrides(
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
   const isMissingOnly = readRunQuery(request.query).missing === 'true';
   const written = rawEnqueueOptions(wanted);
-  const hasTerms = Object.keys(written).length > 0;
+  const hasOptions = Object.keys(written).length > 0;
   const isKept = (field: string): boolean => KEPT_OPTIONS.some(([, { json }]) => json === field);
   if (scheduledAt !== undefined && !Object.keys(written).every(isKept))
     throw invalidField(
@@ -113,7 +113,7 @@ async function runWithOverrides(
       'scheduled_at without enqueue options',
       'cannot be used together with at, delay, priority or a key',
     );
-  const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
+  const terms = hasOptions ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(job, { fields, payload, source: bodySource(request) });
   // A plain enqueue must not wait here, or later requests could overtake it.

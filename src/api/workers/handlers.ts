@@ -10,11 +10,11 @@ import { readResult } from '../view-json.ts';
 import { readHeartbeat, readWorkerCall } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
 import {
-  isLargeTask,
+  isLargeSpec,
   isPlainTask,
   type WorkerAnswer,
+  type WorkerAttemptSpec,
   type WorkerCall,
-  type WorkerTask,
   withoutOutput,
 } from './worker-call.ts';
 
@@ -47,7 +47,7 @@ async function withoutOversized(
   bytesMax: number,
 ): Promise<WorkerAnswer> {
   const [task] = answer.start;
-  if (task === undefined || !isLargeTask(task)) return answer;
+  if (task === undefined || !isLargeSpec(task)) return answer;
   if (Buffer.byteLength(writeJson({ ...writeWorkerResponse(answer, bytesMax), stream: false })) <= bytesMax)
     return answer;
   const what = task.checkpoint === undefined ? 'the payload' : 'the payload with its checkpoint';
@@ -100,13 +100,13 @@ export function writeWorkerResponse(
   messageBytesMax = Number.POSITIVE_INFINITY,
 ): Record<string, JsonOut> {
   const carried = Math.max(INLINE_RESULT_BYTES_MAX, messageBytesMax - REQUEST_RESERVE_BYTES);
-  const tasks = start.map((task) => writeTask(task, Math.min(RESULT_BYTES_MAX, carried)));
+  const tasks = start.map((task) => writeSpec(task, Math.min(RESULT_BYTES_MAX, carried)));
   return { place, start: tasks, stop, done, valid_ms: validMs };
 }
 
 const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);
 
-function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
+function writeSpec(task: WorkerAttemptSpec, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
   const { workflow, batch, event, headers, leaseMs, checkpoint } = task;
   const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = task;
@@ -159,7 +159,7 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
 }
 
 /** Their values need no escapes. */
-function attributeMembers(task: WorkerTask): string {
+function attributeMembers(task: WorkerAttemptSpec): string {
   let members = '';
   for (const name of ATTRIBUTE_NAMES) if (task[name] !== undefined) members += `"${name}":"${task[name]}",`;
   return members;

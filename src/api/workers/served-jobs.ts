@@ -8,7 +8,7 @@ import { CodedError, noSuch } from '../../base/errors.ts';
 import { lruSet } from '../../base/lru-map.ts';
 import type { Backend } from '../backend.ts';
 import { shorten } from '../json.ts';
-import type { WorkerAnswer, WorkerCall, WorkerTask } from './worker-call.ts';
+import type { WorkerAnswer, WorkerAttemptSpec, WorkerCall } from './worker-call.ts';
 
 type Standing = 'new' | 'idle' | 'busy';
 
@@ -45,7 +45,7 @@ export class ServedJobs {
   }
 
   /** Returns false, and narrows the list, if the job of a task has left the scope. Throws if the worker is rejected. */
-  async allows(tasks: readonly WorkerTask[], hasAttempts: boolean): Promise<boolean> {
+  async allows(tasks: readonly WorkerAttemptSpec[], hasAttempts: boolean): Promise<boolean> {
     for (const job of new Set(tasks.map((task) => task.job))) {
       try {
         await this.#backend.jobs.toRun(job, false);

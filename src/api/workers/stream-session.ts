@@ -9,7 +9,7 @@ import type { ApiContext, LineChannel } from '../request.ts';
 import { deregisterIfRejected, workersOf, writeAnswerLine } from './handlers.ts';
 import type { ServedJobs } from './served-jobs.ts';
 import type { ConnectionEvent, StreamLine, StreamOpening, StreamReply } from './stream-messages.ts';
-import type { WorkerAnswer, WorkerCall, WorkerTask } from './worker-call.ts';
+import type { WorkerAnswer, WorkerAttemptSpec, WorkerCall } from './worker-call.ts';
 
 export interface SessionOptions {
   readonly context: ApiContext;
@@ -112,7 +112,7 @@ export class StreamSession {
   }
 
   /** The token may have been revoked or rotated, or a job may have left its scope. */
-  async #mayReceive(tasks: readonly WorkerTask[]): Promise<boolean> {
+  async #mayReceive(tasks: readonly WorkerAttemptSpec[]): Promise<boolean> {
     const { jobs, scope } = this.#options;
     await this.#checkToken();
     if (scope === '' || (await jobs.allows(tasks, this.#attempts > 0))) return true;
@@ -169,6 +169,6 @@ export function endWithProblem({ log }: ApiContext, channel: LineChannel, error:
   channel.end();
 }
 
-function tasksOf(reply: StreamReply): readonly WorkerTask[] {
+function tasksOf(reply: StreamReply): readonly WorkerAttemptSpec[] {
   return reply.type === 'answer' ? reply.answer.start : [];
 }

@@ -80,7 +80,7 @@ export interface WorkerEnd {
 
 export interface WorkerAnswer {
   readonly place: string;
-  readonly start: readonly WorkerTask[];
+  readonly start: readonly WorkerAttemptSpec[];
   readonly stop: readonly string[];
   /** Executions whose outcome the cluster has recorded. The worker can forget them. */
   readonly done: readonly string[];
@@ -95,7 +95,7 @@ export interface WorkerAnswer {
   readonly stall?: string;
 }
 
-export interface WorkerTask
+export interface WorkerAttemptSpec
   extends AttemptContext,
     Pick<Task, 'retries' | 'isLastAttempt' | 'enqueuedMs' | 'retriesUsed'> {
   /** JSON text, or empty. */
@@ -120,7 +120,7 @@ export function withoutOutput(call: WorkerCall): WorkerCall {
 const WORK_BYTES_MAX = 400_000;
 
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
-export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
+export function firstSpecs(tasks: readonly WorkerAttemptSpec[]): readonly WorkerAttemptSpec[] {
   if (tasks.length === 1 || tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
   let bytes = 0;
   const past = tasks.findIndex((task, index) => {
@@ -132,12 +132,12 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
 }
 
 /** Whether the task has none of the fields that may be large, apart from its input and its schedule key. */
-export function isPlainTask({ parents, workflow, batch, headers, event, checkpoint }: WorkerTask): boolean {
+export function isPlainTask({ parents, workflow, batch, headers, event, checkpoint }: WorkerAttemptSpec): boolean {
   return (parents[0] ?? workflow ?? batch ?? headers ?? event ?? checkpoint) === undefined;
 }
 
 /** Saves serializing a plain task. */
-function bytesAtMost(task: WorkerTask): number {
+function bytesAtMost(task: WorkerAttemptSpec): number {
   if (!isPlainTask(task)) return Number.POSITIVE_INFINITY;
   let bytes = 1_000 + 3 * task.input.length + 6 * (task.scheduleKey?.length ?? 0);
   for (const name of ATTRIBUTE_NAMES) bytes += task[name]?.length ?? 0;
@@ -145,7 +145,7 @@ function bytesAtMost(task: WorkerTask): number {
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */
-export function isLargeTask(task: WorkerTask): boolean {
+export function isLargeSpec(task: WorkerAttemptSpec): boolean {
   return Buffer.byteLength(JSON.stringify(task)) > WORK_BYTES_MAX;
 }
 

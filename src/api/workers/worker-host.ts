@@ -16,7 +16,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { chunks } from '../../dispatcher/batches.ts';
 import type { FromNode, LeaseStatus, LeasesRenewed, ToWorkerHost } from '../../executors/protocol.ts';
 import { packFinish } from '../../jobs/packed-finish.ts';
-import { type LeaseHost, type LeaseTerms, type WorkerHostOptions, WorkerLease } from './worker-lease.ts';
+import { type LeaseHost, type LeaseSettings, type WorkerHostOptions, WorkerLease } from './worker-lease.ts';
 import { WorkerResults } from './worker-results.ts';
 
 interface SentReport {
@@ -66,7 +66,7 @@ export class WorkerHost implements LeaseHost {
   }
 
   /** Opens a lease, and asks the leader for its session without waiting for the next beacon. */
-  open(terms: LeaseTerms): void {
+  open(terms: LeaseSettings): void {
     const lease = new WorkerLease(this, terms);
     this.leases.set(lease.node, lease);
     this.#timer ??= this.#scheduleTick();

@@ -13,19 +13,25 @@ import type { Log } from '../../base/telemetry.ts';
 import type { ExecutorActorOptions } from '../../executors/executor-message.ts';
 import { type ForWorker, type FromNode, type LeaseStatus, partResponse } from '../../executors/protocol.ts';
 import { SessionLease } from '../../executors/session-lease.ts';
-import type { TaskOptions } from '../../executors/task-of-item.ts';
+import type { SpecOptions } from '../../executors/task-of-item.ts';
 import { type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { workerExecutorName } from '../../jobs/placement/node-executors.ts';
 import { takesType } from '../../jobs/placement/worker-types.ts';
 import type { NodeRow } from '../../scheduler/state/model/rows.ts';
 import { encodeLocation, SETTLED } from './place-token.ts';
-import { type KnownAttempts, RemoteRuns } from './remote-runs.ts';
-import { firstTasks, type StallReport, type WorkerAnswer, type WorkerCall, type WorkerTask } from './worker-call.ts';
+import { type KnownAttempts, RemoteAttempts } from './remote-attempts.ts';
+import {
+  firstSpecs,
+  type StallReport,
+  type WorkerAnswer,
+  type WorkerAttemptSpec,
+  type WorkerCall,
+} from './worker-call.ts';
 import { type OrderHolder, type OrderServices, type StartedAttempt, WorkerOrders } from './worker-orders.ts';
 
 export interface WorkerHostOptions
   extends Pick<ExecutorActorOptions, 'version' | 'knownLevel' | 'toLeader' | 'toServer' | 'servers'>,
-    TaskOptions {
+    SpecOptions {
   readonly clock: Clock;
   readonly turns: Turns;
   readonly log: Log;
@@ -55,7 +61,7 @@ export interface LeaseHost extends OrderServices {
   drop(lease: WorkerLease): void;
 }
 
-export interface LeaseTerms
+export interface LeaseSettings
   extends Pick<WorkerCall, 'name' | 'jobs' | 'slots' | 'types' | 'tags' | 'sharing' | 'kills' | 'isLeaving'> {
   readonly node: string;
   readonly boot: number;
@@ -82,7 +88,7 @@ export class WorkerLease implements OrderHolder {
   readonly boot: number;
   slots: number;
   readonly session: SessionLease;
-  readonly runs: RemoteRuns;
+  readonly runs: RemoteAttempts;
   readonly connections = new Set<WorkerConnection>();
   /** Monotonic time by which all responses from earlier leases have expired. */
   settledMs = Number.POSITIVE_INFINITY;
@@ -96,7 +102,7 @@ export class WorkerLease implements OrderHolder {
   isLeaving: boolean;
   isDropped = false;
   readonly #host: LeaseHost;
-  readonly #terms: LeaseTerms;
+  readonly #terms: LeaseSettings;
   readonly #orders: WorkerOrders;
   readonly #place: string;
   #jobs: readonly string[];
@@ -113,10 +119,10 @@ export class WorkerLease implements OrderHolder {
   /** The first heartbeat since the worker's last report, or null. */
   #blockedMs: number | null = null;
   /** After this time, the worker starts none of the tasks that it has been sent. */
-  #tasksExpireMs = 0;
+  #attemptsExpireMs = 0;
   #leaveTries = 0;
 
-  constructor(host: LeaseHost, terms: LeaseTerms) {
+  constructor(host: LeaseHost, terms: LeaseSettings) {
     const { node, boot, slots, jobs, started } = terms;
     const { clock, server, leaseMs } = host.options;
     this.node = node;
@@ -124,7 +130,7 @@ export class WorkerLease implements OrderHolder {
     this.slots = slots;
     this.isLeaving = terms.isLeaving;
     this.session = new SessionLease({ boot, leaseMs });
-    this.runs = new RemoteRuns(clock, () => this.onChange(), terms.kills);
+    this.runs = new RemoteAttempts(clock, () => this.onChange(), terms.kills);
     this.#host = host;
     this.#terms = terms;
     this.#orders = new WorkerOrders(host, this);
@@ -294,8 +300,8 @@ export class WorkerLease implements OrderHolder {
     this.#blockedMs ??= nowMs;
     this.pause();
     const answer = this.answer(nowMs, nowMs);
-    if (!this.#isStalled || nowMs <= this.#tasksExpireMs) return answer;
-    const stall = `${this.boot}-${this.#tasksExpireMs}`;
+    if (!this.#isStalled || nowMs <= this.#attemptsExpireMs) return answer;
+    const stall = `${this.boot}-${this.#attemptsExpireMs}`;
     if (report?.token === stall) this.runs.reclaim(report);
     return { ...answer, stall };
   }
@@ -330,17 +336,17 @@ export class WorkerLease implements OrderHolder {
   }
 
   /** Returns the next tasks for a connection, and records that it carries them. */
-  takeTasks(
+  takeAttempts(
     connection: string | undefined,
     known: KnownAttempts,
     receivedMs: number,
     nowMs: number,
-  ): readonly WorkerTask[] {
+  ): readonly WorkerAttemptSpec[] {
     if (this.runs.size === 0 || this.validUntilMs(receivedMs) <= nowMs) return [];
-    const tasks = firstTasks(this.runs.tasksExcept(known));
+    const tasks = firstSpecs(this.runs.specsExcept(known));
     this.runs.delivered(tasks, connection);
     const expireMs = receivedMs + CLOCK_DRIFT_FACTOR * (this.validUntilMs(receivedMs) - receivedMs);
-    if (tasks.length > 0) this.#tasksExpireMs = Math.max(this.#tasksExpireMs, expireMs);
+    if (tasks.length > 0) this.#attemptsExpireMs = Math.max(this.#attemptsExpireMs, expireMs);
     return tasks;
   }
 

@@ -1,7 +1,7 @@
 /**
  * Acts on the leader's orders for one worker, so that each attempt is offered to it in one lease only.
  *
- *   execute ──► known? session? deadline? ──► waiting ──slot, lease──► `RemoteRuns` ──► result
+ *   execute ──► known? session? deadline? ──► waiting ──slot, lease──► `RemoteAttempts` ──► result
  *                  └ refused                     └ refused, cancelled
  */
 import type { Clock } from '../../base/clock.ts';
@@ -17,10 +17,10 @@ import {
   unrunnableFinish,
 } from '../../executors/results/finishes.ts';
 import type { SessionLease } from '../../executors/session-lease.ts';
-import { type TaskOptions, taskOfItem } from '../../executors/task-of-item.ts';
+import { type SpecOptions, specOfOrder } from '../../executors/task-of-item.ts';
 import { type Finish, mayHaveStarted, type RefusalReason } from '../../jobs/execution.ts';
 import { silentSuccess } from '../../jobs/packed-finish.ts';
-import type { RemoteRuns, Resuming, StartAttempt, TaskVariant } from './remote-runs.ts';
+import type { RemoteAttempts, Resuming, SpecVariant, StartAttempt } from './remote-attempts.ts';
 import type { ResultOwner, WorkerResults } from './worker-results.ts';
 
 /** An attempt that the worker started in an earlier lease. */
@@ -30,21 +30,21 @@ export interface StartedAttempt extends Resuming {
 }
 
 export interface OrderServices {
-  readonly options: TaskOptions & { readonly clock: Clock; readonly log: Log };
+  readonly options: SpecOptions & { readonly clock: Clock; readonly log: Log };
   readonly results: WorkerResults;
 }
 
 export interface OrderHolder extends ResultOwner {
   readonly slots: number;
   readonly session: SessionLease;
-  readonly runs: RemoteRuns;
+  readonly runs: RemoteAttempts;
   /** Returns why the worker takes no run of this job and type now, or null. */
   refusalOf(job: string, type: string | undefined): RefusalReason | null;
   onChange(): void;
 }
 
 /** One attempt. `item` is its own order, or the one that it is like. */
-interface Order extends Pick<ExecuteItem, 'session' | 'startByMs' | 'job'>, TaskVariant {
+interface Order extends Pick<ExecuteItem, 'session' | 'startByMs' | 'job'>, SpecVariant {
   readonly item: ExecuteItem;
   readonly type: string | undefined;
   readonly sinceMs: number;
@@ -202,7 +202,7 @@ export class WorkerOrders {
   }
 
   #prepare(item: ExecuteItem): StartAttempt | string {
-    const task = taskOfItem(item, this.#services.options);
+    const task = specOfOrder(item, this.#services.options);
     return typeof task === 'string' ? task : this.#holder.runs.prepare(task);
   }
 

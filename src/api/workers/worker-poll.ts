@@ -1,7 +1,7 @@
 /** Serves a poll, by HTTP or NATS, as a connection that carries one report and one answer. */
 
 import type { Timer } from '../../base/clock.ts';
-import type { KnownAttempts } from './remote-runs.ts';
+import type { KnownAttempts } from './remote-attempts.ts';
 import type { WorkerAnswer, WorkerCall, WorkerRun } from './worker-call.ts';
 import type { WorkerConnection, WorkerLease } from './worker-lease.ts';
 
@@ -40,9 +40,9 @@ function hold(lease: WorkerLease, call: WorkerCall, known: KnownAttempts, called
   const isLeaseExpired = runs.length > 0 && lease.session.keptUntilMs <= calledMs;
   return new Promise((resolve) => {
     let timer: Timer | undefined;
-    const respond = (nowMs: number, isDue: boolean, takesTasks = true): void => {
+    const respond = (nowMs: number, isDue: boolean, takesAttempts = true): void => {
       const answer = lease.answer(calledMs, nowMs);
-      const start = takesTasks ? lease.takeTasks(id, known, calledMs, nowMs) : [];
+      const start = takesAttempts ? lease.takeAttempts(id, known, calledMs, nowMs) : [];
       const stop = runs.filter(({ execution, end }) => end === null && lease.runs.mustStop(execution)).map(idOf);
       const done = runs.filter(({ execution, end }) => end !== null && lease.isDone(execution)).map(idOf);
       const hasNews =

@@ -81,7 +81,7 @@ export class WorkerStream implements WorkerConnection {
     if (isTick && nowMs - Math.max(this.#openedMs, lease.inContactUntilMs) > unleasedMsMax) return this.#abort();
     if (isTick && this.#isOutdated(nowMs)) return this.end();
     if (this.#isCongested || (isTick && this.#isIdle && lease.runs.size === 0 && !lease.isLeaving)) return;
-    const start = lease.takeTasks(this.id, this.#attempts, this.#receivedMs, nowMs);
+    const start = lease.takeAttempts(this.id, this.#attempts, this.#receivedMs, nowMs);
     for (const { execution } of start) this.#attempts.set(execution, 'running');
     const stop = this.#takeStops();
     const isRenewal = this.#validUntilMs <= nowMs && lease.validUntilMs(this.#receivedMs) > nowMs;

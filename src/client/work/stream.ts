@@ -21,7 +21,7 @@ export interface StreamEnd extends HandshakeResponse {
   readonly how: 'left' | 'renew' | 'refused' | 'unavailable';
   readonly isAnswered: boolean;
   /** A task arrived too late to start, and stays assigned to the worker. */
-  readonly hasExpiredTask?: true;
+  readonly hasExpiredAttempt?: true;
   /** The detail of the server's `problem` line. */
   readonly problem?: string;
 }
@@ -70,8 +70,8 @@ export class Stream {
   /** The first line or an idle heartbeat is unanswered. */
   #awaitsAnswer = true;
   #silentTicks = 0;
-  #tasksInTick = 0;
-  #tasksInLastTick = 0;
+  #attemptsInTick = 0;
+  #attemptsInLastTick = 0;
   /** The timer is set for the next idle heartbeat instead of a tick. */
   #isAsleep = false;
   #timer: Timer;
@@ -183,7 +183,7 @@ export class Stream {
     const isHeartbeatDue = !this.#hasSentSinceTick;
     this.#hasSentSinceTick = false;
     if (this.#isIdle) {
-      if (this.#state === 'open' && !this.#awaitsAnswer && this.#tasksInLastTick === 0) this.#sleep();
+      if (this.#state === 'open' && !this.#awaitsAnswer && this.#attemptsInLastTick === 0) this.#sleep();
     } else if (isHeartbeatDue || this.#attempts.hasChanges) this.#flush();
   };
 
@@ -195,9 +195,9 @@ export class Stream {
   }
 
   #moveIfBusy(): void {
-    const isBusy = this.#tasksInTick + this.#tasksInLastTick > BUSY_TASKS;
-    this.#tasksInLastTick = this.#tasksInTick;
-    this.#tasksInTick = 0;
+    const isBusy = this.#attemptsInTick + this.#attemptsInLastTick > BUSY_TASKS;
+    this.#attemptsInLastTick = this.#attemptsInTick;
+    this.#attemptsInTick = 0;
     if (!isBusy || this.#state !== 'open') return;
     this.#lines.findLeader?.();
     if (!this.#lines.isOutdated) return;
@@ -218,9 +218,9 @@ export class Stream {
     if (applied === null) return this.#abort({ how: 'refused' });
     this.#silentTicks = 0;
     this.#awaitsAnswer = false;
-    this.#tasksInTick += line.start.length;
+    this.#attemptsInTick += line.start.length;
     // A task is sent once per stream, so one that has expired comes again only on the next.
-    if (!this.#attempts.apply(line, applied.sentMs)) return this.#abort({ how: 'renew', hasExpiredTask: true });
+    if (!this.#attempts.apply(line, applied.sentMs)) return this.#abort({ how: 'renew', hasExpiredAttempt: true });
     if (!this.#isIdle) this.#wake();
     else if (wasAwaited) this.#sleep();
     // The lease of an idle worker's first task counts from its last heartbeat.

@@ -75,7 +75,7 @@ export class Streaming {
         this.#dueMs = openedMs + STABLE_MS;
         const delayMs = end.how === 'renew' ? 0 : await this.#onFailure(end);
         if (delayMs === null) return 'must-poll';
-        await this.#awaitTurn(delayMs, end.hasExpiredTask ? undefined : port.reconnections);
+        await this.#awaitTurn(delayMs, end.hasExpiredAttempt ? undefined : port.reconnections);
       }
       return 'left';
     } finally {

@@ -11,7 +11,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { CONTAINER } from '../../jobs/executor-kinds/container-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import { taskEnvironment } from '../hosts/system-environment.ts';
+import { attemptEnvironment } from '../hosts/system-environment.ts';
 import { endAsReported } from '../report-text.ts';
 import { isDoneWithin } from './common/abortable.ts';
 import type { ClientContext } from './common/client-context.ts';
@@ -126,7 +126,7 @@ async function create(
   labels: Readonly<Record<string, string>>,
 ): Promise<string> {
   const { image, command, env, volumes, entrypoint, user, cwd, network, mem_limit: memory } = options;
-  const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
+  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...task, execution });
   const response = await engine.ask('POST', `/containers/create?name=carillon-${clusterOf(process.env)}-${execution}`, {
     Image: image.trim(),
     Env: Object.entries({ ...variables, CARILLON_REPORT: reportPath(execution), ...env }).map(

@@ -9,7 +9,7 @@
  * separate call (`REMOVAL`) deletes the Job once the node has stored its outcome.
  */
 import { withKubectlValues } from '../../base/text/kubernetes-yaml.ts';
-import { taskEnvironment } from '../hosts/system-environment.ts';
+import { attemptEnvironment } from '../hosts/system-environment.ts';
 import type { ClientContext } from './common/client-context.ts';
 import { REMOVAL, REMOVE_MS } from './common/remote-work-executor.ts';
 import { clusterOf } from './container/container-labels.ts';
@@ -26,7 +26,7 @@ export async function run(options: KubernetesOptions, given: ClientContext): Pro
   const context = { ...given, cluster: clusterOf(process.env) };
   const { signal, task, execution } = context;
   const api = new KubernetesApi(options);
-  const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
+  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...task, execution });
   // The library's own loader would drop unknown fields, and split a string where it expects a list.
   const manifest = jobManifest(options, context, variables, (text) =>
     JSON.parse(yamlAsJson(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#')))),

@@ -9,7 +9,7 @@ import { SUBJECT_HEADER } from '../../jobs/run.ts';
 import type { EndedBatch } from '../../jobs/runs/ended-batch.ts';
 import { RUN_ATTRIBUTES, renamedAttributes } from '../../jobs/runs/run-attributes.ts';
 import { outgoingTrace } from '../../jobs/runs/trace-context.ts';
-import type { AttemptContext, ParentRun, TaskWorkflow } from '../run-context.ts';
+import type { AttemptContext, AttemptWorkflow, ParentRun } from '../run-context.ts';
 
 /** Returns the node's environment variables that children inherit: those in `PASSED`, or all with `inherit`. */
 export function environmentForChildren(
@@ -24,7 +24,7 @@ export function environmentForChildren(
   return passed;
 }
 
-export function taskEnvironment(task: AttemptContext): Readonly<Record<string, string>> {
+export function attemptEnvironment(task: AttemptContext): Readonly<Record<string, string>> {
   const { parents = [], scheduleKey } = task;
   const parent = parents.at(-1);
   const subject = task.headers?.[SUBJECT_HEADER];
@@ -64,7 +64,7 @@ const INPUTS_BYTES_MAX = 96 * 1024;
 const BYTES_PER_INPUT = 24;
 
 /** If the inputs are too large, the largest are omitted and counted. */
-function workflowVariables(workflow: TaskWorkflow): Readonly<Record<string, string>> {
+function workflowVariables(workflow: AttemptWorkflow): Readonly<Record<string, string>> {
   const { id, logicalTime, logicalDate, inputs, omittedInputs = 0 } = workflow;
   const all = Object.entries(inputs);
   const sizes = all.map((input) => ({ input, bytes: BYTES_PER_INPUT + Buffer.byteLength(JSON.stringify(input)) }));

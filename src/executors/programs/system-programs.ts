@@ -15,7 +15,7 @@ import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
-import { findProgram, taskEnvironment, withoutUser } from '../hosts/system-environment.ts';
+import { attemptEnvironment, findProgram, withoutUser } from '../hosts/system-environment.ts';
 
 const MANIFEST = /^([a-z0-9][a-z0-9_-]{0,63})\.json$/;
 const MANIFEST_BYTES_MAX = 256 * 1024;
@@ -112,7 +112,7 @@ export function programWorkOf(
       interpreter: null,
       isPipefail: false,
       processesMax: JOB_DEFAULTS.processes,
-      environment: { ...inherited, ...taskEnvironment(task) },
+      environment: { ...inherited, ...attemptEnvironment(task) },
       payload: Buffer.from(`${JSON.stringify(start)}\n`),
       // Keep stderr from interleaving with messages.
       isSplit: true,

@@ -35,7 +35,7 @@ const SCAN_ROWS = 1_000;
 export const startRecordKey = (execution: string): string => `started/${execution}`;
 export const finishKey = (execution: string): string => `outbox/${execution}`;
 export const tailKey = (execution: string): string => `tail/${execution}`;
-export const executionOfKey = (key: string): string => key.slice(key.indexOf('/') + 1);
+export const attemptOfKey = (key: string): string => key.slice(key.indexOf('/') + 1);
 
 export function putStartRecord({ execution, ...rest }: StartRecord): PutWrite {
   return new LazyPut(startRecordKey(execution), rest);

@@ -4,7 +4,7 @@ import type { Log } from '../../base/telemetry.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
 import { UNBUDGETED_BYTES_MAX } from '../../store/write-budget.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
-import { executionOfKey, finishKey, startRecordKey } from './node-store.ts';
+import { attemptOfKey, finishKey, startRecordKey } from './node-store.ts';
 
 /** Interval of the write timer. A pending write is flushed on the second tick that it sees. */
 const TURN_MS = 50;
@@ -83,7 +83,7 @@ export class WriteBehind {
   retryPostponed(): void {
     if (this.#postponed.size === 0) return;
     this.#log.warn('large results or outputs wait in memory for disk space, and may be lost if this node stops', {
-      count: new Set([...this.#postponed.keys()].map(executionOfKey)).size,
+      count: new Set([...this.#postponed.keys()].map(attemptOfKey)).size,
     });
     for (const write of this.#postponed.values()) this.#add(write);
     this.#postponed.clear();
@@ -131,7 +131,7 @@ export class WriteBehind {
 
   /** Budgets the write. Returns false if it has to wait. */
   #admit(write: Write, purpose: Purpose): boolean {
-    const execution = executionOfKey(write.key);
+    const execution = attemptOfKey(write.key);
     // Without its finish, nothing would delete an output, and the attempt still needs its start record.
     if (this.#postponed.has(finishKey(execution))) return false;
     if (write.type !== 'put' || write.key === startRecordKey(execution)) return true;

@@ -9,7 +9,7 @@ import { readShellOptions } from '../../jobs/options/shell-options.ts';
 import type { Ending, OutputPart, OutputRange, ResumedRun, Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { replacementDirectory } from '../hosts/system-directory.ts';
-import { environmentForChildren, taskEnvironment, withoutUser } from '../hosts/system-environment.ts';
+import { attemptEnvironment, environmentForChildren, withoutUser } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
 import { type Program, programWorkOf } from '../programs/system-programs.ts';
 import { type DetachedHost, findDetachedHosts } from './system-detached-host.ts';
@@ -182,7 +182,7 @@ export function childWorkOf(
   const { options } = read;
   // The launcher adds the user's variables after looking up the user.
   const inherited = options.user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
-  const environment = { ...inherited, ...options.environment, ...taskEnvironment(task) };
+  const environment = { ...inherited, ...options.environment, ...attemptEnvironment(task) };
   const base = jobDirectory ?? replacementDirectory();
   const directory = base === null ? options.directory : resolve(base, options.directory);
   const { isTriedAgain = false, endsBackground = false, waitsForOutput = false } = task;

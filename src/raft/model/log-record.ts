@@ -106,9 +106,9 @@ function decodeEntries(buffer: Buffer, bodyEnd: number): LogEntry[] | undefined 
     offset = dataEnd;
   }
   const isWhole = offset === bodyEnd && chain === buffer.readUInt32BE(31);
-  const hasTerms =
+  const hasOptions =
     entries[0]?.term === buffer.readUIntBE(15, 6) && entries[count - 1]?.term === buffer.readUIntBE(21, 6);
-  return isWhole && hasTerms ? entries : undefined;
+  return isWhole && hasOptions ? entries : undefined;
 }
 
 /** Caches the last few blocks it encoded or decoded, so that disk writes and messages share one encoding. */

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whileValid } from '../../../src/api/access/authorize.ts';
-import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../../src/api/workers/worker-call.ts';
+import type { WorkerAnswer, WorkerAttemptSpec, WorkerCall } from '../../../src/api/workers/worker-call.ts';
 import { NOTHING_CHANGED } from '../../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { jobView, NOW_MS } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 
 const WORK_REQUEST = { worker: '0'.repeat(32), jobs: ['resize'] };
-const TASK: WorkerTask = {
+const TASK: WorkerAttemptSpec = {
   ...{ execution: 'e', run: 'r', job: 'resize', attempt: 1, fence: 1, scheduledAtMs: null },
   ...{ input: '"private"', parents: [], timeoutMs: null, isTriedAgain: false, enqueuedMs: 0, leaseMs: 15_000 },
 };

@@ -1,7 +1,7 @@
 /** Literal payloads and inputs, from the HTTP routes through the state machine to the options that an executor gets. */
 import assert from 'node:assert/strict';
 import { compactJson } from '../../../src/base/json/json-parts.ts';
-import { executeItem } from '../../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../../src/dispatcher/orders.ts';
 import { payloadOptionOf } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
@@ -157,7 +157,7 @@ test('internal escaping of a literal payload does not count towards the size lim
   const reply = await api.run('runner', { payload });
 
   assert.ok(api.configOf(reply)['input'] === payload);
-  const assignment = executeItem(api.machine.state, executionIdOf(String(at(reply.json, 'run.id')), 0, 1));
+  const assignment = attemptOrder(api.machine.state, executionIdOf(String(at(reply.json, 'run.id')), 0, 1));
   assert.ok(assignment?.config['input'] === payload && assignment.secrets === undefined);
 });
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type EventOutcome, startByEvents } from '../../../src/api/runs/start-by-event.ts';
-import { taskOfItem } from '../../../src/executors/task-of-item.ts';
+import { specOfOrder } from '../../../src/executors/task-of-item.ts';
 import { EVENT_BYTES_MAX } from '../../../src/jobs/runs/stored-payload.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { BEARER, FUNCTION, githubHeaders, INPUTS, inputOf, noise, REFERENCE, webhookFixture } from '../webhook-job.ts';
@@ -66,7 +66,7 @@ test('an attempt whose payload is missing or damaged fails with a reason', async
   const { payload } = item;
 
   const errors = [0, 1].map((count) =>
-    taskOfItem({ ...item, payload: { ...payload, parts: payload.parts.slice(0, count) } }, {}),
+    specOfOrder({ ...item, payload: { ...payload, parts: payload.parts.slice(0, count) } }, {}),
   );
 
   assert.match(errors.join(), /^the payload of the run is no longer kept,the payload of the run cannot be read/);

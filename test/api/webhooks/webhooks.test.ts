@@ -1,7 +1,7 @@
 /** Webhook deliveries in the formats of real senders: signatures, events, inputs, and the record of rejections. */
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
-import { taskEnvironment } from '../../../src/executors/hosts/system-environment.ts';
+import { attemptEnvironment } from '../../../src/executors/hosts/system-environment.ts';
 import { readVariables } from '../../../src/jobs/values/variables.ts';
 import { signedPost } from '../../../src/messages/webhook-signature.ts';
 import { test } from '../../helpers/slow.ts';
@@ -53,7 +53,7 @@ test('`webhook_events` selects which events start a run, and the run receives th
   const ignored = [await hook.deliver('', gitlab('Tag Push Hook')), await hook.deliver('{}')];
 
   assert.deepEqual(
-    accepted.map(({ run }) => taskEnvironment(hook.start(run))['CARILLON_EVENT']),
+    accepted.map(({ run }) => attemptEnvironment(hook.start(run))['CARILLON_EVENT']),
     ['Push Hook', 'pull_request'],
   );
   assert.deepEqual(
@@ -79,7 +79,7 @@ for (const [pattern, expected] of [
     const startedEvents: unknown[] = [];
     for (const event of ['Push Hook', 'Tag Push Hook', 'Merge Request Hook', 'Issue Hook', 'Confidential Issue Hook']) {
       const { status, run } = await hook.deliver('{}', { 'x-gitlab-token': SECRET, 'x-gitlab-event': event });
-      if (status !== 200) startedEvents.push(taskEnvironment(hook.start(run))['CARILLON_EVENT']);
+      if (status !== 200) startedEvents.push(attemptEnvironment(hook.start(run))['CARILLON_EVENT']);
     }
 
     assert.deepEqual(startedEvents, [expected]);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { taskEnvironment } from '../../../src/executors/hosts/system-environment.ts';
+import { attemptEnvironment } from '../../../src/executors/hosts/system-environment.ts';
 import { taskOf } from '../running.ts';
 
 test('a command receives the results of its parent jobs verbatim, however long or deeply nested they are', () => {
@@ -9,7 +9,7 @@ test('a command receives the results of its parent jobs verbatim, however long o
     return { job: `job${index}`, run: `0-${index}-h`, state: 'succeeded', result } as const;
   });
 
-  const { CARILLON_PARENTS: parentsJson, CARILLON_PARENT_JOB: lastParent } = taskEnvironment({
+  const { CARILLON_PARENTS: parentsJson, CARILLON_PARENT_JOB: lastParent } = attemptEnvironment({
     ...taskOf({}),
     parents,
   });

@@ -6,7 +6,7 @@ import { WORKFLOW_BUGS } from './workflow-bugs.ts';
 const JOB_FIELD_BUGS: readonly PlantedBug[] = [
   {
     name: 'a job starts before all parents in its after have ended',
-    file: 'scheduler/state/runs/fill-slot.js',
+    file: 'scheduler/state/runs/fill-join.js',
     find: 'arrived.length === triggersOf(job).parents.length',
     replace: 'arrived.length > 0',
     seedsMax: 20,

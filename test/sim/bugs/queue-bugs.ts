@@ -12,7 +12,7 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
   },
   {
     name: 'a task that was never sent counts as delivered',
-    file: 'api/workers/remote-runs.js',
+    file: 'api/workers/remote-attempts.js',
     find: "return deliveries === 'received' || deliveries.length > 0;",
     replace: 'return true;',
   },

@@ -5,7 +5,7 @@ import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/out
 import { noRetrySuffix } from '../../../jobs/options/exit-code-lists.ts';
 import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
 import { redirectSuffix } from '../../../jobs/runs/redirected-output.ts';
-import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
+import { type EndedAttempt, lastAttempts } from '../../exit-codes.ts';
 import { outputText } from '../common/output.ts';
 import { cellText } from '../common/session.ts';
 import { printError, printJobOutput } from '../common/terminal.ts';
@@ -13,10 +13,10 @@ import { printError, printJobOutput } from '../common/terminal.ts';
 export interface RunResponse extends RunEnd {
   readonly begins_at?: string;
   readonly workflow?: string;
-  readonly executions?: readonly RunExecution[];
+  readonly executions?: readonly RunAttempt[];
 }
 
-interface RunExecution extends EndedExecution, AttemptEnd, WithOutput {}
+interface RunAttempt extends EndedAttempt, AttemptEnd, WithOutput {}
 
 /** Prints the job's output to stdout and everything else to stderr. */
 export function printFinishedRun(run: RunResponse): void {
@@ -27,7 +27,7 @@ export function printFinishedRun(run: RunResponse): void {
   explain(run, last);
 }
 
-function explain(run: RunResponse, last: readonly RunExecution[]): void {
+function explain(run: RunResponse, last: readonly RunAttempt[]): void {
   for (const execution of last) printError(endText(execution));
   if (last.length === 0) printError(runEndText(run));
 }

@@ -22,7 +22,7 @@ import { hasEndedHere, parentRunOf } from '../workflows/join.ts';
 import { adoptSlot } from '../workflows/legacy-slots.ts';
 import { blockedCycleIn, matchableRuns, runsInSlot, slotOf, storeSlot, withParentRuns } from '../workflows/matching.ts';
 import { type Step, workflowRow } from '../workflows/steps.ts';
-import { fillSlot } from './fill-slot.ts';
+import { fillJoin } from './fill-join.ts';
 import type { Deciding } from './start-step.ts';
 
 /** Returns the slot in which the workflow run meets the job's other parent runs. */
@@ -69,7 +69,7 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
     mayStandIn(state, cycle, run),
   );
   // A cancellation starts no job.
-  fillSlot(
+  fillJoin(
     applying,
     deciding,
     slot,

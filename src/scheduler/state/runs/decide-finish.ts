@@ -2,7 +2,7 @@
 
 import { definedFields } from '../../../base/defined-fields.ts';
 import { type ExecutionOutcome, type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
-import { type ExecutionIdParts, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { type AttemptIdParts, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
@@ -23,7 +23,7 @@ export interface EndedAttempt {
   readonly job: JobRow;
   readonly run: RunRow;
   readonly row: ExecutionRow;
-  readonly parts: ExecutionIdParts;
+  readonly parts: AttemptIdParts;
   /** The result to record, which may differ from the reported one. */
   readonly finish: Finish;
   readonly hasStarted: boolean;

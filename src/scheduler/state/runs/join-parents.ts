@@ -15,7 +15,7 @@ import { blockedCycleIn, MATCH_TIMEOUT_MS, matchableRuns, runsInSlot, withParent
 import { sharedAncestorOf, slotOfAncestor } from '../workflows/shared-ancestor.ts';
 import { putStep, stepRow, workflowRow } from '../workflows/steps.ts';
 import { openSlot, recordIfBlocked } from './blocked-cycles.ts';
-import { fillSlot, SUPERSEDED } from './fill-slot.ts';
+import { fillJoin, SUPERSEDED } from './fill-join.ts';
 import { isJoinOwed } from './owed-joins.ts';
 import { blockStep, type Deciding, startStep } from './start-step.ts';
 
@@ -81,7 +81,7 @@ function arrive(
   const others = candidates.filter((run) => !isWaiting || !join.parents.some((own) => own.job === run.job));
   const arrived = withParentRuns(child.job, others, join);
   const untilMs = deadlineOf(applying, deciding, match, arrived);
-  const hasStarted = fillSlot(applying, deciding, match, arrived, isWaiting);
+  const hasStarted = fillJoin(applying, deciding, match, arrived, isWaiting);
   if (!isWaiting) blockStep(applying, deciding, join.outcome);
   else if (!hasStarted)
     putStep(applying, id, { ...step, match, untilMs, ...(isJoinOwed(applying, id, child, step) && { isOwed: true }) });
@@ -113,7 +113,7 @@ function clearSlot(applying: ApplyContext, deciding: Deciding, cycle: string): v
   const [runs, blocked] = [runsInSlot(state, child.uid, slot), blockedCycleIn(state, child.uid, slot)];
   if (blocked !== null && isNewer(state, blocked.id, cycle)) return;
   const isKept = (workflowRow(state, id).retries ?? 0) > 0 || runs.some((run) => spansUpgrade(state, run));
-  fillSlot(applying, deciding, slot, isKept ? runs.filter((run) => run.workflow !== id) : []);
+  fillJoin(applying, deciding, slot, isKept ? runs.filter((run) => run.workflow !== id) : []);
   if (!isKept || blocked?.id === cycle) closeCycle(applying, child, slot);
 }
 
@@ -128,5 +128,5 @@ function matchFromBranch(applying: ApplyContext, deciding: Deciding, parents: re
   const isSubstitute = ({ workflow, job }: ParentRunEnd): boolean =>
     workflow !== id && (stepRow(state, id, job) !== undefined || mayReach(applying, id, job, new Set()));
   const mayStart = stepRow(state, id, step.job)?.match !== slot && !arrived.some(isSubstitute);
-  if (!fillSlot(applying, deciding, slot, arrived, mayStart) || !mayStart) blockStep(applying, deciding, NOT_NEEDED);
+  if (!fillJoin(applying, deciding, slot, arrived, mayStart) || !mayStart) blockStep(applying, deciding, NOT_NEEDED);
 }

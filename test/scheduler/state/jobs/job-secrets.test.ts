@@ -1,7 +1,7 @@
 /** Secret references in jobs. A secret's `sealed` field is its encrypted value. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeItem } from '../../../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
@@ -19,7 +19,7 @@ function setup() {
   const dispatchRun = (change?: RunOverrides) => {
     const result = machine.submit({ type: 'run-job', name: 'job', ...(change === undefined ? {} : { change }) });
     assert.ok(result.type === 'run');
-    return executeItem(machine.state, executionIdOf(result.run.id, 0, 1));
+    return attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1));
   };
   return { machine, dispatchRun };
 }

@@ -1,6 +1,6 @@
 /** Checkpoints in the state machine: targets, lost attempts, retention and low disk space. */
 import assert from 'node:assert/strict';
-import { executeItem } from '../../../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { VERSIONS_MAX } from '../../../../src/scheduler/state/audit/audit.ts';
 import { intentRules } from '../../../../src/scheduler/state/core/writes.ts';
@@ -38,7 +38,7 @@ test('each target of a run on several workers has its own checkpoint, until that
 
   checkState(machine);
   const received = [1, 2].map(
-    (ordinal) => (executeItem(machine.state, `${run}-${ordinal}-2`) ?? assert.fail()).checkpoint,
+    (ordinal) => (attemptOrder(machine.state, `${run}-${ordinal}-2`) ?? assert.fail()).checkpoint,
   );
   assert.deepEqual([received, stored()], [['1', undefined], ['1']]);
 });

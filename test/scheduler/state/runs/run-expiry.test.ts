@@ -1,7 +1,7 @@
 /** A run's own `start_within` in the state machine. No timer fires unless a test fires it, as under backpressure. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeItem } from '../../../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
 import { workOfRun } from '../../../../src/scheduler/state/model/owed-work.ts';
@@ -101,7 +101,7 @@ test('a node is told the expiry, and a run whose attempt it refuses expires', ()
   const expiryMs = machine.nowMs + MINUTE_MS;
   assign(id);
 
-  assert.equal(executeItem(machine.state, `${id}-0-1`)?.startByMs, expiryMs);
+  assert.equal(attemptOrder(machine.state, `${id}-0-1`)?.startByMs, expiryMs);
   machine.finish(`${id}-0-1`, 'refused', { reason: 'no-slot' });
 
   expectExpiryIn(id, MINUTE_MS);
@@ -133,7 +133,7 @@ test('it does not apply to a retry, or to the manual retry of a failure', () => 
   advance(HOUR_MS);
   assign(id, 0);
 
-  assert.equal(executeItem(machine.state, `${id}-0-2`)?.expires, undefined);
+  assert.equal(attemptOrder(machine.state, `${id}-0-2`)?.expires, undefined);
   machine.finish(`${id}-0-2`, 'failed');
   advance(HOUR_MS);
   machine.submit({ type: 'settle-failures', name: 'job', action: 'retry', runs: [id] });

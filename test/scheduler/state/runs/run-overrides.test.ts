@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeItem } from '../../../../src/dispatcher/orders.ts';
+import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import { jobOfRun } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { Machine, SECOND_MS } from '../../machine.ts';
@@ -22,7 +22,7 @@ test('a manual run keeps its overrides for retries, even if its job is edited', 
   machine.nowMs += SECOND_MS;
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [node] }] });
 
-  assert.deepEqual(executeItem(machine.state, executionIdOf(run, 0, 2))?.config, executorConfig);
+  assert.deepEqual(attemptOrder(machine.state, executionIdOf(run, 0, 2))?.config, executorConfig);
   assert.deepEqual(jobOfRun(machine.state, run)?.tags, { role: 'db' });
   machine.fire(uid, [other]);
   assert.deepEqual(machine.job(uid).job.tags, { role: 'nobody' });

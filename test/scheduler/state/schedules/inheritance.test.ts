@@ -1,8 +1,8 @@
 /** Queue schedules with `inherit`. The clock starts at noon on Thursday, 1 January 2026. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeItem } from '../../../../src/dispatcher/orders.ts';
-import { taskEnvironment } from '../../../../src/executors/hosts/system-environment.ts';
+import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
+import { attemptEnvironment } from '../../../../src/executors/hosts/system-environment.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { checkState } from '../../invariants.ts';
 import { MINUTE_MS, SECOND_MS } from '../../machine.ts';
@@ -68,7 +68,7 @@ test('with forbid, an inheriting schedule skips its times while its own run is a
   const { id } = runs().find(({ schedule }) => schedule === 'k0') ?? assert.fail();
 
   machine.apply({ type: 'assign', nowMs: 0, items: [{ run: id, ordinal: null, targets: [machine.node('n1')] }] });
-  const environment = taskEnvironment(executeItem(machine.state, `${id}-0-1`) ?? assert.fail());
+  const environment = attemptEnvironment(attemptOrder(machine.state, `${id}-0-1`) ?? assert.fail());
   machine.finish(`${id}-0-1`, 'succeeded');
   server.advance(MINUTE_MS);
 

@@ -20,7 +20,7 @@ export const SUPERSEDED: Outcome = { state: 'skipped', reason: 'superseded' };
  * Replaces the runs in a slot. If it is then full, starts the job in one of the workflow runs that wait for it,
  * preferably in the deciding one, and returns true. Ends the waits of those whose parent runs are used or replaced.
  */
-export function fillSlot(
+export function fillJoin(
   applying: ApplyContext,
   deciding: Deciding,
   slot: Slot,

@@ -13,7 +13,7 @@ import { isOpen, readResult } from '../view-json.ts';
 import { OutputText } from './output-text.ts';
 
 /** An event and the output offset at which to resume after it; null after the last event. */
-export interface ExecutionEvent {
+export interface AttemptEvent {
   readonly event: LogEvent;
   readonly next: number | null;
 }
@@ -34,11 +34,11 @@ const POLL_MS = 200;
 /** How long to wait for the output of a just-finished execution to reach a server. */
 const ARRIVAL_MS = 5_000;
 
-export async function* followExecution(
+export async function* followAttempt(
   context: ApiContext,
   first: ExecutionView,
   options: FollowOptions,
-): AsyncGenerator<ExecutionEvent> {
+): AsyncGenerator<AttemptEvent> {
   const { backend } = context;
   const { id, nodeName, attempt } = first;
   const attemptRef = { execution: id, node_name: nodeName, attempt };

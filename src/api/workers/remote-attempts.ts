@@ -22,11 +22,11 @@ import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS 
 import { traceparentOf } from '../../jobs/ids.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/function-options.ts';
-import type { StallReport, WorkerRun, WorkerTask } from './worker-call.ts';
+import type { StallReport, WorkerAttemptSpec, WorkerRun } from './worker-call.ts';
 
-interface RemoteRun {
+interface RemoteAttempt {
   /** Null if the attempt started while the worker was attached to another server. */
-  readonly task: WorkerTask | null;
+  readonly task: WorkerAttemptSpec | null;
   readonly execution: string;
   readonly terms: Terms;
   readonly tail: Tail;
@@ -61,14 +61,14 @@ export interface Resuming
 type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
 
 /** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
-export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
+export interface SpecVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
   /** The whole context of an attempt other than the task's own. It inherits none of the task's. */
   readonly context?: RunContext | undefined;
   readonly enqueuedMs?: number | undefined;
 }
 
-export type StartAttempt = (variant: TaskVariant, ended: (ending: Ending) => void) => void;
+export type StartAttempt = (variant: SpecVariant, ended: (ending: Ending) => void) => void;
 
 /** The IDs of the attempts that a worker has. */
 export type KnownAttempts = Pick<ReadonlySet<string>, 'has'>;
@@ -92,11 +92,11 @@ const KILL_MS = 5_000;
 const BLACKOUT_STOP: Stop = { outcome: 'timed-out', reason: BLACKOUT, reasonCode: BLACKOUT };
 const NO_SECRETS = new Mask([]);
 
-export class RemoteRuns {
+export class RemoteAttempts {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #kills: boolean;
-  readonly #runs = new Map<string, RemoteRun>();
+  readonly #runs = new Map<string, RemoteAttempt>();
   #readers: TailReaders | undefined;
   /** The attempts that a poll's response has asked the worker to stop. */
   #sentStops: Map<string, true> | undefined;
@@ -110,8 +110,8 @@ export class RemoteRuns {
   }
 
   /** The tasks to offer a worker that has the attempts `known`. A suspect waits until the suspects before it have ended. */
-  tasksExcept(known: KnownAttempts): readonly WorkerTask[] {
-    const tasks: WorkerTask[] = [];
+  specsExcept(known: KnownAttempts): readonly WorkerAttemptSpec[] {
+    const tasks: WorkerAttemptSpec[] = [];
     let hasSuspect = false;
     for (const run of this.#runs.values()) {
       const { task, stop, terms } = run;
@@ -208,7 +208,7 @@ export class RemoteRuns {
   }
 
   /** Records that the response to a request carries these tasks. Their time limits start now. */
-  delivered(tasks: readonly WorkerTask[], request: string | undefined): void {
+  delivered(tasks: readonly WorkerAttemptSpec[], request: string | undefined): void {
     for (const { execution } of tasks) {
       const run = this.#runs.get(execution);
       if (run === undefined || run.deliveries === 'received') continue;
@@ -242,7 +242,7 @@ export class RemoteRuns {
   }
 
   /** Returns true if the task must not be offered. Refuses it once no earlier response can make the worker start it. */
-  #withdraw(run: RemoteRun): boolean {
+  #withdraw(run: RemoteAttempt): boolean {
     const { execution, offer, deliveries } = run;
     if (offer === undefined || deliveries === 'received') return false;
     const nowMs = this.#clock.monotonic();
@@ -317,9 +317,9 @@ export class RemoteRuns {
     return delivered.some(([execution]) => !this.#runs.has(execution));
   }
 
-  #add(execution: string, terms: Terms, task: WorkerTask | null, ended: RemoteRun['ended']): RemoteRun {
+  #add(execution: string, terms: Terms, task: WorkerAttemptSpec | null, ended: RemoteAttempt['ended']): RemoteAttempt {
     const mask = terms.masked?.length ? new Mask(terms.masked) : NO_SECRETS;
-    const run: RemoteRun = {
+    const run: RemoteAttempt = {
       task,
       execution,
       terms,
@@ -337,7 +337,7 @@ export class RemoteRuns {
     return run;
   }
 
-  #limitTime(run: RemoteRun, elapsedMs = 0): void {
+  #limitTime(run: RemoteAttempt, elapsedMs = 0): void {
     const { execution } = run;
     const { timeoutMs, graceMs } = run.terms;
     if (timeoutMs === null || run.timesOutAtMs !== null) return;
@@ -362,7 +362,7 @@ export class RemoteRuns {
     if (run !== undefined) this.#finish(execution, run, isDelivered(run) ? (run.stop ?? end) : UNDELIVERED);
   }
 
-  #finish(execution: string, run: RemoteRun, end: End): void {
+  #finish(execution: string, run: RemoteAttempt, end: End): void {
     this.#runs.delete(execution);
     if (end.outcome === 'lost') this.stops += 1;
     for (const timer of run.timers) timer.cancel();
@@ -370,7 +370,7 @@ export class RemoteRuns {
   }
 }
 
-function writeWarnings(run: RemoteRun, warnings: readonly string[]): void {
+function writeWarnings(run: RemoteAttempt, warnings: readonly string[]): void {
   run.warned ??= new Set();
   for (const warning of warnings) {
     if (run.warned.has(warning)) continue;
@@ -380,6 +380,6 @@ function writeWarnings(run: RemoteRun, warnings: readonly string[]): void {
 }
 
 /** Whether the worker may have started the attempt. */
-function isDelivered({ deliveries }: RemoteRun): boolean {
+function isDelivered({ deliveries }: RemoteAttempt): boolean {
   return deliveries === 'received' || deliveries.length > 0;
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RemoteRuns } from '../../../src/api/workers/remote-runs.ts';
+import { RemoteAttempts } from '../../../src/api/workers/remote-attempts.ts';
 import type { Ending } from '../../../src/executors/executor.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 
 test("a worker's attempt adopted from another server is assumed to be retryable until it ends", async () => {
-  const runs = new RemoteRuns(new VirtualClock(0), () => {});
+  const runs = new RemoteAttempts(new VirtualClock(0), () => {});
 
   const result = new Promise<Ending>((resolve) =>
     runs.follow({ execution: 'e', graceMs: 1_000, outputBytesMax: 100, startedAtMs: 0, timeoutMs: null }, resolve),
@@ -19,7 +19,7 @@ test("a worker's attempt adopted from another server is assumed to be retryable 
 
 test('an attempt adopted from another server times out at its original deadline', async () => {
   const clock = new VirtualClock(50_000);
-  const runs = new RemoteRuns(clock, () => {});
+  const runs = new RemoteAttempts(clock, () => {});
 
   const result = new Promise<Ending>((resolve) =>
     runs.follow({ execution: 'e', graceMs: 0, outputBytesMax: 100, startedAtMs: 0, timeoutMs: 60_000 }, resolve),
@@ -36,7 +36,7 @@ for (const [elapsedMs, outcome] of [
 ] as const)
   test(`an error after ${elapsedMs} of 60000 ms is ${outcome}, even if the server's timer is late`, async (context) => {
     const clock = new VirtualClock(0);
-    const runs = new RemoteRuns(clock, () => {});
+    const runs = new RemoteAttempts(clock, () => {});
     const result = new Promise<Ending>((resolve) =>
       runs.follow({ execution: 'e', graceMs: 0, outputBytesMax: 100, startedAtMs: 0, timeoutMs: 60_000 }, resolve),
     );
