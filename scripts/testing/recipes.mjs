@@ -37,6 +37,11 @@ export const RECIPES = {
       DRAW,
     ],
   },
+  'run attribute': {
+    sources: /^src\/jobs\/runs\/run-attributes/,
+    tests: ['released/promises', 'api/selectors', 'cli/help/help', 'client/options', 'integration/run-attributes'],
+    steps: [GATE, 'add it to clients/go/options.go and clients/python/src/carillon/_options.py', DRAW],
+  },
   'API operation': {
     sources: /^src\/api\/.*(definitions|schemas|operation-table)\.ts$/,
     tests: [

@@ -1,16 +1,28 @@
-/** The enqueue options that a schedule or a follow-up gives to its runs. */
+/** The schemas of the enqueue options that a run keeps, and of those that a schedule or a follow-up gives to its runs. */
 import { as, integer, mapOf, optional, text } from '../../base/json/shape.ts';
-import { ENQUEUE_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
+import { ENQUEUE_OPTIONS, KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
 import { retryParts } from '../../jobs/runs/retry.ts';
-import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
+
+const SHAPES = {
+  name: optional(text()),
+  duration: optional(text()),
+  number: optional(integer()),
+  map: optional(mapOf(text())),
+  retry: optional(retryParts.shape),
+};
+
+type KeptFields = { readonly [Option in KeptOption as Option['json']]: (typeof SHAPES)[Option['kind']['type']] };
+
+export function keptOptionFields(describe: (option: KeptOption) => string): KeptFields {
+  const fields = KEPT_OPTIONS.map(([, option]) => [
+    option.json,
+    optional(as<unknown>(SHAPES[option.kind.type], describe(option))),
+  ]);
+  return Object.fromEntries(fields) as KeptFields;
+}
 
 export const RUN_TERMS = {
   priority: optional(integer('the priority of its runs; default: that of the queue')),
   concurrency_key: optional(text(ENQUEUE_OPTIONS.concurrencyKey.meaning)),
-  headers: optional(mapOf(text(), ENQUEUE_OPTIONS.headers.meaning)),
-  attempt_timeout: optional(text(ENQUEUE_OPTIONS.timeoutMs.meaning)),
-  retries: optional(integer(ENQUEUE_OPTIONS.retries.meaning)),
-  ...mapAttributes(({ meaning }) => optional(text(meaning))),
-  retry: optional(as(retryParts.shape, ENQUEUE_OPTIONS.retry.meaning)),
-  start_within: optional(text(ENQUEUE_OPTIONS.startWithinMs.meaning)),
+  ...keptOptionFields(({ meaning }) => meaning),
 };

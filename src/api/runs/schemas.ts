@@ -17,12 +17,11 @@ import {
 import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
-import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
-import { retryParts } from '../../jobs/runs/retry.ts';
 import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 import { RESOLVED_UNTIL } from '../resolved-ends.ts';
+import { keptOptionFields } from './run-terms.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
 
@@ -146,20 +145,6 @@ export const EXECUTION = object(
 );
 export type Execution = ValueOf<typeof EXECUTION>;
 
-const OPTION_SHAPES = {
-  name: optional(text()),
-  duration: optional(text()),
-  number: optional(integer()),
-  map: optional(mapOf(text())),
-  retry: optional(retryParts.shape),
-};
-const OPTION_FIELDS = Object.fromEntries(
-  KEPT_OPTIONS.map(([, { json, kind }]) => [
-    json,
-    optional(as<unknown>(OPTION_SHAPES[kind.type], `the \`${json}\` that it was enqueued with`)),
-  ]),
-) as { readonly [Option in KeptOption as Option['json']]: (typeof OPTION_SHAPES)[Option['kind']['type']] };
-
 const STORED_PAYLOAD = object({ bytes: integer(), events: optional(integer()) });
 
 export const WHOLE_RUN = object(
@@ -176,7 +161,7 @@ export const WHOLE_RUN = object(
         'in place of `payload`, if that is large or gathered: its size as JSON, and the number of events in the array',
       ),
     ),
-    ...OPTION_FIELDS,
+    ...keptOptionFields(({ json }) => `the \`${json}\` that it was enqueued with`),
     given: optional(mapOf(anything(), 'the per-run overrides')),
     checkpoint: optional(
       anything('what its handler has saved for the next attempt; absent for a run on several workers'),

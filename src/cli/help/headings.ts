@@ -1,3 +1,5 @@
+import { ATTRIBUTE_NAMES } from '../../jobs/runs/run-attributes.ts';
+
 /** The headings under which the help lists commands and options. A name that ends with `*` is a prefix. */
 export type Headings = Readonly<Record<string, readonly string[]>>;
 
@@ -54,7 +56,7 @@ const JOB: Headings = {
 };
 
 const RUN: Headings = {
-  'What runs, and where': ['payload*', 'type', 'input', 'header', 'env', 'command', 'tag', 'node'],
+  'What runs, and where': ['payload*', ...ATTRIBUTE_NAMES, 'input', 'header', 'env', 'command', 'tag', 'node'],
   'When it runs': ['at', 'delay', 'priority', 'concurrency-key', 'start-within', 'retries', 'retry', 'attempt-timeout'],
   Deduplication: ['key*', 'on-same-key', 'request-id', 'retry-failed'],
   'Waiting for the result': ['follow', 'no-wait', 'wait*', 'timeout', 'stop-on-interrupt'],
@@ -66,7 +68,7 @@ const QUEUE_SCHEDULE: Headings = {
   Calendars: ['calendars', 'on-closed'],
   Runs: [
     'payload*',
-    'type',
+    ...ATTRIBUTE_NAMES,
     'header',
     'priority',
     'concurrency-key',

@@ -1,6 +1,7 @@
 /** Calls the hook of `--on-crash`, for the failures that no code in a handler's process can report. */
 import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { describeError } from '../work/describe-error.ts';
 import type { Task } from '../work/port.ts';
 import type { CrashError, CrashHook } from './definition.ts';
@@ -32,14 +33,14 @@ export class CrashReporter {
   }
 
   readonly report = (error: CrashError, task: Task): void => {
-    const { run, job, type, execution, attempt, headers = {} } = task;
+    const { run, job, execution, attempt, headers = {} } = task;
     const hook = this.#hook;
     this.#note(`attempt ${attempt} of run ${run} of ${job}: ${error.message}`);
     if (hook === undefined) return;
     if (this.#pending.size >= PENDING_MAX) return this.#note(`--on-crash skipped: ${PENDING_MAX} calls are pending`);
     const [payload, isLastAttempt] = [task.input ?? undefined, task.last_attempt === true];
     const call: Promise<unknown> = Promise.resolve()
-      .then(() => hook(error, { run, job, ...(type && { type }), execution, attempt, headers, payload, isLastAttempt }))
+      .then(() => hook(error, { run, job, ...attributesOf(task), execution, attempt, headers, payload, isLastAttempt }))
       .catch((failure: unknown) => this.#note(`--on-crash failed: ${describeError(failure)}`))
       .finally(() => this.#pending.delete(call));
     this.#pending.add(call);

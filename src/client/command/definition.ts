@@ -1,5 +1,6 @@
 /** Validates the module that `carillon-worker` runs. */
 
+import type { RunAttributes } from '../../jobs/runs/run-attributes.ts';
 import { checkOptions } from '../check-options.ts';
 import { type Address, withDefaults } from '../client-options.ts';
 import type { ConnectOptions } from '../connect-options.ts';
@@ -36,7 +37,7 @@ export interface CrashError extends Error {
 type CrashedRun = Required<
   Pick<HandledRun, 'run' | 'job' | 'execution' | 'attempt' | 'headers' | 'payload' | 'isLastAttempt'>
 > &
-  Pick<HandledRun, 'type'>;
+  RunAttributes;
 
 /** The part of a definition that the supervisor needs, as plain data. */
 export interface WorkerSettings {
