@@ -5,7 +5,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
 import { readBody, readText } from '../commands/common/read-input.ts';
 import { extractBasicAuth } from '../commands/common/server-address.ts';
-import { type HolidayList, readHolidayList } from './holiday-list.ts';
+import type { HolidayList } from './holiday-list.ts';
 import { closuresOf, type EventChoices, type ExpandedCalendar, isICalendar } from './icalendar.ts';
 
 const DOWNLOAD_MS_MAX = 60_000;
@@ -19,16 +19,17 @@ export async function readClosures(
   const text = isAddress ? decodeText(await download(file, what), what) : readText(file, 'calendar file', 'calendar');
   const { warnings, ...calendar } = isICalendar(text)
     ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() }, choices)
-    : readList(text, what);
+    : await readList(text, what);
   return warnings.length === 0 ? calendar : { ...calendar, warnings };
 }
 
-function readList(text: string, what: string): HolidayList {
+async function readList(text: string, what: string): Promise<HolidayList> {
   // A date in a login page or a JSON document must not pass for a holiday.
   if (/^\s*(?:[<{]|\[\s*["{])/.test(text))
     throw new CodedError('invalid', `${what} is HTML, XML or JSON: use iCalendar, CSV, or one date per line`);
   if (text.trim() === '')
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
+  const { readHolidayList } = await import('./holiday-list.ts');
   return readHolidayList(text, what);
 }
 

@@ -82,7 +82,7 @@ type Place = Pick<Row, 'line' | 'text'>;
 
 function convert(text: string, what: string): { entries: (Place & { closure: string })[]; warnings: string[] } {
   // Skip empty rows, Excel's `sep=;` and Markdown's rules and fences.
-  const all = rowsOf(text).filter((row) => /[^\s,;|:"`-]/.test(row.text) && !/^"?sep=.?"?$/i.test(row.text));
+  const all = rowsOf(text, what).filter((row) => /[^\s,;|:"`-]/.test(row.text) && !/^"?sep=.?"?$/i.test(row.text));
   const top = all.slice(0, dataStart(all));
   const above = top.filter((row) => !isComment(row));
   const headerRow = above.findLast((row) => isHeader(row) || row.cells.filter(Boolean).length > 1);

@@ -1,4 +1,6 @@
 /** Splits text into rows and cells at whichever of tab, semicolon, bar or comma it uses. */
+import { CsvError, parse } from 'csv-parse/sync';
+import { CodedError } from '../../base/errors.ts';
 
 export interface Row {
   /** The line on which the row starts, counted from 1. */
@@ -9,32 +11,41 @@ export interface Row {
 }
 
 const SEPARATORS = ['\t', ';', '|', ','];
-/** A quoted cell, which may contain separators and line breaks. */
-const QUOTED = /(?<=^|[\t;|,]) *"[^"]*(?:""[^"]*)*" *(?=$|[\t;|,])/gm;
+/** `#` before a separator is the name of a column. */
+const COMMENT = /^ *#(?![\t;|,]).*/gm;
 
-export function rowsOf(text: string): readonly Row[] {
-  const source = text.replace(/\r\n?/g, '\n');
-  // The same text with quoted cells and comment lines blanked out, so that positions agree.
-  const masked = source.replace(/^ *#(?![\t;|,]).*/gm, blank).replace(QUOTED, blank);
-  const lines = masked.split('\n');
-  const counts = SEPARATORS.map((separator) => lines.filter((line) => line.trim().includes(separator)).length);
-  // Commas also occur in names and dates, so any other separator wins if it is not much rarer.
-  const separator = SEPARATORS.find((_, at) => (counts[at] ?? 0) * 2 > Math.max(...counts)) ?? ',';
-  let position = 0;
+/** Throws `invalid` for a misplaced quote, which could swallow the following rows. `what` prefixes the message. */
+export function rowsOf(written: string, what: string): readonly Row[] {
+  const lines = written.split(/\r\n?|\n/);
+  // A comment is one cell, whatever quotes and separators it contains.
+  const table = lines.join('\n').replace(COMMENT, '#');
+  const rows: Row[] = [];
   let line = 1;
-  return lines.map((maskedLine) => {
-    const own = source.slice(position, position + maskedLine.length);
-    const cells = maskedLine.split(separator).map(({ length }) => {
-      const cell = source.slice(position, position + length).trim();
-      position += length + 1;
-      return (/^"(.*)"$/s.exec(cell)?.[1]?.replaceAll('""', '"') ?? cell).replace(/\s+/g, ' ').trim();
+  try {
+    parse(table, {
+      delimiter: separatorOf(table),
+      record_delimiter: '\n',
+      relax_column_count: true,
+      relax_quotes: true,
+      trim: true,
+      on_record: (cells, { lines: lastLine }) => {
+        const text = lines.slice(line - 1, lastLine).join('\n');
+        rows.push({ line, text: text.trim(), cells: cells.map((cell) => cell.replace(/\s+/g, ' ').trim()) });
+        line = lastLine + 1;
+        return null;
+      },
     });
-    const row = { line, text: own.trim(), cells };
-    line += own.split('\n').length;
-    return row;
-  });
+  } catch (cause) {
+    if (!(cause instanceof CsvError)) throw cause;
+    const remedy = 'put quotes around the whole cell, and double those inside it';
+    throw new CodedError('invalid', `${what}, line ${line}: a quote is not closed at the end of its cell: ${remedy}`);
+  }
+  return rows;
 }
 
-function blank({ length }: string): string {
-  return '_'.repeat(length);
+/** Commas also occur in names and dates, so any other separator wins if it is not much rarer. */
+function separatorOf(table: string): string {
+  const lines = table.replace(/"[^"]*"/g, '_').split('\n');
+  const counts = SEPARATORS.map((separator) => lines.filter((line) => line.trim().includes(separator)).length);
+  return SEPARATORS.find((_, at) => (counts[at] ?? 0) * 2 > Math.max(...counts)) ?? ',';
 }

@@ -176,9 +176,26 @@ test('an ambiguous or invalid line is rejected with its line number, its text an
     ['open 19.12.2026', /open 2026-12-19/],
     ['sat-son\n12-25', /line 1: 'sat-son' is not a day/],
     ['Date,Name\n"Dec 25","a\nb"\nsoon,Easter', /line 4: 'soon,Easter' is not a day/],
+    ['Date,Name\n2026-12-25,"Christmas\n2026-12-26,"Boxing Day"', /line 2: a quote is not closed .*: put quotes/],
+    ['Date,Name\n2026-12-25,"Christmas\n2026-12-26,Boxing Day', /line 2: a quote is not closed/],
     ['Date,Name', /^list has no dates$/],
   ] as const;
   for (const [text, message] of table) assert.throws(() => closedEntries(text), { code: 'invalid', message }, text);
+});
+
+test('every separator gives the same closures, with quoted separators, and with quotes in names and comments', () => {
+  for (const separator of [',', ';', '\t', '|']) {
+    const rows = [
+      ['# from HR, "final'],
+      ['Date', 'Name'],
+      ['25.12.2026', '"a, b; c | d"'],
+      ['26.12.2026', 'St "S" Day'],
+    ];
+
+    const closed = closedEntries(rows.map((row) => row.join(separator)).join('\r\n'));
+
+    assert.deepEqual(closed, ['# from HR, "final', '2026-12-25 # a, b; c | d', '2026-12-26 # St "S" Day'], separator);
+  }
 });
 
 test('a first row whose date cannot be read is named in a warning', () => {
