@@ -6,6 +6,8 @@ import { CodedError } from '../../../base/errors.ts';
 import type { ClientReply } from '../../../client/client.ts';
 import { ATTRIBUTE_NAMES, type WithAttributes } from '../../../jobs/runs/run-attributes.ts';
 import { writeInstant, writeInstantIn } from '../../../jobs/schedule/time/instant.ts';
+import { builtInTable } from '../../../jobs/schedule/time/intl-zones.ts';
+import { offsetAt, UTC } from '../../../jobs/schedule/time/zone.ts';
 import { readStaleness } from '../../../jobs/staleness.ts';
 import { answerOf, cellText, type Session } from './session.ts';
 
@@ -128,27 +130,10 @@ export function requireUnit(flag: string, text: string): void {
   throw new CodedError('invalid', `${flag} ${text}: has no unit; write ${text}s, ${text}m or ${text}h`);
 }
 
+/** Uses UTC for a zone that only the server knows. */
 function offsetIn(zone: string, instantMs: number): number {
-  const text = formatterFor(zone)?.format(instantMs) ?? '';
-  const [, sign, hours, minutes] = /([+-])(\d\d):(\d\d)/.exec(text) ?? [];
-  if (sign === undefined) return 0;
-  return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
+  return offsetAt(builtInTable(zone) ?? UTC, instantMs);
 }
-
-/** Caches the last formatter, because creating one is slow. Returns undefined for an unknown zone. */
-function formatterFor(zone: string): Intl.DateTimeFormat | undefined {
-  if (last?.zone === zone) return last.clock;
-  let clock: Intl.DateTimeFormat | undefined;
-  try {
-    clock = new Intl.DateTimeFormat('en-US', { timeZone: zone, timeZoneName: 'longOffset' });
-  } catch {
-    // Fall back to UTC.
-  }
-  last = { zone, clock };
-  return clock;
-}
-
-let last: { readonly zone: string; readonly clock: Intl.DateTimeFormat | undefined } | undefined;
 
 const VALUE_MAX = 60;
 

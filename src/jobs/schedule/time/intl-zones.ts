@@ -1,9 +1,5 @@
-/**
- * Time zones from Node's built-in ICU data. `Intl` only reports the offset at a given instant, so transitions are found
- * by probing every few days and bisecting where the offset changes. This takes about 40 ms, once per zone.
- */
-import assert from 'node:assert/strict';
-import { FIRST_YEAR, LAST_YEAR } from './tzif.ts';
+/** Time zones from Node's built-in data: `Intl` knows their names and aliases, and `Temporal` their transitions. */
+import { FIRST_YEAR, LAST_YEAR, tableOfRule } from './tzif.ts';
 import { UTC, type Zones, type ZoneTable } from './zone.ts';
 
 export function createIntlZones(): Zones {
@@ -11,9 +7,11 @@ export function createIntlZones(): Zones {
     version: process.versions['tz'] ?? `icu-${process.versions['icu'] ?? 'unknown'}`,
     source: `Node ${process.versions.node}`,
     names: [...new Set([...RENAMED, ...Intl.supportedValuesOf('timeZone')])],
-    table: cachedTables(canonicalZone, buildTable),
+    table: builtInTable,
   };
 }
+
+export const builtInTable: Zones['table'] = cachedTables(canonicalZone, buildTable);
 
 /** Caches zone tables. `nameOf` maps any alias or capitalisation of a zone to its canonical name. */
 export function cachedTables(
@@ -48,9 +46,6 @@ const ZONES_MAX = 1_024;
 const ZONE_LENGTH_MAX = 64;
 /** Newer Node versions treat some of these aliases as distinct zones. */
 const UTC_NAMES = /^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal|Greenwich)$/i;
-const SECOND_MS = 1_000;
-/** Shorter than any period of constant offset in the data. The shortest is 7 days (Recife 2000, Gaza 2040). */
-const PROBE_MS = 6 * 86_400 * SECOND_MS;
 const FROM_MS = Date.UTC(FIRST_YEAR, 0, 1);
 const TO_MS = Date.UTC(LAST_YEAR + 1, 0, 1);
 
@@ -78,45 +73,17 @@ export function canonicalZone(zone: string): string | undefined {
 
 function buildTable(zone: string): ZoneTable {
   if (zone === 'UTC') return UTC;
-  const offsetMs = offsetReader(zone);
+  // Stored jobs may have an obsolete zone such as `SystemV/EST5EDT`, which `Temporal` does not know.
+  if (zone.startsWith('SystemV/'))
+    return tableOfRule(zone, zone.replace('SystemV/', '').replace(/DT$/, 'DT,M4.5.0,M10.5.0'));
+  const first = Temporal.Instant.fromEpochMilliseconds(FROM_MS).toZonedDateTimeISO(zone);
   const transitionsMs: number[] = [];
-  const offsetsMs = [offsetMs(FROM_MS)];
-  let offset = offsetsMs[0] as number;
-  for (let atMs = FROM_MS; atMs < TO_MS; atMs += PROBE_MS) {
-    const nextOffset = offsetMs(atMs + PROBE_MS);
-    if (nextOffset === offset) continue;
-    transitionsMs.push(firstInstantOf(nextOffset, atMs, atMs + PROBE_MS, offsetMs));
-    offsetsMs.push(nextOffset);
-    offset = nextOffset;
+  const offsetsMs = [first.offsetNanoseconds / 1e6];
+  let next = first.getTimeZoneTransition('next');
+  while (next !== null && next.epochMilliseconds < TO_MS) {
+    transitionsMs.push(next.epochMilliseconds);
+    offsetsMs.push(next.offsetNanoseconds / 1e6);
+    next = next.getTimeZoneTransition('next');
   }
   return { zone, transitionsMs, offsetsMs };
-}
-
-/** Returns the first whole second in (`beforeMs`, `sinceMs`] that has the new offset. */
-function firstInstantOf(
-  offset: number,
-  beforeMs: number,
-  sinceMs: number,
-  offsetMs: (instantMs: number) => number,
-): number {
-  let before = beforeMs / SECOND_MS;
-  let since = sinceMs / SECOND_MS;
-  while (since - before > 1) {
-    const middle = Math.floor((before + since) / 2);
-    if (offsetMs(middle * SECOND_MS) === offset) since = middle;
-    else before = middle;
-  }
-  return since * SECOND_MS;
-}
-
-function offsetReader(zone: string): (instantMs: number) => number {
-  const format = new Intl.DateTimeFormat('en-US', { timeZone: zone, year: 'numeric', timeZoneName: 'longOffset' });
-  return (instantMs) => {
-    const text = format.format(instantMs);
-    const match = /GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(text);
-    assert(match !== null, `not an offset: ${text}`);
-    const [, sign, hours = '0', minutes = '0', seconds = '0'] = match;
-    const offset = (Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds)) * SECOND_MS;
-    return sign === '-' ? -offset : offset;
-  };
 }

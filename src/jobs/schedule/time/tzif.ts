@@ -83,6 +83,12 @@ const TIME = '[+-]?\\d{1,3}(?::\\d\\d){0,2}';
 const DATE = `(?:M\\d{1,2}\\.\\d\\.\\d|J?\\d{1,3})(?:/${TIME})?`;
 const RULE = new RegExp(`^${NAME}(${TIME})(?:${NAME}(${TIME})?,(${DATE}),(${DATE}))?$`);
 
+/** Builds the table of a zone that has always followed one rule, such as `EST5EDT,M3.2.0,M11.1.0`. */
+export function tableOfRule(zone: string, rule: string): ZoneTable {
+  const [, standard = ''] = RULE.exec(rule) ?? [];
+  return tableOf(zone, [{ atMs: 0, offsetMs: 0 - secondsOf(standard) * 1_000 }, ...changesByRule(rule, 0)]);
+}
+
 /** Expands the footer rule into the transitions after `afterMs`. */
 function changesByRule(rule: string, afterMs: number): readonly Change[] {
   const [, standard = '', dst, start, end] = RULE.exec(rule) ?? [];

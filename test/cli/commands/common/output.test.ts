@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { duration, outputText, relativeTime, table } from '../../../../src/cli/commands/common/output.ts';
+import { duration, formatTime, outputText, relativeTime, table } from '../../../../src/cli/commands/common/output.ts';
 
 const NOW_MS = Date.UTC(2026, 10, 25, 12);
 
@@ -30,6 +30,13 @@ for (const [instant, text] of [
     assert.equal(relativeTime(instant, NOW_MS), text);
   });
 }
+
+test("a time is formatted with its zone's offset, or in UTC if the zone is unknown", () => {
+  assert.equal(formatTime(NOW_MS, 'Asia/Kolkata'), '2026-11-25T17:30:00+05:30');
+  assert.equal(formatTime(NOW_MS, 'america/st_johns'), '2026-11-25T08:30:00-03:30');
+  assert.equal(formatTime(NOW_MS, 'JST'), '2026-11-25T21:00:00+09:00');
+  assert.equal(formatTime(NOW_MS, 'Mars/Olympus'), '2026-11-25T12:00:00Z');
+});
 
 test('table columns are aligned, and control characters are removed from cells', () => {
   const text = table(

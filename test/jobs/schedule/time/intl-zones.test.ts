@@ -46,6 +46,15 @@ test('offset transitions are accurate to the second', () => {
   assert.ok(tableOf('Africa/Monrovia').transitionsMs.includes(Date.UTC(1972, 0, 7, 0, 44, 30)));
 });
 
+test('an obsolete SystemV zone keeps its offsets', () => {
+  const eastern = tableOf('systemv/est5edt');
+
+  assert.equal(offsetAt(tableOf('SystemV/PST8'), Date.UTC(2026, 6, 1)), -480 * MINUTE_MS);
+  assert.equal(offsetAt(eastern, Date.UTC(2026, 3, 26, 7) - 1), -300 * MINUTE_MS);
+  assert.equal(offsetAt(eastern, Date.UTC(2026, 3, 26, 7)), -240 * MINUTE_MS);
+  assert.equal(offsetAt(eastern, Date.UTC(2026, 9, 25, 6)), -300 * MINUTE_MS);
+});
+
 test('all aliases of UTC share one offset table without transitions', () => {
   for (const name of ['UTC', 'utc', 'Etc/UTC', 'etc/utc', 'GMT', 'Zulu']) {
     assert.equal(tableOf(name), tableOf('UTC'), name);
