@@ -4,11 +4,11 @@ import { basename } from 'node:path';
 import { rolldown } from 'rolldown';
 import { bundledWs } from './bundled-ws.mjs';
 
-/** Entry points that threads, hosts and jobs load by file name. They share a folder with the code that loads them. */
+/** Entry points that threads, hosts, jobs and tables load by file name. They share a folder with the code that loads them. */
 const ENTRIES = [
   'dist/src/main.js',
   ...readdirSync('dist/src', { recursive: true })
-    .filter((file) => /\.worker\.js$|^executors\/clients\/[a-z]+-client\.js$/.test(file))
+    .filter((file) => /\.worker\.js$|^executors\/clients\/[a-z]+-client\.js$|\/string-width\.js$/.test(file))
     .sort()
     .map((file) => `dist/src/${file}`),
   // The entry point of piscina's worker threads.

@@ -9,6 +9,7 @@ import { writeInstant, writeInstantIn } from '../../../jobs/schedule/time/instan
 import { builtInTable } from '../../../jobs/schedule/time/intl-zones.ts';
 import { offsetAt, UTC } from '../../../jobs/schedule/time/zone.ts';
 import { readStaleness } from '../../../jobs/staleness.ts';
+import { padToWidth, widthOf } from './display-width.ts';
 import { answerOf, cellText, type Session } from './session.ts';
 
 /** Like `table`, with one row for each item. Each attribute that an item has gets a column after the column `after`. */
@@ -32,7 +33,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
   const widths = header.map((_, column) => Math.max(...lines.map((line) => widthOf(line[column] ?? ''))));
   const padded = lines.map((line) =>
     line
-      .map((cell, column) => cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell))))
+      .map((cell, column) => padToWidth(cell, widths[column] ?? 0))
       .join('  ')
       .trimEnd(),
   );
@@ -76,7 +77,8 @@ export function outputText(parts: readonly { readonly node: string; readonly out
     .flatMap(({ node, output }) => {
       if (output === '') return [];
       const lines = output.replace(/\n$/, '').split('\n');
-      return lines.map((line) => `${node.padEnd(width)} | ${line}\n`);
+      const prefix = padToWidth(node, width);
+      return lines.map((line) => `${prefix} | ${line}\n`);
     })
     .join('');
 }
@@ -88,10 +90,6 @@ function withNewline(text: string): string {
 /** Strips control characters, so that user-supplied text cannot manipulate the terminal. */
 export function oneLine(text: string): string {
   return stripVTControlCharacters(text).replace(/\p{Cc}/gu, ' ');
-}
-
-function widthOf(text: string): number {
-  return [...text].length;
 }
 
 /**

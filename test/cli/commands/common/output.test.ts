@@ -52,6 +52,18 @@ test('table columns are aligned, and control characters are removed from cells',
   assert.equal(table(['A'], [], 'none'), 'none\n');
 });
 
+test('table columns are aligned by display width, with wide characters, emoji and combining accents', () => {
+  const names = ['東京', '👨‍🔬', 'e\u0301', 'größe…'];
+
+  const text = table(
+    ['A', 'B'],
+    names.map((name) => [name, 'x']),
+    'none',
+  );
+
+  assert.equal(text, 'A       B\n東京    x\n👨‍🔬      x\ne\u0301       x\ngröße…  x\n');
+});
+
 test('output is prefixed with the node name only if there are several nodes', () => {
   assert.equal(outputText([{ node: 'a', output: 'x\n\ny' }]), 'x\n\ny\n');
   assert.equal(
