@@ -49,7 +49,7 @@ import { QUEUE_SCHEDULE_HANDLERS } from './queue-schedules/handlers.ts';
 import { QUEUE_HANDLERS } from './queues/handlers.ts';
 import { PURGE_HANDLERS } from './queues/purge-handlers.ts';
 import { retryRun } from './repairs/retry-run.ts';
-import { runMatchingNow, runNow } from './repairs/run-now.ts';
+import { runNow } from './repairs/run-now.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -70,6 +70,7 @@ import { withUploads } from './runs/unused-uploads.ts';
 import { SEARCH_HANDLERS } from './search/handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
 import { ACTION_HANDLERS } from './selection/actions/handlers.ts';
+import { QUEUE_ACTION_HANDLERS } from './selection/actions/queue-handlers.ts';
 import { SELECTION_HANDLERS } from './selection/handlers.ts';
 import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
@@ -119,6 +120,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...SEARCH_HANDLERS,
   ...SELECTION_HANDLERS,
   ...ACTION_HANDLERS,
+  ...QUEUE_ACTION_HANDLERS,
   ...FAILURE_HANDLERS,
   ...WEBHOOK_HANDLERS,
   ...MEMBERSHIP_HANDLERS,
@@ -144,7 +146,6 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   stream: handleRequestStream,
   logs: getLogs,
   'run-now': runNow,
-  'queue-run-now': runMatchingNow,
   'run-retry': retryRun,
   events: getEvents,
   put: putJob,

@@ -3,6 +3,7 @@
 import { FAILURE_FIELDS } from '../../jobs/runs/selector-fields.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { durationUpToDay, numberUpTo, type QueryParser, runId, wholeNumber, yesOrNo } from '../query-parsers.ts';
+import { scanCursor } from '../selection/cursor.ts';
 import { paramsOf } from '../selection/selector.ts';
 import type { FailureRange } from '../state/failure-rows.ts';
 import { DISCARDED_FAILURES, KEPT_FAILURES, RETRIED_FAILURES, RETRYING_RUNS } from './schemas.ts';
@@ -21,13 +22,11 @@ export function writeFailureCursor({ from, to }: FailureRange): string {
 
 export const FAILURE_FILTERS = paramsOf(FAILURE_FIELDS);
 
-const CURSOR = param(failureCursor, 'the `next` of the previous response');
-
 const SELECTION = {
   ...FAILURE_FILTERS,
   all: param(yesOrNo, '`true`: all kept failures of the job. Required if there is no filter'),
   timeout: param(durationUpToDay, 'how long to work before responding with `next`; default: `60m`'),
-  cursor: CURSOR,
+  cursor: param(scanCursor, 'the `next` of the previous response'),
 };
 
 export const FAILURE_OPERATIONS = {
@@ -39,7 +38,7 @@ export const FAILURE_OPERATIONS = {
     query: {
       ...FAILURE_FILTERS,
       limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
-      cursor: CURSOR,
+      cursor: param(failureCursor, 'the `next` of the previous response'),
       ...CHECK_RETRY_PARAMS,
     },
     answer: KEPT_FAILURES,

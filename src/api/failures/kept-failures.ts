@@ -8,6 +8,7 @@ import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { type RunSelector, selectsBeyond } from '../selection/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -17,8 +18,6 @@ export interface KeptFailuresQuery {
   readonly filter: RunSelector;
   readonly range: FailureRange;
   readonly limit: number;
-  /** `list`: newest first, with errors and, on the first page, groups. `settle`: oldest first, without either. */
-  readonly purpose: 'list' | 'settle';
 }
 
 export interface FoundFailure
@@ -40,34 +39,52 @@ export interface KeptFailuresPage {
 const ROWS_MAX = 20_000;
 const RUNS_PER_TURN = 100;
 
-/** Undefined if the job was deleted meanwhile. */
+/** Newest first, with groups on the first page. Undefined if the job was deleted meanwhile. */
 export async function readKeptFailures(
   reader: DiskReader,
   { uid }: JobRow,
-  { filter, range: given, limit, purpose }: KeptFailuresQuery,
+  { filter, range: given, limit }: KeptFailuresQuery,
 ): Promise<KeptFailuresPage | undefined> {
   const status = reader.get(keys.status(uid));
   if (status === undefined) return undefined;
-  const isList = purpose === 'list';
-  const range = filter.run === undefined ? given : rangeOfRun(reader, filter.run, given);
-  const groups = isList && given.to === ALL_FAILURES.to ? await countGroups(reader, uid, status, filter, range) : [];
+  const range = rangeOf(reader, filter, given);
+  const groups = given.to === ALL_FAILURES.to ? await countGroups(reader, uid, status, filter, range) : [];
   const items: FoundFailure[] = [];
   let rows = 0;
-  for await (const { number, row } of failureRows(reader, uid, status, range, isList)) {
-    if (items.length === limit || ++rows > ROWS_MAX) {
-      const next = isList ? { ...range, to: number + 1 } : { ...range, from: number };
-      return { items, next, groups, status };
-    }
-    if (isList ? row.atMs < (filter.sinceMs ?? 0) : row.atMs > (filter.untilMs ?? row.atMs)) break;
+  for await (const { number, row } of failureRows(reader, uid, status, range, true)) {
+    if (items.length === limit || ++rows > ROWS_MAX) return { items, next: { ...range, to: number + 1 }, groups, status };
+    if (row.atMs < (filter.sinceMs ?? 0)) break;
     if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
-    const run = isList ? reader.get(keys.run(uid, row.run)) : undefined;
+    const run = reader.get(keys.run(uid, row.run));
     items.push({ ...row, number, run: `${uid}-${row.run}`, ...(run && { error: causeOfFailure(reader, run).error }) });
-    if (isList && items.length % RUNS_PER_TURN === 0) await pause();
+    if (items.length % RUNS_PER_TURN === 0) await pause();
   }
   return { items, next: null, groups, status };
 }
 
-function rangeOfRun(reader: DiskReader, run: string, { from, to }: FailureRange): FailureRange {
+/** For a scan: yields the runs of the matching failures, one at a time, from the position `first` on. */
+export async function* keptRuns(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  selector: RunSelector,
+  first: string,
+): AsyncIterable<readonly RunRow[]> {
+  const range = rangeOf(reader, selector, { ...ALL_FAILURES, from: Number.parseInt(first || '0', 36) });
+  for await (const { number, row } of failureRows(reader, uid, status, range, false)) {
+    if (row.atMs > (selector.untilMs ?? row.atMs)) return;
+    const id = `${uid}-${row.run}`;
+    const run = matchesFailure(reader, id, row, selector) ? findRun(reader, id) : undefined;
+    if (run?.failure === number) yield [run];
+  }
+}
+
+export function failurePosition({ failure = 0 }: RunRow): string {
+  return failure.toString(36);
+}
+
+function rangeOf(reader: DiskReader, { run }: RunSelector, { from, to }: FailureRange): FailureRange {
+  if (run === undefined) return { from, to };
   const number = parseRunId(run) && reader.get(keys.run(...partsOfRun(run)))?.failure;
   return number === undefined ? { from: 0, to: 0 } : { from: Math.max(from, number), to: Math.min(to, number + 1) };
 }

@@ -1,21 +1,10 @@
 /** Operations that repair runs: run them now, or retry one with another payload. */
 
-import { PROMOTED_KINDS, type PromotionCursor } from '../../scheduler/state/model/promotion.ts';
+import { PROMOTED_KINDS } from '../../scheduler/state/model/promotion.ts';
 import { type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
-import { durationUpToDay, oneOf, plain, type QueryParser, runKey, yesOrNo } from '../query-parsers.ts';
+import { durationUpToDay, oneOf, plain, runKey, yesOrNo } from '../query-parsers.ts';
+import { scanCursor } from '../selection/cursor.ts';
 import { PROMOTED_RUNS, RETRIED_RUN } from './schemas.ts';
-
-const promotionCursor: QueryParser<PromotionCursor> = {
-  allowed: 'the `next` of an earlier response',
-  read(text) {
-    const [, since, floor, after] = /^(\d{1,15})\.(\d{1,15})\.([!-~]{1,200})$/.exec(text) ?? [];
-    return after === undefined ? undefined : { sinceMs: Number(since), floorMs: Number(floor), after };
-  },
-};
-
-export function writePromotionCursor({ sinceMs, floorMs, after }: PromotionCursor): string {
-  return `${sinceMs}.${floorMs}.${after}`;
-}
 
 export const REPAIR_OPERATIONS = {
   'run-now': {
@@ -37,7 +26,7 @@ export const REPAIR_OPERATIONS = {
       key: param(runKey, 'an exact deduplication key or concurrency key'),
       all: param(yesOrNo, '`true`: all delayed and retrying runs of the job. Required if there is no filter'),
       timeout: param(durationUpToDay, 'how long to work before responding with `next`; default: `60m`'),
-      cursor: param(promotionCursor, 'the `next` of the previous response'),
+      cursor: param(scanCursor, 'the `next` of the previous response'),
     },
     answer: PROMOTED_RUNS,
     changes: 'runs',

@@ -56,7 +56,7 @@ async function countRuns(context: ApiContext, request: ApiRequest): Promise<ApiR
     return groups?.add(match) ?? true;
   };
   // The store reads faster forwards.
-  const progress = await scanRuns(context, { ...selection, isOldestFirst: true, visit });
+  const progress = await scanRuns(context, { ...selection, order: 'oldest', visit });
   const dropped = await droppedNote(context, selection.selector, selection.cursor);
   const body = { count, groups: groups?.largestFirst() ?? [], ...writeProgress(progress), ...dropped.fields };
   const warnings = [...periodWarnings(selection), ...dropped.warnings];

@@ -11,6 +11,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { failurePosition, keptRuns } from '../failures/kept-failures.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { JobScope } from '../state/job-filters.ts';
@@ -28,13 +29,17 @@ export interface ScanQuery extends JobScope {
   /** See `ScanStart`. */
   readonly nowMs: number;
   readonly timeoutMs: number;
-  /** Must be the same in all steps of a scan. */
-  readonly isOldestFirst?: boolean;
-  /** Visits only delayed and retrying runs, the earliest first. Takes precedence over `isOldestFirst`. */
-  readonly isByDueTime?: boolean;
+  /** Must be the same in all steps of a scan. Default: `newest`. */
+  readonly order?: ScanOrder;
   /** Receives each matching run. Returns false to end the step after it. */
   readonly visit: (match: Match) => boolean;
 }
+
+/**
+ * `due` visits only delayed and retrying runs, the earliest first. `failure` visits only kept failures, in the order in
+ * which they failed, and tests only the `FAILURE_FIELDS`.
+ */
+export type ScanOrder = 'newest' | 'oldest' | 'due' | 'failure';
 
 export type ScannedJob = Pick<JobEntry, 'uid' | 'name' | 'metadata'>;
 
@@ -109,14 +114,14 @@ export class ScanStep {
 
   /** Returns where to continue, or null at the end of the job. */
   async #scanJob(job: ScannedJob, from: ScanCursor): Promise<ScanCursor | null> {
-    const [{ reader }, { selector, visible, visit }, search] = [this.#sources, this.#query, this.#search];
+    const [{ reader }, { selector, visible, order, visit }, search] = [this.#sources, this.#query, this.#search];
     const status = reader.get(keys.status(job.uid));
     if (status === undefined) return null;
     const start = {
       ...this.#start,
       group: from.start?.group || groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     };
-    const keyOf = this.#query.isByDueTime ? duePosition : ({ id }: RunRow): string => partsOfRun(id)[1];
+    const keyOf = order === 'due' ? duePosition : order === 'failure' ? failurePosition : keyPosition;
     const cursorAt = (row: RunRow, position = RUN_START): ScanCursor => ({
       ...{ job: job.name, run: keyOf(row), ordinal: position.ordinal, attempt: position.attempt },
       ...{ timeouts: search?.timeouts ?? 0, start },
@@ -125,7 +130,7 @@ export class ScanStep {
     for await (const rows of this.#pages(job.uid, status, from.run))
       for (const row of rows) {
         if (this.#isOver) return cursorAt(row);
-        if (!this.#isNew(row, start) && matchesRun(reader, row, selector, visible)) {
+        if (!this.#isNew(row, start) && (order === 'failure' || matchesRun(reader, row, selector, visible))) {
           const hit = search && (await this.#findText(search, row, keyOf(row) === from.run ? from : RUN_START));
           if (hit !== undefined && 'ordinal' in hit) return cursorAt(row, hit);
           const isMatch = search === undefined || hit !== undefined;
@@ -139,8 +144,9 @@ export class ScanStep {
 
   /** Yields the rows from the key `first` on. They are decoded one by one, so that the caller can pause between them. */
   async *#pages(uid: string, status: StatusRow, first: string): AsyncIterable<Iterable<RunRow>> {
-    const [{ reader }, { selector, isOldestFirst = false }] = [this.#sources, this.#query];
-    if (this.#query.isByDueTime) {
+    const [{ reader }, { selector, order }] = [this.#sources, this.#query];
+    if (order === 'failure') return yield* keptRuns(reader, uid, status, selector, first);
+    if (order === 'due') {
       for (const entries of timerPages(reader, uid, first)) {
         yield readEach(entries, (entry) => runOfTimer(reader, entry, this.#start.loggedMs));
         // A page may hold only the timers of keys.
@@ -148,6 +154,7 @@ export class ScanStep {
       }
       return;
     }
+    const isOldestFirst = order === 'oldest';
     const [low, high] = isOldestFirst ? [first, '~'] : ['', first || '~'];
     const candidates = (await candidatesOf(reader, uid, status, selector))?.filter((key) => key >= low && key <= high);
     // Each step of a job repeats that search. If it used up their time, they would advance by only one run.
@@ -206,6 +213,10 @@ export class ScanStep {
     await pause();
     this.#pausedMs = this.#sources.clock.monotonic();
   }
+}
+
+function keyPosition({ id }: RunRow): string {
+  return partsOfRun(id)[1];
 }
 
 function* readEach<Item>(items: readonly Item[], read: (item: Item) => RunRow | undefined): Iterable<RunRow> {

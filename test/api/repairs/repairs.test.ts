@@ -59,8 +59,9 @@ test('`run-now` uses up only one retry per run, even if the runs fail again and 
   slow: true,
 }, async () => {
   const { post, get, settle, enqueue, started } = await setup({ retries: 5 });
-  const count = PROMOTED_PER_ENTRY + 20;
-  await enqueue(...makeRuns(count, (payload) => ({ payload })), { delay: '3h' });
+  // A step ends after 2.5 MB of payloads.
+  const count = 60;
+  await enqueue(...makeRuns(count, () => ({ payload: 'x'.repeat(50_000) })), { delay: '3h' });
 
   const first = await post(`${RUN_NOW_URL}?only=retrying&timeout=1ms`, undefined, IDEMPOTENT);
   await settle();
@@ -71,7 +72,7 @@ test('`run-now` uses up only one retry per run, even if the runs fail again and 
 
   assert.deepEqual(
     [first, resumed, repeated].map(({ json }) => at(json, 'promoted')),
-    [PROMOTED_PER_ENTRY, 20, count],
+    [50, 10, 0],
   );
   assert.deepEqual([started().length, await get('/v1/queues/mail', 'delayed')], [2 * count, 1]);
   assert.equal(await get('/v1/audit?job=mail', 'items.0.operation'), 'queue-run-now');

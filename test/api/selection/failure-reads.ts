@@ -16,7 +16,7 @@ import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 const CLOCK = { nowMs: 0, zone: UTC };
 const visible: Visibility = { payload: () => undefined, header: (_name, value) => value, result: (json) => json };
 
-interface ScanOptions extends Pick<ScanQuery, 'isOldestFirst'> {
+interface ScanOptions extends Pick<ScanQuery, 'order'> {
   readonly limit?: number;
   /** A step has 10 ms. */
   readonly monotonic?: () => number;
@@ -27,11 +27,11 @@ export async function scanSteps(
   reader: DiskReader,
   rows: readonly JobRow[],
   phase: string,
-  { limit = 100, isOldestFirst = false, monotonic = () => 0 }: ScanOptions = {},
+  { limit = 100, order = 'newest', monotonic = () => 0 }: ScanOptions = {},
 ): Promise<string[][]> {
   const sources = { reader, clock: { monotonic }, readOutput: async () => undefined };
   const jobs = rows.map(({ uid, job }) => ({ ...job, uid }));
-  const query = { selector: readSelector({ phase }, CLOCK), visible, nowMs: 0, timeoutMs: 10, isOldestFirst };
+  const query = { selector: readSelector({ phase }, CLOCK), visible, nowMs: 0, timeoutMs: 10, order };
   const steps: string[][] = [];
   for (let cursor: ScanCursor | null = null; steps.length === 0 || cursor !== null;) {
     const ids: string[] = [];
@@ -77,7 +77,7 @@ async function compareScans(reader: DiskReader, job: JobRow, runs: readonly RunR
   ]) {
     const selector = readSelector({ phase }, CLOCK);
     const expected = runs.filter((run) => matchesRun(reader, run, selector, visible)).map(({ id }) => id);
-    assert.deepEqual((await scanSteps(reader, [job], phase, { isOldestFirst: true })).flat(), expected);
+    assert.deepEqual((await scanSteps(reader, [job], phase, { order: 'oldest' })).flat(), expected);
     assert.deepEqual((await scanSteps(reader, [job], phase, { limit: 7 })).flat(), expected.toReversed());
     matches += expected.length;
   }

@@ -1,6 +1,6 @@
 /** Submits the matches of a bulk action to the log, and counts the outcomes. A preview predicts them instead. */
 
-import type { CodedError } from '../../../base/errors.ts';
+import { CodedError } from '../../../base/errors.ts';
 import type { Acted, ActOnRuns, BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
 import { runView } from '../../../scheduler/state/model/reader.ts';
 import { runsPerEntry } from '../../../scheduler/state/runs/settle-failures.ts';
@@ -16,17 +16,26 @@ import { SELECTOR_PARAMS } from '../selector.ts';
 import { claimKey } from './claim-key.ts';
 
 const SELECTOR_LENGTH_MAX = 1_000;
+const DESCRIBED = [...Object.keys(SELECTOR_PARAMS), 'run', 'only'];
+
+interface WriterOptions {
+  readonly review: RetryReview | undefined;
+  readonly isPreview?: boolean;
+  /** The route addresses one job, so that a refusal of the job ends the request instead of skipping runs. */
+  readonly isOfQueue?: boolean;
+}
 
 export class BulkWriter {
   changed = 0;
   readonly skipped: Record<string, number> = {};
   skippedBecause: string | undefined;
-  /** The step has ended early, as at a full backlog. The next request gets the error if it persists. */
-  isBlocked = false;
+  /** What has ended the step early, such as a full backlog. The next request gets the error if it persists. */
+  blockedBy: CodedError | undefined;
   readonly isPreview: boolean;
   /** In a preview: the IDs of the runs that would be skipped. */
   readonly spared = new Set<string>();
   #previewed = 0;
+  readonly #isOfQueue: boolean;
   readonly #review: RetryReview | undefined;
   readonly #context: ApiContext;
   readonly #request: ApiRequest;
@@ -35,9 +44,10 @@ export class BulkWriter {
   constructor(
     context: ApiContext,
     request: ApiRequest,
-    shared: Pick<ActOnRuns, 'action' | 'phases' | 'includesOwed'>,
-    { review, isPreview }: { readonly review: RetryReview | undefined; readonly isPreview: boolean },
+    shared: Pick<ActOnRuns, 'action' | 'phases' | 'includesOwed' | 'operation'>,
+    { review, isPreview = false, isOfQueue = false }: WriterOptions,
   ) {
+    this.#isOfQueue = isOfQueue;
     this.isPreview = isPreview;
     this.#review = review;
     this.#context = context;
@@ -90,15 +100,14 @@ export class BulkWriter {
           left = left.slice(acted.handled);
         }
       } catch (error) {
-        if (!isItemRefusal(error)) throw error;
         // A disabled or deleted job must not block the others. Skipping at a full backlog would let later runs overtake.
-        if (error.code === 'conflict' || error.code === 'not-found')
+        if (!this.#isOfQueue && isRefusal(error) && (error.code === 'conflict' || error.code === 'not-found'))
           this.#skip('job-unavailable', left.length, error.message);
-        else if (this.matched === 0) throw error;
-        else this.isBlocked = true;
+        else if (this.#mayEndEarly(error)) this.blockedBy = error;
+        else throw error;
       }
       for (const match of matches) {
-        if (this.isBlocked && match === left[0]) return withFloor(match.cursor());
+        if (this.blockedBy !== undefined && match === left[0]) return withFloor(match.cursor());
         const refusal = refusals.get(match);
         if (refusal !== undefined) this.#skip(refusal.code, 1, refusal.message);
       }
@@ -106,11 +115,15 @@ export class BulkWriter {
     return to && withFloor(to);
   }
 
+  #mayEndEarly(error: unknown): error is CodedError {
+    return this.#isOfQueue ? error instanceof CodedError && this.changed > 0 : isItemRefusal(error) && this.matched > 0;
+  }
+
   /** Finds the retries that would bypass `after`, or the token's scope. */
   async #refusalsOf(name: string, matches: readonly Match[]): Promise<ReadonlyMap<Match, CodedError>> {
     const { backend, mayRun } = this.#context;
     const refusals = new Map<Match, CodedError>();
-    const view = this.action === 'retry' ? (await backend.jobs.get(name))?.job : undefined;
+    const view = this.action === 'retry' && !this.#isOfQueue ? (await backend.jobs.get(name))?.job : undefined;
     if (view === undefined) return refusals;
     for (const match of matches)
       try {
@@ -146,7 +159,7 @@ export class BulkWriter {
 
 function describeSelector(query: Query): string {
   const fields = Object.entries(query)
-    .filter(([field]) => Object.hasOwn(SELECTOR_PARAMS, field.replace(/\[.*$/s, '')))
+    .filter(([field]) => DESCRIBED.includes(field.replace(/\[.*$/s, '')))
     .map(([field, value]) => `${field}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   return shorten(fields.sort().join(' ') || 'all=true', SELECTOR_LENGTH_MAX);
 }

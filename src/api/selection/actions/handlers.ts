@@ -1,7 +1,4 @@
-/**
- * One step of a bulk action. It alternates between scanning and writing until its time is up. Only one log entry is in
- * flight at a time, so due jobs wait for at most one.
- */
+/** The bulk actions on the runs of any jobs. */
 
 import { CodedError } from '../../../base/errors.ts';
 import type { RunPhase } from '../../../jobs/run.ts';
@@ -9,20 +6,20 @@ import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
 import { hasExpired } from '../../../scheduler/state/model/run-expiry.ts';
 import type { JobView, ListedRun } from '../../../scheduler/state/model/views.ts';
-import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { droppedFailures } from '../../failures/replay-runs.ts';
 import { startReview } from '../../failures/start-review.ts';
 import { ALL_JOBS } from '../../jobs/list-jobs.ts';
-import { afterWrite, readAfterWrite } from '../../partial-write.ts';
+import { readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../../request.ts';
 import { writeResolvedEnd } from '../../resolved-ends.ts';
 import { writeListedRuns } from '../../runs/listed-json.ts';
 import { listedMatch } from '../handlers.ts';
 import { isOwed, keptFailureOf } from '../run-fields.ts';
-import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
-import type { Match, ScanProgress } from '../scan-step.ts';
+import { periodWarnings, readSelection, writeProgress } from '../scan.ts';
+import type { Match, ScanOrder } from '../scan-step.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, selectsBeyond } from '../selector.ts';
+import { actOnSelection } from './act.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { ACTION_PARAMS } from './definitions.ts';
 
@@ -34,16 +31,13 @@ export const ACTION_HANDLERS = {
 };
 
 export const SAMPLE_MAX = 10;
-/** A scan ends once its matches fill this many log entries. */
-const ENTRIES_PER_SCAN = 5;
-/** A preview writes nothing, so only the memory for its matches limits it. */
-const ENTRIES_PER_PREVIEW = 50;
 
-const DEFAULT_PHASES: Readonly<Record<BulkAction, readonly RunPhase[]>> = {
-  cancel: ACTIVE_PHASES,
-  retry: ['failed', 'partially-failed', 'missed'],
-  now: ['delayed', 'retrying'],
-  discard: FINISHED_PHASES,
+const ACTIONS: Readonly<Record<BulkAction, { readonly phases: readonly RunPhase[]; readonly order: ScanOrder }>> = {
+  // Cancelling the oldest runs first would pass their slots and keys to the next selected ones.
+  cancel: { phases: ACTIVE_PHASES, order: 'newest' },
+  retry: { phases: ['failed', 'partially-failed', 'missed'], order: 'oldest' },
+  now: { phases: ['delayed', 'retrying'], order: 'due' },
+  discard: { phases: FINISHED_PHASES, order: 'oldest' },
 };
 
 /** Beyond this number, only jobs with a matching run are checked for dropped runs. */
@@ -59,30 +53,23 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
   const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));
   const sparesExpired = action === 'retry' && !/missed/i.test(String(request.query['phase']));
   const owedOnly = given.selector.owedOnly?.concat(sparesCancelled ? 'cancelled' : []);
-  const phases = (given.selector.phases ?? DEFAULT_PHASES[action]).filter(
+  const phases = (given.selector.phases ?? ACTIONS[action].phases).filter(
     (phase) => owedOnly !== undefined || !(sparesCancelled && phase === 'cancelled'),
   );
   const includesOwed = action === 'discard' && owedOnly !== undefined;
-  const selection = { ...given, selector: { ...given.selector, phases, owedOnly } };
+  const selection = { ...given, order: ACTIONS[action].order, selector: { ...given.selector, phases, owedOnly } };
   const sample: ListedRun[] = [];
   const { job, sinceMs = null, untilMs = given.nowMs } = given.selector;
   const jobs = new Set(job === undefined ? [] : [job]);
-  const scan: Scan = (step, visit) =>
-    scanRuns(context, {
-      ...step,
-      // Cancelling the oldest runs first would pass their slots and keys to the next selected ones.
-      isOldestFirst: action !== 'cancel',
-      isByDueTime: action === 'now',
-      visit(match) {
-        const { reader, row } = match;
-        if (sparesExpired && hasExpired(row)) return true;
-        const isKept = action === 'discard' && keptFailureOf(reader, row) !== undefined;
-        if (!appliesTo(action, row, isKept) && !(includesOwed && isOwed(reader, row))) return true;
-        if (sample.length < SAMPLE_MAX) sample.push(listedMatch(match, context.clock.now()));
-        jobs.add(match.job.name);
-        return visit(match);
-      },
-    });
+  const accepts = (match: Match): boolean => {
+    const { reader, row } = match;
+    if (sparesExpired && hasExpired(row)) return false;
+    const isKept = action === 'discard' && keptFailureOf(reader, row) !== undefined;
+    if (!appliesTo(action, row, isKept) && !(includesOwed && isOwed(reader, row))) return false;
+    if (sample.length < SAMPLE_MAX) sample.push(listedMatch(match, context.clock.now()));
+    jobs.add(match.job.name);
+    return true;
+  };
   const review = action === 'retry' ? startReview(context, request) : undefined;
   const isPreview = preview === 'true';
   const writer = new BulkWriter(
@@ -91,9 +78,7 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     { action, phases, ...(includesOwed && { includesOwed }) },
     { review, isPreview },
   );
-  const progress = await scanAndWrite(context, selection, scan, writer).catch((error: unknown) => {
-    throw writer.changed === 0 ? error : afterWrite(error, `the request has changed ${writer.changed} of the runs`);
-  });
+  const progress = await actOnSelection(context, selection, writer, accepts);
   const { matched, changed, skipped, skippedBecause } = writer;
   const shown = await readAfterWrite(
     writeListedRuns(
@@ -142,33 +127,4 @@ async function retentionWarnings(
   return [
     `retention may have dropped cancelled runs of ${which} in this period, which cannot be retried: see keep_runs, keep_results and keep_results_for`,
   ];
-}
-
-type Scan = (step: Selection, visit: (match: Match) => boolean) => Promise<ScanProgress>;
-
-async function scanAndWrite(
-  { clock }: ApiContext,
-  selection: Selection,
-  scan: Scan,
-  writer: BulkWriter,
-): Promise<ScanProgress> {
-  let cursor = selection.cursor ?? (await writer.fixStart(selection.nowMs));
-  const untilMs = clock.monotonic() + selection.timeoutMs;
-  const sum = { scanned: 0, skippedPayloads: 0, partialOutputs: 0 };
-  let total: number | null = null;
-  do {
-    const byJob = new Map<string, Match[]>();
-    let entries = 0;
-    const progress = await scan({ ...selection, cursor, timeoutMs: untilMs - clock.monotonic() }, (match) => {
-      const matches = byJob.get(match.job.name) ?? [];
-      if (matches.push(match) === 1) byJob.set(match.job.name, matches);
-      entries += shareOfEntry(writer.action, match.row);
-      // Jobs do not share entries.
-      return writer.isPreview ? entries < ENTRIES_PER_PREVIEW : entries + byJob.size - 1 < ENTRIES_PER_SCAN;
-    });
-    total ??= progress.total;
-    for (const field of ['scanned', 'skippedPayloads', 'partialOutputs'] as const) sum[field] += progress[field];
-    cursor = await writer.write(byJob, cursor, progress.next);
-  } while (cursor !== null && !writer.isBlocked && clock.monotonic() < untilMs);
-  return { ...sum, total, next: cursor };
 }

@@ -124,7 +124,7 @@ const WRITES = {
     addedRuns: ({ action, runs }) => (action === 'retry' ? runs.length : 0),
     needsSpace: ({ action }) => action === 'retry',
     quarantineGuard: ({ action, name }) => (action === 'discard' || action === 'cancel' ? undefined : name),
-    audit: ({ action }) => ['run', `runs-${action}`],
+    audit: ({ action, operation = `runs-${action}` }) => ['run', operation],
   },
   'restore-runs': {
     scope: 'cluster',

@@ -18,6 +18,8 @@ export interface ActOnRuns {
   readonly floorMs?: number;
   /** For the audit log. */
   readonly selector: string;
+  /** For the audit log, from the feature `queue-actions`. Default: `runs-<action>`. */
+  readonly operation?: string;
   /** A discard also dismisses open failures that are not kept. */
   readonly includesOwed?: true;
   /** See `retry-timing.ts`. */

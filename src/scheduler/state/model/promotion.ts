@@ -5,7 +5,7 @@ export const PROMOTED_KINDS = ['delayed', 'retrying'] as const;
 export interface PromoteRuns {
   /** The job's name. */
   readonly name: string;
-  /** One run, in place of the filters. */
+  /** One run, in place of the filters, which only 0.17 sends. */
   readonly run?: string;
   readonly only?: (typeof PROMOTED_KINDS)[number];
   /** The error group of the last attempt. */
