@@ -31,6 +31,11 @@ export interface FieldType<Value, Written = unknown> {
   readonly parts?: Readonly<Record<string, FieldType<unknown>>>;
 }
 
+/** Whether a value of the kind can have this JSON Schema type. */
+export function admits({ shape: { schema } }: Pick<FieldType<unknown>, 'shape'>, type: string): boolean {
+  return (schema.anyOf ?? [schema]).some((one) => one.type === type);
+}
+
 export const text: FieldType<string, string> = {
   type: 'string',
   shape: shapes.text(),

@@ -12,7 +12,7 @@ import { kindOf } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
 import { readPhrase } from '../../../jobs/schedule/words/phrase.ts';
-import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
+import { admits, isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { parseJobTexts } from '../../formats/parse-jobs.ts';
 import { readText } from '../common/read-input.ts';
 import { type ClientFlags, createReporter, type Document } from '../common/session.ts';
@@ -133,10 +133,10 @@ function withoutQuotes(name: string, value: unknown): unknown {
   return BOOLEANS.has(name) && /^(?:true|false)$/.test(value) ? value === 'true' : value;
 }
 
-const namesOf = (placeholder: RegExp): ReadonlySet<string> =>
-  new Set(DOCUMENT_FIELDS.filter(({ kind }) => placeholder.test(kind.placeholder)).map(({ json }) => json));
-const NUMBERS = namesOf(/^<(?:.+\|)?n>$/);
-const BOOLEANS = namesOf(/^$/);
+const namesOf = (type: string): ReadonlySet<string> =>
+  new Set(DOCUMENT_FIELDS.filter(({ kind }) => admits(kind, type)).map(({ json }) => json));
+const NUMBERS = namesOf('integer');
+const BOOLEANS = namesOf('boolean');
 
 interface FlagChanges {
   readonly document: Document;

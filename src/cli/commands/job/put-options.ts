@@ -5,6 +5,7 @@ import { isJson } from '../../../base/text/decode.ts';
 import { withNearestName } from '../../../base/text/nearest-name.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
+import { admits, type FieldType } from '../../../jobs/values/field-types.ts';
 import { deprecatedFlag } from '../../deprecated-names.ts';
 import { pairs } from '../common/name-values.ts';
 import { collect, wholeNumber } from '../common/session.ts';
@@ -12,22 +13,23 @@ import { collect, wholeNumber } from '../common/session.ts';
 /** Keyed by commander's attribute names: `startWithin` for `--start-within`. */
 export type JobFlags = Readonly<Record<string, unknown>>;
 
-const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind: { placeholder }, meaning, option, isHidden }) => {
+const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind, meaning, option, isHidden }) => {
   const name = option === undefined ? json.replaceAll('_', '-') : option;
-  return name === null ? [] : [{ json, placeholder, meaning, name, isHidden }];
+  return name === null ? [] : [{ json, kind, meaning, name, isHidden }];
 });
 
 /** `only` lists the fields to add flags for; default: all. */
 export function addJobOptions(command: Command, only?: readonly string[]): void {
-  for (const { json, placeholder, meaning, name, isHidden } of OPTIONS) {
+  for (const { json, kind, meaning, name, isHidden } of OPTIONS) {
     if (only?.includes(json) === false) continue;
+    const { placeholder } = kind;
     const isLong = placeholder.length > PLACEHOLDER_MAX;
     const words = `--${name} ${isLong ? '<word>' : placeholder}`.trim();
     const help = `${isLong ? `${placeholder.slice(1, -1).replaceAll('|', ', ')}: ` : ''}${plainText(meaning)}`;
     if (isHidden) command.addOption(new Option(words).hideHelp());
-    else if (placeholder === '<name=value>')
+    else if (admits(kind, 'object'))
       command.option(words, `${help} (repeatable; <name>- removes an entry)`, collect);
-    else if (LISTS.has(placeholder)) command.option(words, help, joined);
+    else if (admits(kind, 'array')) command.option(words, help, joined);
     else command.option(words, help);
   }
   if (only?.includes('metadata') !== false)
@@ -40,8 +42,6 @@ export function addJobOptions(command: Command, only?: readonly string[]): void 
 const PLACEHOLDER_MAX = 30;
 
 /** List flags such as `--after` accumulate when repeated. */
-const LISTS: ReadonlySet<string> = new Set(['<jobs>', '<names>']);
-
 function joined(text: string, earlier: string | undefined): string {
   return earlier === undefined ? text : `${earlier}, ${text}`;
 }
@@ -68,7 +68,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
     throw new CodedError('invalid', `--${name} is an option of the executor: write ${meant}`);
   }
   const fields: Record<string, unknown> = {};
-  for (const { json, placeholder, name } of OPTIONS) {
+  for (const { json, kind, name } of OPTIONS) {
     const given = flags[keyOf(name)] ?? (json === 'metadata' ? flags['label'] : undefined);
     if (given === undefined) continue;
     // Node replaces invalid UTF-8 in arguments with U+FFFD.
@@ -76,7 +76,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
       const remedy = 'use a UTF-8 terminal, or read the job from a file';
       throw new CodedError('invalid', `--${name} ${JSON.stringify(given)}: its text is not UTF-8; ${remedy}`);
     }
-    fields[json] = fieldValue(`--${name}`, placeholder, given);
+    fields[json] = fieldValue(`--${name}`, kind, given);
   }
   return fields;
 }
@@ -84,7 +84,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
 /** The flags that set these fields, as in `--timeout VALUE`, for hints. */
 export function flagsFor(fields: readonly string[]): string {
   return OPTIONS.filter(({ json }) => fields.includes(json))
-    .map(({ name, placeholder }) => (placeholder === '' ? `--${name}` : `--${name} VALUE`))
+    .map(({ name, kind }) => (admits(kind, 'boolean') ? `--${name}` : `--${name} VALUE`))
     .join(' ');
 }
 
@@ -119,14 +119,14 @@ function valuesOf(flag: string, set: readonly string[]): Readonly<Record<string,
   return Object.fromEntries(Object.entries(values).map(read));
 }
 
-function fieldValue(flag: string, placeholder: string, given: unknown): unknown {
-  if (placeholder === '<name=value>') {
+function fieldValue(flag: string, kind: Pick<FieldType<unknown>, 'shape'>, given: unknown): unknown {
+  if (admits(kind, 'object')) {
     const [gone, set] = [true, false].map((isGone) =>
       (given as readonly string[]).filter((text) => /^[^=]+-$/.test(text) === isGone),
     ) as [string[], string[]];
     return { ...Object.fromEntries(gone.map((text) => [text.slice(0, -1), REMOVED])), ...valuesOf(flag, set) };
   }
   // If the flag also accepts keywords, the server validates them.
-  const isNumber = placeholder === '<n>' || (placeholder.endsWith('|n>') && /^[0-9]+$/.test(String(given)));
+  const isNumber = admits(kind, 'integer') && (!admits(kind, 'string') || /^[0-9]+$/.test(String(given)));
   return isNumber ? wholeNumber(flag, String(given)) : given;
 }

@@ -25,6 +25,15 @@ test('a repeated list option combines its values', () => {
   assert.deepEqual(fieldsOf(command.opts()), { after: 'extract, load failed', calendars: 'uk, shop' });
 });
 
+test('every list option combines its values, whatever its placeholder in the help', () => {
+  const command = new Command();
+  addJobOptions(command);
+
+  command.parse(['--nats-subjects', 'orders.new', '--nats-subjects', 'orders.paid'], { from: 'user' });
+
+  assert.deepEqual(fieldsOf(command.opts()), { nats_subjects: 'orders.new, orders.paid' });
+});
+
 test('--processors takes JSON options or an empty value', () => {
   const parse = (...args: readonly string[]) => {
     const command = new Command();
