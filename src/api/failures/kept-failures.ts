@@ -52,7 +52,8 @@ export async function readKeptFailures(
   const items: FoundFailure[] = [];
   let rows = 0;
   for await (const { number, row } of failureRows(reader, uid, status, range, true)) {
-    if (items.length === limit || ++rows > ROWS_MAX) return { items, next: { ...range, to: number + 1 }, groups, status };
+    if (items.length === limit || ++rows > ROWS_MAX)
+      return { items, next: { ...range, to: number + 1 }, groups, status };
     if (row.atMs < (filter.sinceMs ?? 0)) break;
     if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
     const run = reader.get(keys.run(uid, row.run));

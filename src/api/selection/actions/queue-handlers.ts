@@ -70,7 +70,10 @@ async function runMatchingNow(context: ApiContext, request: ApiRequest): Promise
 
 async function act(context: ApiContext, request: ApiRequest, action: keyof typeof OPERATIONS, selector: RunSelector) {
   const { name: job, query } = request;
-  const { cursor = null, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields({ cursor: CURSOR, timeout: TIMEOUT }, query);
+  const { cursor = null, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(
+    { cursor: CURSOR, timeout: TIMEOUT },
+    query,
+  );
   const { phases } = selector;
   const isNamed = await hasFeatureLevel(context, levelOf('queue-actions'));
   const review = action === 'retry' ? startReview(context, request) : undefined;

@@ -27,8 +27,7 @@ export function addJobOptions(command: Command, only?: readonly string[]): void 
     const words = `--${name} ${isLong ? '<word>' : placeholder}`.trim();
     const help = `${isLong ? `${placeholder.slice(1, -1).replaceAll('|', ', ')}: ` : ''}${plainText(meaning)}`;
     if (isHidden) command.addOption(new Option(words).hideHelp());
-    else if (admits(kind, 'object'))
-      command.option(words, `${help} (repeatable; <name>- removes an entry)`, collect);
+    else if (admits(kind, 'object')) command.option(words, `${help} (repeatable; <name>- removes an entry)`, collect);
     else if (admits(kind, 'array')) command.option(words, help, joined);
     else command.option(words, help);
   }
