@@ -59,15 +59,15 @@ export function lastAttempts<Execution extends { readonly id: string }>(executio
   return [...last.values()].map((entry) => entry.execution);
 }
 
-function exitCodeOf(execution: EndedAttempt): number {
-  if (execution.outcome === 'succeeded') return 0;
-  if (execution.outcome === 'timed-out') return JOB_TIMED_OUT;
-  if (execution.outcome === 'cancelled') return JOB_CANCELLED;
-  if (execution.signal !== null && execution.signal !== undefined) {
-    const number = (constants.signals as Readonly<Record<string, number>>)[execution.signal];
+function exitCodeOf(attempt: EndedAttempt): number {
+  if (attempt.outcome === 'succeeded') return 0;
+  if (attempt.outcome === 'timed-out') return JOB_TIMED_OUT;
+  if (attempt.outcome === 'cancelled') return JOB_CANCELLED;
+  if (attempt.signal !== null && attempt.signal !== undefined) {
+    const number = (constants.signals as Readonly<Record<string, number>>)[attempt.signal];
     return number === undefined ? JOB_FAILED : SIGNAL_BASE + number;
   }
-  const code = execution.exit_code ?? 0;
+  const code = attempt.exit_code ?? 0;
   return code > 0 ? Math.min(code, CODE_MAX) : JOB_FAILED;
 }
 

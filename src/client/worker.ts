@@ -101,7 +101,7 @@ export class Worker {
       this.#report(new CodedError('not-found', reason), `the worker for ${job} serves only its other queues`);
     const { sendCheckpoint } = port;
     if (sendCheckpoint)
-      attempts.openCheckpoints = (task, warn) => new CheckpointWriter(task, sendCheckpoint, clock, warn);
+      attempts.openCheckpoints = (spec, warn) => new CheckpointWriter(spec, sendCheckpoint, clock, warn);
     const exceptions = new ExceptionLog(job, clock, (text) => port.logError?.(text));
     if (port.logError && options.logErrors !== false) attempts.onException = (text) => exceptions.add(text);
     attempts.onWarning = oncePerKind(port.warn ?? port.note);

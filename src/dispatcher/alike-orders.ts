@@ -52,13 +52,14 @@ export function alikeOrders(
 
 /** Returns the payload if an `AlikeOrder` can hold all that the run adds to the order for its first attempt. */
 function plainPayload({ run, job, attempt }: AttemptRows): string | undefined {
-  const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
+  const { change: overrides, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
   if (scheduledAtMs !== null && run.schedule === undefined) return undefined;
   const hasContext = (parents ?? workflow ?? afterBatch ?? isStopped ?? run.checkpoints) !== undefined;
   if (hasContext || attempt > 1 || job.readsSecrets === true || job.job.executor !== 'worker') return undefined;
   for (const option in options) if (!(option in RUN_ATTRIBUTES)) return undefined;
-  for (const field in change) if (field !== 'payload' && field !== 'acceptedFor' && field !== 'scope') return undefined;
-  return change?.acceptedFor === 'worker' && !overridesMentionSecrets(change) ? change.payload : undefined;
+  for (const field in overrides)
+    if (field !== 'payload' && field !== 'acceptedFor' && field !== 'scope') return undefined;
+  return overrides?.acceptedFor === 'worker' && !overridesMentionSecrets(overrides) ? overrides.payload : undefined;
 }
 
 function isAlike({ job, run, row }: AttemptRows, other: AttemptRows): boolean {

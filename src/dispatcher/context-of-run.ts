@@ -13,9 +13,9 @@ import type { RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 
 export function contextOfRun(state: State, run: RunRow): RunContext {
-  const { change, parents, workflow, afterBatch, schedule, options } = run;
+  const { change: overrides, parents, workflow, afterBatch, schedule, options } = run;
   const context: Writable<RunContext> = attributesOf(options) ?? {};
-  if (change?.event !== undefined) context.event = change.event;
+  if (overrides?.event !== undefined) context.event = overrides.event;
   if (parents !== undefined) context.parents = parentRuns(state, parents);
   if (workflow !== undefined) context.workflow = attemptWorkflow(workflow);
   if (afterBatch !== undefined) context.batch = afterBatch;

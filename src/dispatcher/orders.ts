@@ -39,13 +39,13 @@ export function attemptOrder(state: State, execution: string): ExecuteItem | und
   const { row, run, job, attempt } = found;
   const input = payloadAsText(found);
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const change = input === undefined ? run.change : { ...run.change, payload: '{}' };
-  const wanted = withRunOptions(withRunOverrides(withoutIgnoredLists(job), change), run.options);
-  const stored = change && orderedPayload(wanted, change);
+  const overrides = input === undefined ? run.change : { ...run.change, payload: '{}' };
+  const wanted = withRunOptions(withRunOverrides(withoutIgnoredLists(job), overrides), run.options);
+  const stored = overrides && orderedPayload(wanted, overrides);
   const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const config = wanted.executor === 'http' ? httpConfigFor(state.get(keys.node(row.node)), options) : options;
   const expiryMs = expiryOf(run, state.meta.loggedMs);
-  const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
+  const readsSecrets = job.readsSecrets === true || (overrides !== undefined && overridesMentionSecrets(overrides));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
   const checkpoint = wanted.executor === 'worker' ? checkpointFor(state, run, execution) : undefined;
   return {
@@ -73,7 +73,8 @@ export function attemptOrder(state: State, execution: string): ExecuteItem | und
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
     ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
-    ...((job.isByOperator ?? change?.isByOperator) && !isHarmlessExecutor(wanted.executor) && { isByOperator: true }),
+    ...((job.isByOperator ?? overrides?.isByOperator) &&
+      !isHarmlessExecutor(wanted.executor) && { isByOperator: true }),
     session: row.session,
     startByMs: startByMsOf(row, expiryMs),
     ...(expiryMs === undefined ? {} : { expires: true }),
@@ -90,10 +91,11 @@ function checkpointFor(state: State, run: RunRow, execution: string): string | u
 }
 
 /** Returns the run's payload if no input or secret has to be put into it. */
-function payloadAsText({ run: { change = {} }, job: { job } }: AttemptRows): string | undefined {
-  const { payload = '', acceptedFor, inputValues, executorConfig } = change;
+function payloadAsText({ run: { change: overrides = {} }, job: { job } }: AttemptRows): string | undefined {
+  const { payload = '', acceptedFor, inputValues, executorConfig } = overrides;
   if (acceptedFor !== job.executor || !passesAsText(job.executor, payload)) return undefined;
-  if ((job.inputs ?? inputValues ?? executorConfig) !== undefined || overridesMentionSecrets(change)) return undefined;
+  if ((job.inputs ?? inputValues ?? executorConfig) !== undefined || overridesMentionSecrets(overrides))
+    return undefined;
   return Buffer.byteLength(payload) <= RUN_OVERRIDES_BYTES_MAX ? payload : undefined;
 }
 

@@ -23,12 +23,12 @@ export interface OrderedPayload {
 /** Returns the run's stored payload, if its executor takes one, and the job whose options accompany it. */
 export function orderedPayload(
   job: Job,
-  change: RunOverrides,
+  overrides: RunOverrides,
 ): { readonly job: Job; readonly payload: OrderedPayload } | undefined {
-  const { storedPayload } = change;
+  const { storedPayload } = overrides;
   if (storedPayload === undefined || payloadOptionOf(job.executor) === null) return undefined;
   const { id, count } = storedPayload;
-  const input = takesJson(job.executor) ? typedInputs(job, change) : {};
+  const input = takesJson(job.executor) ? typedInputs(job, overrides) : {};
   const payload = { id, parts: [], isList: count !== undefined, inputs: Object.keys(input) };
   if (!takesJson(job.executor)) return { job, payload };
   return { job: { ...job, executorConfig: { ...job.executorConfig, input, [WRITTEN_INPUT]: '' } }, payload };

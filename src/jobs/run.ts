@@ -48,13 +48,13 @@ export const PAYLOAD_BYTES_MAX = 1024 * 1024;
 /** The run header with the subject of the NATS message that triggered the run. */
 export const SUBJECT_HEADER = 'Carillon-Subject';
 
-export function hasPayload(change: RunOverrides | undefined): boolean {
-  return (change?.payload ?? change?.storedPayload) !== undefined;
+export function hasPayload(overrides: RunOverrides | undefined): boolean {
+  return (overrides?.payload ?? overrides?.storedPayload) !== undefined;
 }
 
 /** Whether the run has a payload, inputs, variables or a command, which running the job again would not bring back. */
-export function hasOwnInput(change: RunOverrides | undefined): boolean {
-  return hasPayload(change) || (change?.inputValues ?? change?.executorConfig) !== undefined;
+export function hasOwnInput(overrides: RunOverrides | undefined): boolean {
+  return hasPayload(overrides) || (overrides?.inputValues ?? overrides?.executorConfig) !== undefined;
 }
 
 /** The overrides that restrict a run's nodes and are not job fields. */

@@ -175,14 +175,14 @@ export class StreamFeed {
       // Preparing a large payload uploads it, so it must be sure to fit.
       if (runs.length > 0 && body.byteLength > RUN_OVERRIDES_BYTES_MAX) break;
       try {
-        const change = this.#overrides.get(message) ?? (await messageOverrides(this.#context, this.#view.job, body));
-        this.#overrides.set(message, change);
+        const overrides = this.#overrides.get(message) ?? (await messageOverrides(this.#context, this.#view.job, body));
+        this.#overrides.set(message, overrides);
         const run: StreamRun = {
           sequence,
           storedMs,
           headers,
           by: { door: 'nats', name: subject.slice(0, 100) },
-          ...changeField(change),
+          ...changeField(overrides),
         };
         bytes += Buffer.byteLength(JSON.stringify(run));
         if (runs.length > 0 && bytes > BATCH_BYTES_MAX) break;

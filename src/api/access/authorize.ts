@@ -81,7 +81,7 @@ export async function authorizeRequest(
       hidesBackupLocation: true,
       backend,
       ...(isPutting ? { mayPut } : {}),
-      mayRun: (job, change) => authorizeRun(judging, job, change),
+      mayRun: (job, overrides) => authorizeRun(judging, job, overrides),
       messages: {
         ...messages,
         hidesChannels: true,
@@ -104,7 +104,7 @@ function withExposureCheck(context: ApiContext, noted: (refusal: CodedError) => 
     ...context,
     mayPut: (wanted) => admitJobs(check, [wanted]),
     admitJobs: (jobs) => admitJobs(check, jobs),
-    admitOverrides: (job, change) => admitOverrides(check, job, change),
+    admitOverrides: (job, overrides) => admitOverrides(check, job, overrides),
   };
 }
 

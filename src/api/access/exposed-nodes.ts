@@ -30,12 +30,12 @@ export async function admitJobs(check: ExposureCheck, jobs: readonly DesiredJob[
 }
 
 /** Rejects with `forbidden`. */
-export async function admitOverrides(check: ExposureCheck, job: Job, change: RunOverrides): Promise<RunOverrides> {
-  const hasCode = change.executorConfig !== undefined && changesCode(job, change);
-  if (!hasCode && change.tags === undefined) return change;
-  refuseCandidates(check, await knownNodes(check), { ...job, tags: change.tags ?? job.tags });
+export async function admitOverrides(check: ExposureCheck, job: Job, overrides: RunOverrides): Promise<RunOverrides> {
+  const hasCode = overrides.executorConfig !== undefined && changesCode(job, overrides);
+  if (!hasCode && overrides.tags === undefined) return overrides;
+  refuseCandidates(check, await knownNodes(check), { ...job, tags: overrides.tags ?? job.tags });
   const canMark = await hasFeatureLevel(check.context, levelOf('corrected-defaults'));
-  return canMark ? { ...change, isByOperator: true } : change;
+  return canMark ? { ...overrides, isByOperator: true } : overrides;
 }
 
 async function knownNodes({ context: { backend }, exposedNodes }: ExposureCheck): Promise<readonly NodeView[]> {

@@ -52,19 +52,19 @@ export async function authorizeIntent(
     }
     case 'run-job': {
       const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
-      const { change } = intent;
+      const { change: overrides } = intent;
       if (stored === undefined) return intent;
-      authorizeRun(check, stored.job, change);
-      if (change === undefined || !changesCode(stored.job, change)) return intent;
+      authorizeRun(check, stored.job, overrides);
+      if (overrides === undefined || !changesCode(stored.job, overrides)) return intent;
       // Tag the command with a hash of the token's allowed secrets and nodes. If another caller later updates the run
       // through its deduplication key, this command must not gain that caller's secrets or nodes.
       const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
-      return { ...intent, change: { ...change, scope } };
+      return { ...intent, change: { ...overrides, scope } };
     }
     case 'run-jobs': {
       const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
       if (stored !== undefined)
-        for (const { change } of intent.events ?? intent.runs) authorizeRun(check, stored.job, change);
+        for (const { change: overrides } of intent.events ?? intent.runs) authorizeRun(check, stored.job, overrides);
       const next = intent.followUp && (await ownJob(check, intent.followUp.name));
       if (next !== undefined) authorizeRun(check, next.job, intent.followUp?.change);
       return intent;
@@ -73,7 +73,8 @@ export async function authorizeIntent(
       const stored = await ownJob(check, intent.name);
       if (limits.maxWaiting !== undefined)
         throw refuse(`the schedules of job ${intent.name}`, 'their runs would bypass its max_waiting');
-      if (stored !== undefined) for (const { change } of intent.schedules) authorizeRun(check, stored.job, change);
+      if (stored !== undefined)
+        for (const { change: overrides } of intent.schedules) authorizeRun(check, stored.job, overrides);
       return intent;
     }
     case 'act-on-runs':
@@ -154,24 +155,24 @@ export function checkedJob(scoped: Backend, intent: Intent): JobToRun | undefine
 }
 
 /** Only the overrides need checking: without them, the job runs as its owners defined it. */
-export function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides = {}): void {
+export function authorizeRun(check: ScopeCheck, own: Job, overrides: RunOverrides = {}): void {
   const { limits, refuse } = check;
-  const { tags } = change;
+  const { tags } = overrides;
   const job = tags === undefined ? own : { ...own, tags };
   if (!coversJob(limits, job)) throw refuse(`job ${job.name} on other nodes`);
-  requireSecretsInScope(check, job, secretsOfCaller(change));
-  if (!changesCode(job, change)) return;
+  requireSecretsInScope(check, job, secretsOfCaller(overrides));
+  if (!changesCode(job, overrides)) return;
   if (!mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
   // A different command could hold the job's limits for any time.
   requireSharedInScope(check, job, `another command in job ${job.name}, which uses `);
   // A different command could leak the job's secrets.
-  requireSecretsInScope(check, job, secretsOfJob(withRunOverrides(job, change)));
+  requireSecretsInScope(check, job, secretsOfJob(withRunOverrides(job, overrides)));
 }
 
 /** Whether the overrides control what runs: a command, or environment variables other than valid job inputs. */
-export function changesCode({ executor, inputs }: Job, change: RunOverrides): boolean {
-  const command = change.executorConfig?.['command'];
-  const variables = readVariables((change.executor ?? executor) === 'shell' ? envOfRun(change) : '');
+export function changesCode({ executor, inputs }: Job, overrides: RunOverrides): boolean {
+  const command = overrides.executorConfig?.['command'];
+  const variables = readVariables((overrides.executor ?? executor) === 'shell' ? envOfRun(overrides) : '');
   if (command !== undefined || typeof variables === 'string') return true;
   const valid = asWrittenVariables(inputs, variables, readInputs(inputs, variables, []));
   return Object.entries(variables).some(([name, value]) => valid[name] !== value);

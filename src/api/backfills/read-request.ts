@@ -50,8 +50,8 @@ export function readBackfillRequest(context: ApiContext, request: ApiRequest, vi
 function readInputs(request: ApiRequest, view: JobView, { inputs = null }: JsonMap): Pick<BackfillRequest, 'change'> {
   if (inputs === null) return {};
   const job = fullJob(view.job);
-  const { change } = prepareRun(job, { fields: { inputs }, source: bodySource(request) });
-  return change.inputValues === undefined ? {} : { change };
+  const { change: overrides } = prepareRun(job, { fields: { inputs }, source: bodySource(request) });
+  return overrides.inputValues === undefined ? {} : { change: overrides };
 }
 
 function listedTimes(listed: Json, { nowMs, zone }: WallClock): readonly number[] {

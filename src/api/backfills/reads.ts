@@ -122,8 +122,8 @@ export function backfillReads({ reader, stored }: StoredState) {
           : [wanted.job, new Set(timesOf(wanted).slice(wanted.started)), wanted.createdMs];
       const owner = jobNamed(reader, name);
       if (owner === undefined || wanted.isMissingOnly) return [];
-      const inputsOf = ({ change }: typeof wanted) =>
-        asVariables({ ...defaultInputs(owner.job.inputs), ...change?.inputValues });
+      const inputsOf = ({ change: overrides }: typeof wanted) =>
+        asVariables({ ...defaultInputs(owner.job.inputs), ...overrides?.inputValues });
       const { active, ended } = backfillsOf(reader, owner.uid);
       return [...active, ...ended].flatMap((id) => {
         const row = findBackfill(reader, id);

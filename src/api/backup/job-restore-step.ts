@@ -57,7 +57,16 @@ function whyOutOfRange(step: JobRestoreStep): string | undefined {
   )
     return 'the statistics are invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
-  for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, checkpoint, attempt, options } of runs) {
+  for (const {
+    dueMs,
+    reservedMs,
+    scheduledAtMs,
+    priority = 0,
+    change: overrides,
+    checkpoint,
+    attempt,
+    options,
+  } of runs) {
     const invalid = ATTRIBUTE_NAMES.find((name) => options?.[name] !== undefined && !isRunType(options[name]));
     if (invalid !== undefined) return `a ${invalid} is invalid`;
     const times = [dueMs, reservedMs, scheduledAtMs, attempt?.assignedMs, attempt?.startedMs, attempt?.finishedMs];
@@ -65,7 +74,7 @@ function whyOutOfRange(step: JobRestoreStep): string | undefined {
     if (priority < 0 || priority > PRIORITY_MAX) return 'a priority is out of range';
     if (checkpoint !== undefined && keepRawResult(checkpoint, CHECKPOINT_BYTES_MAX).result !== checkpoint)
       return `a checkpoint must be compact JSON of at most ${CHECKPOINT_BYTES_MAX} bytes`;
-    if (change?.storedPayload?.upload && (runs.length > 1 || !PAYLOAD_ID.test(change.storedPayload.id)))
+    if (overrides?.storedPayload?.upload && (runs.length > 1 || !PAYLOAD_ID.test(overrides.storedPayload.id)))
       return 'a run with an upload needs its own step and a valid payload ID';
   }
   return undefined;

@@ -172,10 +172,10 @@ async function stuckRunText(context: ApiContext, job: string): Promise<string> {
   const { backend } = context;
   const open = ((await backend.runs.ofJob(job, SAMPLE))?.items ?? []).filter(({ state }) => state === 'running');
   const runs = await Promise.all(open.slice(0, OPEN_RUNS_MAX).map(({ id }) => backend.runs.get(id)));
-  const executions = runs.flatMap((run) => run?.executions ?? []);
-  const said = [...(await fetchLiveStatus(context, executions))];
+  const attempts = runs.flatMap((run) => run?.executions ?? []);
+  const said = [...(await fetchLiveStatus(context, attempts))];
   const [id, { waitsFor: holder } = {}] = said.find(([, { waitsFor }]) => waitsFor !== undefined) ?? [];
-  const held = executions.find((execution) => execution.id === id);
+  const held = attempts.find((attempt) => attempt.id === id);
   return holder && held
     ? `; run ${held.run} is still running on ${held.nodeName}: ${describeOutputHolder(holder)}`
     : '';
@@ -300,12 +300,12 @@ function notRunText(reason: string, why: string): string {
 }
 
 function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
-  const { run, executions } = found;
+  const { run, executions: attempts } = found;
   if (run.state === 'missed') return notRunText(run.reason, describeMissedRun(run.reason, lacking));
-  if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was cancelled before it started';
+  if (run.state === 'cancelled' && attempts.length === 0) return 'it did not run: it was cancelled before it started';
   if (isFinished(run.state))
     return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}${describeExpiredRetry(run)}`;
-  if (run.state === 'running') return runningText(executions);
+  if (run.state === 'running') return runningText(attempts);
   if (run.state === 'delayed' && run.beginsMs !== undefined) return `it waits until ${writeInstant(run.beginsMs)}`;
   return `it waits ${describeWait(run.reason, lacking)}`;
 }
@@ -315,23 +315,23 @@ function newestText(subject: ExplainContext, run: FinishedRun | null, lacking: W
   return `; the latest run is from ${formatInJobZone(subject, run.run.createdMs)}: ${runText(subject.view.job, run, lacking)}`;
 }
 
-function blackoutText({ run, executions }: FinishedRun): string {
-  const isEnded = run.state !== 'succeeded' && executions.some(({ reasonCode }) => reasonCode === BLACKOUT);
+function blackoutText({ run, executions: attempts }: FinishedRun): string {
+  const isEnded = run.state !== 'succeeded' && attempts.some(({ reasonCode }) => reasonCode === BLACKOUT);
   return isEnded ? ', because a blackout began' : '';
 }
 
-function lostText(job: Job, { run, executions }: FinishedRun): string {
+function lostText(job: Job, { run, executions: attempts }: FinishedRun): string {
   const wordsOf = ({ state, attempt }: ExecutionView): string =>
     describeLostRetry(withRunOptions(job, run.options), { outcome: state, attempt });
-  const lost = executions.find((execution) => wordsOf(execution) !== '');
+  const lost = attempts.find((attempt) => wordsOf(attempt) !== '');
   if (lost === undefined || run.state === 'cancelled') return '';
   return `, since ${describeLoss(lost.reasonCode, lost.reason, 'a node died')}${wordsOf(lost)}`;
 }
 
 /** A run stays `running` between attempts, although nothing is executing. */
-function runningText(executions: readonly ExecutionView[]): string {
-  const last = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).at(-1);
-  if (last === undefined || executions.some(({ state }) => isOpen(state))) return 'it is running now';
+function runningText(attempts: readonly ExecutionView[]): string {
+  const last = attempts.toSorted((left, right) => left.assignedMs - right.assignedMs).at(-1);
+  if (last === undefined || attempts.some(({ state }) => isOpen(state))) return 'it is running now';
   return `attempt ${last.attempt} ended as ${last.state}, and will be retried`;
 }
 

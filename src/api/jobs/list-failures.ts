@@ -84,12 +84,12 @@ export async function listFailures(
     .flatMap(({ uid, ...failures }): JobFailures[] => {
       const row = source.get(keys.job(uid));
       if (row === undefined || source.get(keys.status(uid)) === undefined) return [];
-      const executions = failures.run === null ? [] : executionsOf(source, failures.run);
+      const attempts = failures.run === null ? [] : executionsOf(source, failures.run);
       return [
         {
           ...failures,
           view: jobView(source, row),
-          execution: decisiveAttempt(executions, ({ state }) => state) ?? null,
+          execution: decisiveAttempt(attempts, ({ state }) => state) ?? null,
         },
       ];
     });

@@ -6,15 +6,15 @@ import { writeInstantOrNull, writeRunOptions } from '../view-json.ts';
 import { writeTiming } from './write-timing.ts';
 
 export function writeSchedule(row: ScheduleRow, queue: Pick<Job, 'defaults'>): JsonOut {
-  const { key, change, terms = {}, nextMs } = row;
+  const { key, change: overrides, terms: options = {}, nextMs } = row;
   return {
     key,
     ...(queue.defaults !== OLD_DEFAULTS && { inherit: false }),
     ...writeTiming(row),
-    ...(change?.payload !== undefined && { payload: new RawJson(change.payload) }),
-    priority: terms.priority,
-    concurrency_key: terms.concurrencyKey,
-    ...writeRunOptions({ options: terms }),
+    ...(overrides?.payload !== undefined && { payload: new RawJson(overrides.payload) }),
+    priority: options.priority,
+    concurrency_key: options.concurrencyKey,
+    ...writeRunOptions({ options }),
     next: writeInstantOrNull(nextMs),
   };
 }

@@ -61,10 +61,10 @@ function requireFailure({ id, state, phase }: RunView): void {
 async function admitEdit(
   context: ApiContext,
   request: ApiRequest,
-  { job, run: { change = {} } }: { readonly job: Job; readonly run: RunView },
+  { job, run: { change: overrides = {} } }: { readonly job: Job; readonly run: RunView },
   wanted: RequestFields,
 ): Promise<RunOverrides> {
-  const keptInputs = { ...variablesOfRun(change), ...change.inputValues };
+  const keptInputs = { ...variablesOfRun(overrides), ...overrides.inputValues };
   const edit = { fields: wanted, payload: payloadText(request), source: bodySource(request), keptInputs };
   const { change: edited } = prepareRun(job, edit);
   return storePayload(context, job, await admitOwnCommand(context, job, edited));

@@ -44,13 +44,13 @@ export async function eventOverrides(
     const why = isListed ? 'gather_payloads makes that an array' : 'the body is not a JSON object';
     throw new CodedError('invalid', `the query parameters cannot become fields of the function's input: ${why}`);
   }
-  const change = {
+  const overrides = {
     ...(hasInputs && withLiteralInputs(parseOverrides(job, { inputs }))),
     ...(json !== undefined && { payload: json, acceptedFor: job.executor }),
   };
-  const faults = !isListed && fitsInRow(job, change) ? checkAsOptions(job, change) : [];
+  const faults = !isListed && fitsInRow(job, overrides) ? checkAsOptions(job, overrides) : [];
   if (faults.length > 0) throw invalid(`the run of job ${job.name}`, faults);
-  return store(context, job, change, isListed);
+  return store(context, job, overrides, isListed);
 }
 
 /** Returns undefined if there is no payload. */

@@ -75,7 +75,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
   const schedulePoll = (): Timer =>
     clock.after(runningCount === 0 ? POLL_MS : SLOW_POLL_MS, () => completions.put(null));
 
-  let { run, executions } = first;
+  let { run, executions: attempts } = first;
   const { keepOutputBytes, streams } = first.job?.job ?? JOB_DEFAULTS;
   const isOnNode = keepOutputBytes > JOB_DEFAULTS.keepOutputBytes || streams === 'split';
   let lastEventMs = clock.monotonic();
@@ -83,7 +83,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
   try {
     yield { id: '', event: { type: 'run', run: writeRun(run) } };
     for (;;) {
-      for (const view of executions) {
+      for (const view of attempts) {
         const from = offsets.get(offsetKey(view)) ?? 0;
         if (sources.has(view.id) || from === 'end' || !matchesNode(view, query)) continue;
         const source = followAttempt(context, view, { from, isFollowing, isOnNode });
@@ -111,7 +111,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
       const newest = await backend.runs.get(run.id);
       // The job was deleted, so the run's outcome will never be known.
       if (newest === undefined) break;
-      ({ run, executions } = newest);
+      ({ run, executions: attempts } = newest);
     }
     yield { id: isFinished(run.state) ? LOGS_END : '', event: { type: 'end', run: writeRun(run) } };
   } finally {

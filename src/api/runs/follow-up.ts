@@ -48,13 +48,13 @@ export async function readFollowUp(
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
   const job = fullJob(found.job);
   const clock = wallClockIn(context, found.zone);
-  const terms = readFollowUpOptions(options, clock, job, request);
-  const change = await storePayload(context, job, prepareNestedRun(job, fields, text));
+  const enqueueOptions = readFollowUpOptions(options, clock, job, request);
+  const overrides = await storePayload(context, job, prepareNestedRun(job, fields, text));
   const wanted: WrittenFollowUp['wanted'] = {
     name,
     offsetMs: offsetAt(clock.zone, clock.nowMs),
-    ...changeField(change),
-    ...(Object.keys(terms).length > 0 && { terms }),
+    ...changeField(overrides),
+    ...(Object.keys(enqueueOptions).length > 0 && { terms: enqueueOptions }),
     ...(onlyIf !== null && { needsSuccess: true }),
   };
   return { job, text, wanted };

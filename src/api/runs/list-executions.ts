@@ -151,9 +151,9 @@ function credentialOf(reader: DiskReader, { node, via, revokedMs, isRetired }: N
 
 /** Active executions, in order of assignment. */
 export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
-  const executions: ExecutionView[] = [];
-  await eachAssigned(reader, (run, row) => executions.push(executionView(run, row)));
-  return executions.sort((left, right) => left.assignedMs - right.assignedMs);
+  const attempts: ExecutionView[] = [];
+  await eachAssigned(reader, (run, row) => attempts.push(executionView(run, row)));
+  return attempts.sort((left, right) => left.assignedMs - right.assignedMs);
 }
 
 export async function eachAssigned(reader: DiskReader, visit: (run: RunRow, row: ExecutionRow) => void): Promise<void> {

@@ -266,17 +266,17 @@ function listedUnlessDeleted(reader: DiskReader, row: RunRow): ReadRun | undefin
 }
 
 export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
-  const executions = executionsOf(reader, row);
-  const starts = executions.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);
+  const attempts = executionsOf(reader, row);
+  const starts = attempts.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);
   const startedMs = starts.length === 0 ? null : Math.min(...starts);
-  const endedMs = hasEnded(row) ? Math.max(...executions.map(({ finishedMs }) => finishedMs ?? 0)) : null;
+  const endedMs = hasEnded(row) ? Math.max(...attempts.map(({ finishedMs }) => finishedMs ?? 0)) : null;
   const tookMs = startedMs === null || endedMs === null ? null : Math.max(0, endedMs - startedMs);
-  const nodes = [...new Set(executions.map(({ nodeName }) => nodeName))];
-  const isIdle = executions.every(({ state }) => state !== 'assigned');
-  const telling = decisiveAttempt(executions, ({ state }) => state);
+  const nodes = [...new Set(attempts.map(({ nodeName }) => nodeName))];
+  const isIdle = attempts.every(({ state }) => state !== 'assigned');
+  const telling = decisiveAttempt(attempts, ({ state }) => state);
   return {
     item: { run: withRepair(reader, row), nodes, startedMs, tookMs, telling },
-    rows: 2 + executions.length,
+    rows: 2 + attempts.length,
     isIdle,
   };
 }

@@ -155,10 +155,10 @@ function readInputValues(job: Job, given: Json, faults: ValidationError[]): Pick
 }
 
 /** Finds what the executor would reject, such as a gRPC body that is not JSON. Any payload is a valid JSON input. */
-export function checkAsOptions(job: Job, change: RunOverrides): readonly ValidationError[] {
-  if (!hasOwnInput(change) || (takesJson(job.executor) && hasPayload(change))) return [];
+export function checkAsOptions(job: Job, overrides: RunOverrides): readonly ValidationError[] {
+  if (!hasOwnInput(overrides) || (takesJson(job.executor) && hasPayload(overrides))) return [];
   // The payload is checked as it was sent, without escapes.
-  const { executorConfig } = withRunOverrides(job, { ...change, hasReferences: true });
+  const { executorConfig } = withRunOverrides(job, { ...overrides, hasReferences: true });
   return checkOptions(job.executor, executorConfig ?? {}).faults;
 }
 

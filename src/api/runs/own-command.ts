@@ -1,15 +1,15 @@
 /** Checks the overrides that choose what a run executes, and where. */
 import { isBlank } from '../../jobs/defaults.ts';
 import type { Job } from '../../jobs/job.ts';
-import { errexitRefusal, pipefailRefusal } from '../../jobs/shell-refusals.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
+import { errexitRefusal, pipefailRefusal } from '../../jobs/shell-refusals.ts';
 import { invalid } from '../problem.ts';
 import type { ApiContext } from '../request.ts';
 
 /** Returns the overrides to store. Call it before `storePayload`, so that a refusal changes nothing. */
-export async function admitOwnCommand(context: ApiContext, job: Job, change: RunOverrides): Promise<RunOverrides> {
-  await checkOwnCommand(job, change);
-  return context.admitOverrides?.(job, change) ?? change;
+export async function admitOwnCommand(context: ApiContext, job: Job, overrides: RunOverrides): Promise<RunOverrides> {
+  await checkOwnCommand(job, overrides);
+  return context.admitOverrides?.(job, overrides) ?? overrides;
 }
 
 const CHOICES = {

@@ -8,8 +8,8 @@ const PAGE_BYTES = 2 * 1024 * 1024;
  */
 export function pageBudget(loadsStored: boolean): (run: Pick<RunView, 'change' | 'options'>) => boolean {
   let bytes = 0;
-  return ({ change, options }) => {
-    bytes += Buffer.byteLength(change?.payload ?? '') + (loadsStored ? (change?.storedPayload?.bytes ?? 0) : 0);
+  return ({ change: overrides, options }) => {
+    bytes += Buffer.byteLength(overrides?.payload ?? '') + (loadsStored ? (overrides?.storedPayload?.bytes ?? 0) : 0);
     for (const value of Object.values(options?.headers ?? {})) bytes += value.length;
     return bytes >= PAGE_BYTES;
   };

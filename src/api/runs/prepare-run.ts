@@ -6,6 +6,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
+import type { WithOverrides } from '../../jobs/runs/stored-names.ts';
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { InputValues } from '../../jobs/values/inputs.ts';
@@ -50,8 +51,8 @@ export function bodySource({ body }: ApiRequest): () => string {
 }
 
 /** Commands omit empty overrides. */
-export function changeField(change: RunOverrides): { readonly change?: RunOverrides } {
-  return Object.keys(change).length === 0 ? {} : { change };
+export function changeField(overrides: RunOverrides): WithOverrides {
+  return Object.keys(overrides).length === 0 ? {} : { change: overrides };
 }
 
 /** The retry keeps the run's inputs, so the edit need not repeat the required ones. */

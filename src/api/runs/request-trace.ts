@@ -1,12 +1,11 @@
 /** Copies the trace context of an HTTP or NATS request into the headers of the runs that it enqueues. */
 import { type EnqueueOptions, TRACE_HEADER, withTraceHeaders } from '../../jobs/runs/enqueue-options.ts';
 import { readSequencedKey } from '../../jobs/runs/sequenced-key.ts';
+import type { WithOptions } from '../../jobs/runs/stored-names.ts';
 import { readTraceparent, TRACESTATE, writeTraceparent } from '../../jobs/runs/trace-context.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { ApiRequest } from '../request.ts';
 import { PART_BYTES_MAX } from './split-runs.ts';
-
-type Requested = { readonly terms?: EnqueueOptions };
 
 /**
  * Ignores an unsampled context, which a service mesh adds to every request. Also ignores that of a request in which a
@@ -22,13 +21,13 @@ export function traceHeadersOf({
   return { traceparent: writeTraceparent(caller), ...(TRACESTATE.test(tracestate) ? { tracestate } : {}) };
 }
 
-export function withTrace<Run extends Requested>(run: Run, trace: EnqueueOptions['headers']): Run {
+export function withTrace<Run extends WithOptions>(run: Run, trace: EnqueueOptions['headers']): Run {
   if (trace === undefined) return run;
   return { ...run, terms: { ...run.terms, headers: withTraceHeaders(run.terms?.headers ?? {}, trace) } };
 }
 
 /** A list is split by its text alone, so a full part may have no room for the context. */
-export function tracedPart<Run extends Requested>(request: ApiRequest, runs: readonly Run[]): readonly Run[] {
+export function tracedPart<Run extends WithOptions>(request: ApiRequest, runs: readonly Run[]): readonly Run[] {
   const trace = traceHeadersOf(request);
   if (trace === undefined) return runs;
   const traced = runs.map((run) => withTrace(run, trace));

@@ -5,12 +5,12 @@ import type { RunView } from '../../scheduler/state/model/views.ts';
 
 /** Returns the run as its caller sent it, without the escapes that keep its inputs literal. */
 export function runAsSupplied(run: RunView): RunView {
-  const { change } = run;
-  if (change === undefined || !overridesMentionSecrets(change)) return run;
+  const { change: overrides } = run;
+  if (overrides === undefined || !overridesMentionSecrets(overrides)) return run;
   // Next to a reference, escapes are needed to tell text from it.
-  if (secretsOfCaller(change).length > 0)
-    return { ...run, change: withEscapedPayload(change.acceptedFor ?? '', change) };
-  const { executor = '', executorConfig: config } = change;
+  if (secretsOfCaller(overrides).length > 0)
+    return { ...run, change: withEscapedPayload(overrides.acceptedFor ?? '', overrides) };
+  const { executor = '', executorConfig: config } = overrides;
   const options = config && { executorConfig: resolveOptions(executor, config, () => '') };
-  return { ...run, change: { ...mapInputs(change, unescapeExactly), ...options } };
+  return { ...run, change: { ...mapInputs(overrides, unescapeExactly), ...options } };
 }

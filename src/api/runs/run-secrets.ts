@@ -12,8 +12,8 @@ export function secretsOfRun(reader: DiskReader, run: string, box: SecretOpener 
   const job = reader.get(keys.job(uid));
   if (job === undefined) return [];
   const own = fullJob(job.job);
-  const change = reader.get(keys.run(uid, key))?.change;
-  const { executor, executorConfig } = withRunOverrides(own, change);
+  const overrides = reader.get(keys.run(uid, key))?.change;
+  const { executor, executorConfig } = withRunOverrides(own, overrides);
   return secretNames(executor, executorConfig ?? {}).flatMap((name) => {
     const sealed = reader.get(keys.record('secret', name))?.value.sealed;
     return (sealed === undefined ? undefined : box?.open(name, sealed)) ?? [];

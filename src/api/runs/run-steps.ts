@@ -21,8 +21,8 @@ const EXECUTIONS_MAX = 20;
 /** A run that was assigned to a node this soon after its last parent finished was waiting only for its parents. */
 const PLACING_MS = 1_000;
 
-export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext): readonly Step[] {
-  const shown = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).slice(0, EXECUTIONS_MAX);
+export function stepsOf({ run, executions: attempts }: FinishedRun, lacking: WaitContext): readonly Step[] {
+  const shown = attempts.toSorted((left, right) => left.assignedMs - right.assignedMs).slice(0, EXECUTIONS_MAX);
   const { leftOut, scheduledAtMs, createdMs } = run;
   const beginsMs = Math.max(createdMs, run.beginsMs ?? 0);
   const late = scheduledAtMs === null ? '' : `, ${formatDuration(createdMs - scheduledAtMs)} after its scheduled time`;
@@ -43,9 +43,9 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext):
     const waited = run.state === 'pending' ? 'waits' : `waited ${formatDuration(waitedMs)}`;
     steps.push({ atMs: readyMs, text: `${waited}${waitReasonText(run, lacking)}`, isWait: true });
   }
-  for (const execution of shown) steps.push(...stepsOfAttempt(execution));
+  for (const attempt of shown) steps.push(...stepsOfAttempt(attempt));
   steps.sort((left, right) => left.atMs - right.atMs);
-  const left = executions.length - shown.length;
+  const left = attempts.length - shown.length;
   if (left > 0) steps.push({ atMs: (steps.at(-1) as Step).atMs, text: `and ${left} more attempts on other nodes` });
   const stopped = run.stoppedBy === undefined ? '' : `, stopped${byCallerSuffix(run.stoppedBy)}`;
   if (run.finishedMs !== null)

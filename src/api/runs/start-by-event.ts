@@ -51,11 +51,11 @@ const KEY_HASH_LENGTH = 16;
 export async function startByWebhook(context: ApiContext, job: Job, delivery: WebhookEvent): Promise<Started> {
   const { name, gatherMs } = job;
   const { payload, event, inputs, id, isIdSigned, by, headers } = delivery;
-  const change = await eventOverrides(context, job, delivery, storeOneInOrder);
-  const named = event === undefined ? change : { ...change, event };
+  const overrides = await eventOverrides(context, job, delivery, storeOneInOrder);
+  const named = event === undefined ? overrides : { ...overrides, event };
   // Deliveries with different inputs ask for different work, so they are neither duplicates nor gathered together.
   const hash = Object.keys(inputs).length === 0 ? '' : sha256Hex(JSON.stringify(inputs)).slice(0, KEY_HASH_LENGTH);
-  const terms =
+  const options =
     hash === '' || gatherMs === null
       ? {}
       : { terms: { delayMs: gatherMs, key: `webhook:${hash}`, onSameKey: 'update' } as const };
@@ -66,7 +66,7 @@ export async function startByWebhook(context: ApiContext, job: Job, delivery: We
     by,
     isCallerKey: true,
   };
-  return startByEvent(context, call, { ...changeField(named), ...terms, ...(headers && { headers }) });
+  return startByEvent(context, call, { ...changeField(named), ...options, ...(headers && { headers }) });
 }
 
 interface EventCall {

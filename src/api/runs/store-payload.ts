@@ -21,13 +21,13 @@ const INLINE_JSON_BYTES_MAX = 6 * RUN_OVERRIDES_BYTES_MAX + 2;
 export async function storePayload(
   context: ApiContext,
   job: Job,
-  change: RunOverrides,
+  overrides: RunOverrides,
   isListed = false,
 ): Promise<RunOverrides> {
   const { name } = job;
-  const inline = isListed ? undefined : inlinePayload(job, change);
+  const inline = isListed ? undefined : inlinePayload(job, overrides);
   if (inline !== undefined) return inline;
-  const { payload = 'null', ...others } = isListed ? change : withFittingInputs(job, change);
+  const { payload = 'null', ...others } = isListed ? overrides : withFittingInputs(job, overrides);
   const bytes = Buffer.byteLength(payload);
   if (bytes > EVENT_BYTES_MAX)
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
@@ -69,49 +69,49 @@ export async function storeInOrder(
 export async function storeOneInOrder(
   context: ApiContext,
   job: Job,
-  change: RunOverrides,
+  overrides: RunOverrides,
   isListed = false,
 ): Promise<RunOverrides> {
   // A small item of a gathered array is packed at once, so later requests need not wait for it.
-  if (isListed && Buffer.byteLength(change.payload ?? '') <= RUN_OVERRIDES_BYTES_MAX) {
+  if (isListed && Buffer.byteLength(overrides.payload ?? '') <= RUN_OVERRIDES_BYTES_MAX) {
     await context.compression?.order.wait(job.name);
-    return storePayload(context, job, change, isListed);
+    return storePayload(context, job, overrides, isListed);
   }
-  const run = { change };
+  const run = { change: overrides };
   await storeInOrder(context, job, [run], isListed);
   return run.change;
 }
 
 /** Like `storePayload`, but returns undefined if the payload must be uploaded. */
-export function inlinePayload(job: Job, change: RunOverrides): RunOverrides | undefined {
-  return fitsInRow(job, change) ? withInputs(job, change) : undefined;
+export function inlinePayload(job: Job, overrides: RunOverrides): RunOverrides | undefined {
+  return fitsInRow(job, overrides) ? withInputs(job, overrides) : undefined;
 }
 
 /** Only a stored payload can have more inputs than fit in a row. */
 function withFittingInputs(job: Job, given: RunOverrides): RunOverrides {
-  const change = withInputs(job, given);
-  const oversized = new Set(oversizedInputs(change));
-  if (oversized.size === 0) return change;
-  const fields = Object.entries(change.payloadInputs ?? {}).map(([name, value]) => [
+  const overrides = withInputs(job, given);
+  const oversized = new Set(oversizedInputs(overrides));
+  if (oversized.size === 0) return overrides;
+  const fields = Object.entries(overrides.payloadInputs ?? {}).map(([name, value]) => [
     name,
     oversized.has(name) ? null : value,
   ]);
-  return { ...change, payloadInputs: Object.fromEntries(fields) };
+  return { ...overrides, payloadInputs: Object.fromEntries(fields) };
 }
 
-function withInputs({ inputs }: Job, change: RunOverrides): RunOverrides {
-  return inputs === null ? change : withPayloadInputs(change, (field) => Object.hasOwn(inputs, field));
+function withInputs({ inputs }: Job, overrides: RunOverrides): RunOverrides {
+  return inputs === null ? overrides : withPayloadInputs(overrides, (field) => Object.hasOwn(inputs, field));
 }
 
 /** Such a payload needs no quota, is shown by the API, and reaches nodes of every version. */
-export function fitsInRow(job: Job, change: RunOverrides): boolean {
-  if (change.payload === undefined) return true;
-  const bytes = Buffer.byteLength(change.payload);
+export function fitsInRow(job: Job, overrides: RunOverrides): boolean {
+  if (overrides.payload === undefined) return true;
+  const bytes = Buffer.byteLength(overrides.payload);
   if (bytes > INLINE_JSON_BYTES_MAX) return false;
   if (!takesJson(job.executor))
-    return bytes <= RUN_OVERRIDES_BYTES_MAX || bytesOfValue(JSON.parse(change.payload)) <= RUN_OVERRIDES_BYTES_MAX;
+    return bytes <= RUN_OVERRIDES_BYTES_MAX || bytesOfValue(JSON.parse(overrides.payload)) <= RUN_OVERRIDES_BYTES_MAX;
   if (job.inputs === null) return bytes <= INPUT_BYTES_MAX;
-  const config = configWithFields({ ...job, executorConfig: optionsOfRun(job, change) });
+  const config = configWithFields({ ...job, executorConfig: optionsOfRun(job, overrides) });
   return Buffer.byteLength(inputText(config['input'] ?? null, config[WRITTEN_INPUT])) <= INPUT_BYTES_MAX;
 }
 

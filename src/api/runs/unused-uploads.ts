@@ -19,14 +19,14 @@ export function withUploads(
 }
 
 /** For a NATS message that will not be submitted again. Does nothing if a run uses the payload. */
-export function discardUpload(context: ApiContext, name: string, change: RunOverrides | undefined): void {
-  const stored = change?.storedPayload;
+export function discardUpload(context: ApiContext, name: string, overrides: RunOverrides | undefined): void {
+  const stored = overrides?.storedPayload;
   if (stored?.upload !== undefined && stored.upload.staged > 0) void discard(context, name, stored.id);
 }
 
 /** Whether a refused run's payload must be uploaded again, because its upload has expired or found no room. */
-export async function isUploadLost({ backend }: ApiContext, name: string, change?: RunOverrides): Promise<boolean> {
-  const { id, upload } = change?.storedPayload ?? {};
+export async function isUploadLost({ backend }: ApiContext, name: string, overrides?: RunOverrides): Promise<boolean> {
+  const { id, upload } = overrides?.storedPayload ?? {};
   if (id === undefined || upload === undefined || upload.staged === 0) return false;
   // If the state cannot be read now, the next refusal leads here again.
   const parts = await backend.runs.payloadParts(name, id).catch(() => undefined);

@@ -12,8 +12,8 @@ import type { Visibility } from './run-fields.ts';
 export function visibilityFor({ rights }: Pick<ApiRequest, 'rights'>): Visibility {
   return {
     payload(row: RunRow) {
-      const change = row.change && runAsSupplied(runView(row)).change;
-      const payload = change && shownPayload(change);
+      const overrides = row.change && runAsSupplied(runView(row)).change;
+      const payload = overrides && shownPayload(overrides);
       return payload && redactPayload(rights, payload);
     },
     header: (name, value) => redactHeader(rights, name, value),

@@ -46,13 +46,13 @@ async function withoutOversized(
   answer: WorkerAnswer,
   bytesMax: number,
 ): Promise<WorkerAnswer> {
-  const [task] = answer.start;
-  if (task === undefined || !isLargeSpec(task)) return answer;
+  const [spec] = answer.start;
+  if (spec === undefined || !isLargeSpec(spec)) return answer;
   if (Buffer.byteLength(writeJson({ ...writeWorkerResponse(answer, bytesMax), stream: false })) <= bytesMax)
     return answer;
-  const what = task.checkpoint === undefined ? 'the payload' : 'the payload with its checkpoint';
+  const what = spec.checkpoint === undefined ? 'the payload' : 'the payload with its checkpoint';
   const error = `${what} does not fit in a NATS message of ${bytesMax} bytes: connect the worker by HTTP, or raise max_payload`;
-  const failed = { execution: task.execution, output: '', progress: null, end: { result: null, error } };
+  const failed = { execution: spec.execution, output: '', progress: null, end: { result: null, error } };
   const report = { ...call, place: answer.place, waitMs: 0, runs: [...withoutOutput(call).runs, failed] };
   return withoutOversized(send, report, await send(report), bytesMax);
 }
@@ -100,18 +100,18 @@ export function writeWorkerResponse(
   messageBytesMax = Number.POSITIVE_INFINITY,
 ): Record<string, JsonOut> {
   const carried = Math.max(INLINE_RESULT_BYTES_MAX, messageBytesMax - REQUEST_RESERVE_BYTES);
-  const tasks = start.map((task) => writeSpec(task, Math.min(RESULT_BYTES_MAX, carried)));
+  const tasks = start.map((spec) => writeSpec(spec, Math.min(RESULT_BYTES_MAX, carried)));
   return { place, start: tasks, stop, done, valid_ms: validMs };
 }
 
 const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);
 
-function writeSpec(task: WorkerAttemptSpec, resultBytesMax: number): JsonOut {
-  const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
-  const { workflow, batch, event, headers, leaseMs, checkpoint } = task;
-  const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = task;
+function writeSpec(spec: WorkerAttemptSpec, resultBytesMax: number): JsonOut {
+  const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = spec;
+  const { workflow, batch, event, headers, leaseMs, checkpoint } = spec;
+  const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = spec;
   // Most tasks are plain, and are written several times faster as text.
-  if (isPlainTask(task) && task.graceMs === undefined && leaseMs !== undefined)
+  if (isPlainTask(spec) && spec.graceMs === undefined && leaseMs !== undefined)
     return new RawJson(
       `{"execution":"${execution}","run":"${run}","job":${JSON.stringify(job)},"attempt":${attempt},"fence":${fence},` +
         `"scheduled_at":${scheduledAtMs === null ? null : quotedInstant(scheduledAtMs)},` +
@@ -120,7 +120,7 @@ function writeSpec(task: WorkerAttemptSpec, resultBytesMax: number): JsonOut {
         (enqueuedMs === undefined ? '' : `"enqueued_ms":${enqueuedMs},`) +
         (retriesUsed === undefined ? '' : `"retries_used":${retriesUsed},`) +
         (traceparent === undefined ? '' : `"traceparent":"${traceparent}",`) +
-        attributeMembers(task) +
+        attributeMembers(spec) +
         `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}` +
         (scheduleKey === undefined ? '}' : `,"schedule_key":${JSON.stringify(scheduleKey)}}`),
     );
@@ -150,17 +150,17 @@ function writeSpec(task: WorkerAttemptSpec, resultBytesMax: number): JsonOut {
     max_result_bytes: resultBytesMax,
     again: isTriedAgain,
     lease_ms: leaseMs,
-    grace_ms: task.graceMs,
+    grace_ms: spec.graceMs,
     event,
-    ...attributesOf(task),
+    ...attributesOf(spec),
     headers,
     schedule_key: scheduleKey,
   };
 }
 
 /** Their values need no escapes. */
-function attributeMembers(task: WorkerAttemptSpec): string {
+function attributeMembers(spec: WorkerAttemptSpec): string {
   let members = '';
-  for (const name of ATTRIBUTE_NAMES) if (task[name] !== undefined) members += `"${name}":"${task[name]}",`;
+  for (const name of ATTRIBUTE_NAMES) if (spec[name] !== undefined) members += `"${name}":"${spec[name]}",`;
   return members;
 }

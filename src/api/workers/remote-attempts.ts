@@ -111,22 +111,22 @@ export class RemoteAttempts {
 
   /** The tasks to offer a worker that has the attempts `known`. A suspect waits until the suspects before it have ended. */
   specsExcept(known: KnownAttempts): readonly WorkerAttemptSpec[] {
-    const tasks: WorkerAttemptSpec[] = [];
+    const specs: WorkerAttemptSpec[] = [];
     let hasSuspect = false;
-    for (const run of this.#runs.values()) {
-      const { task, stop, terms } = run;
+    for (const attempt of this.#runs.values()) {
+      const { task: spec, stop, terms } = attempt;
       const mustWait = hasSuspect && terms.isSuspect === true;
       hasSuspect ||= terms.isSuspect === true;
-      if (task !== null && stop === null && !mustWait && !known.has(task.execution) && !this.#withdraw(run))
-        tasks.push(task);
+      if (spec !== null && stop === null && !mustWait && !known.has(spec.execution) && !this.#withdraw(attempt))
+        specs.push(spec);
     }
-    return tasks;
+    return specs;
   }
 
   /** Whether the worker should stop the attempt. The cluster considers attempts that are unknown here to be finished. */
   mustStop(execution: string): boolean {
-    const run = this.#runs.get(execution);
-    return run === undefined || run.stop !== null || run.terms.isLate === true;
+    const attempt = this.#runs.get(execution);
+    return attempt === undefined || attempt.stop !== null || attempt.terms.isLate === true;
   }
 
   /** Records that a poll's response carries these stops. Returns true if any of them is new. */
@@ -142,13 +142,14 @@ export class RemoteAttempts {
   /** Whether another server could resume the attempts `known` without losing their output or delaying other tasks. */
   canMove(known: KnownAttempts): boolean {
     return [...this.#runs].every(
-      ([execution, run]) => !run.hasReported && run.stop === null && (known.has(execution) || !isDelivered(run)),
+      ([execution, attempt]) =>
+        !attempt.hasReported && attempt.stop === null && (known.has(execution) || !isDelivered(attempt)),
     );
   }
 
   /** True if a running attempt would be retried elsewhere should the worker become unreachable. */
   get isTriedAgain(): boolean {
-    for (const { task } of this.#runs.values()) if (task?.isTriedAgain ?? true) return true;
+    for (const { task: spec } of this.#runs.values()) if (spec?.isTriedAgain ?? true) return true;
     return false;
   }
 
@@ -202,59 +203,59 @@ export class RemoteAttempts {
    */
   follow(resuming: Resuming, ended: (ending: Ending) => void): void {
     const { execution, startedAtMs, graceMs, isLate } = resuming;
-    const run = this.#add(execution, resuming, null, ended);
-    if (isLate === true) run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, GONE)));
-    else this.#limitTime(run, this.#clock.now() - startedAtMs);
+    const attempt = this.#add(execution, resuming, null, ended);
+    if (isLate === true) attempt.timers.push(this.#clock.after(graceMs, () => this.#end(execution, GONE)));
+    else this.#limitTime(attempt, this.#clock.now() - startedAtMs);
   }
 
   /** Records that the response to a request carries these tasks. Their time limits start now. */
-  delivered(tasks: readonly WorkerAttemptSpec[], request: string | undefined): void {
-    for (const { execution } of tasks) {
-      const run = this.#runs.get(execution);
-      if (run === undefined || run.deliveries === 'received') continue;
-      if (request === undefined || run.deliveries.length >= DELIVERIES_MAX) run.deliveries = 'received';
-      else run.deliveries = [...run.deliveries, request];
+  delivered(specs: readonly WorkerAttemptSpec[], request: string | undefined): void {
+    for (const { execution } of specs) {
+      const attempt = this.#runs.get(execution);
+      if (attempt === undefined || attempt.deliveries === 'received') continue;
+      if (request === undefined || attempt.deliveries.length >= DELIVERIES_MAX) attempt.deliveries = 'received';
+      else attempt.deliveries = [...attempt.deliveries, request];
       // Twice the validity, so that a request that was sent in the meantime has arrived.
-      if (run.offer !== undefined) run.offer.validUntilMs = this.#clock.monotonic() + 2 * WORKER_TIMEOUT_MS;
-      this.#limitTime(run);
+      if (attempt.offer !== undefined) attempt.offer.validUntilMs = this.#clock.monotonic() + 2 * WORKER_TIMEOUT_MS;
+      this.#limitTime(attempt);
     }
   }
 
   /** Records that the response to a request was not sent after all. */
   notDelivered(request: string, executions: Iterable<string> = this.#runs.keys()): void {
     for (const execution of executions) {
-      const run = this.#runs.get(execution);
-      if (run !== undefined && run.deliveries !== 'received')
-        run.deliveries = run.deliveries.filter((one) => one !== request);
+      const attempt = this.#runs.get(execution);
+      if (attempt !== undefined && attempt.deliveries !== 'received')
+        attempt.deliveries = attempt.deliveries.filter((one) => one !== request);
     }
   }
 
   /** Refuses the attempts that were in no response. Newest first, since each returns to the front of its queue. */
   refuseUndelivered(exceptJobs: readonly string[] = []): void {
-    for (const [execution, run] of [...this.#runs].toReversed())
-      if (!isDelivered(run) && !exceptJobs.includes(run.task?.job ?? '')) this.#end(execution, UNDELIVERED);
+    for (const [execution, attempt] of [...this.#runs].toReversed())
+      if (!isDelivered(attempt) && !exceptJobs.includes(attempt.task?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
   /** After this time, the task is offered no more. */
   offerWithin(execution: string, withinMs: number): void {
-    const run = this.#runs.get(execution);
-    if (run !== undefined) run.offer = { untilMs: this.#clock.monotonic() + withinMs, validUntilMs: 0 };
+    const attempt = this.#runs.get(execution);
+    if (attempt !== undefined) attempt.offer = { untilMs: this.#clock.monotonic() + withinMs, validUntilMs: 0 };
   }
 
   /** Returns true if the task must not be offered. Refuses it once no earlier response can make the worker start it. */
-  #withdraw(run: RemoteAttempt): boolean {
-    const { execution, offer, deliveries } = run;
+  #withdraw(attempt: RemoteAttempt): boolean {
+    const { execution, offer, deliveries } = attempt;
     if (offer === undefined || deliveries === 'received') return false;
     const nowMs = this.#clock.monotonic();
     if (nowMs <= offer.untilMs) return false;
-    if (!isDelivered(run) || nowMs > offer.validUntilMs) this.#finish(execution, run, UNDELIVERED);
+    if (!isDelivered(attempt) || nowMs > offer.validUntilMs) this.#finish(execution, attempt, UNDELIVERED);
     return true;
   }
 
   /** Refuses the tasks that a stalled worker has not read, and loses the others if it hands them back. */
   reclaim({ fence, handsBack }: StallReport): void {
-    for (const [execution, run] of [...this.#runs].toReversed())
-      if (run.task !== null && run.task.fence > fence) this.#finish(execution, run, UNDELIVERED);
+    for (const [execution, attempt] of [...this.#runs].toReversed())
+      if (attempt.task !== null && attempt.task.fence > fence) this.#finish(execution, attempt, UNDELIVERED);
     const end: End = this.#runs.size > 1 ? { ...STALLED, excuse: 'shared-loss' } : STALLED;
     if (handsBack) for (const execution of this.#runs.keys()) this.#end(execution, end);
   }
@@ -276,51 +277,51 @@ export class RemoteAttempts {
 
   /** Applies the worker's report about one attempt. */
   applyReport({ execution, output, progress, warnings, end }: WorkerRun): void {
-    const run = this.#runs.get(execution);
-    if (run === undefined) return;
-    if (end?.isUnstarted === true) return this.#finish(execution, run, UNDELIVERED);
-    run.deliveries = 'received';
-    run.hasReported ||= output !== '' || progress !== null;
-    if (output !== '') run.tail.write(Buffer.from(output));
-    if (warnings !== undefined) writeWarnings(run, warnings);
-    if (progress !== null) run.tail.progress = { ...progress, text: run.mask.text(progress.text) };
+    const attempt = this.#runs.get(execution);
+    if (attempt === undefined) return;
+    if (end?.isUnstarted === true) return this.#finish(execution, attempt, UNDELIVERED);
+    attempt.deliveries = 'received';
+    attempt.hasReported ||= output !== '' || progress !== null;
+    if (output !== '') attempt.tail.write(Buffer.from(output));
+    if (warnings !== undefined) writeWarnings(attempt, warnings);
+    if (progress !== null) attempt.tail.progress = { ...progress, text: attempt.mask.text(progress.text) };
     if (end === null) return;
     const { result, omitted = NO_RESULT, error, retryInMs, isExact, excuse } = end;
     if (error !== null) {
       // A worker with its own deadline can report the resulting error before the overdue timer has fired here.
-      const isOverdue = run.timesOutAtMs !== null && this.#clock.monotonic() >= run.timesOutAtMs;
-      if (isOverdue && run.terms.timeoutMs !== null) run.stop ??= timeLimitStop(run.terms.timeoutMs);
+      const isOverdue = attempt.timesOutAtMs !== null && this.#clock.monotonic() >= attempt.timesOutAtMs;
+      if (isOverdue && attempt.terms.timeoutMs !== null) attempt.stop ??= timeLimitStop(attempt.terms.timeoutMs);
       const retry = definedFields({ retryInMs, isExact, excuse });
       const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
       return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), reasonCode, ...retry });
     }
     const kept = result === null ? omitted : { ...NO_RESULT, result };
-    if (kept.note !== '') run.tail.write(Buffer.from(`\n${kept.note}`));
+    if (kept.note !== '') attempt.tail.write(Buffer.from(`\n${kept.note}`));
     this.#end(execution, { outcome: 'succeeded', result: kept.result, reason: kept.reason });
   }
 
   /** Ends resumed attempts that the worker no longer lists. Another server took their results; this frees the slots. */
   loseForgotten(known: KnownAttempts): void {
-    for (const { task, execution } of this.#runs.values())
-      if (task === null && !known.has(execution)) this.#end(execution, FORGOTTEN);
+    for (const { task: spec, execution } of this.#runs.values())
+      if (spec === null && !known.has(execution)) this.#end(execution, FORGOTTEN);
   }
 
   /** Ends the attempts whose leases have expired as lost, and returns true if there were any. */
   loseExpired(silentMs: number): boolean {
-    const delivered = [...this.#runs].filter(([, run]) => isDelivered(run));
-    for (const [execution, run] of delivered) {
-      run.hadNeighbours ||= delivered.length > 1;
-      if (silentMs <= (run.terms.leaseMs ?? WORKER_TIMEOUT_MS)) continue;
-      this.#end(execution, run.hadNeighbours ? { ...GONE, excuse: 'shared-loss' } : GONE);
+    const delivered = [...this.#runs].filter(([, attempt]) => isDelivered(attempt));
+    for (const [execution, attempt] of delivered) {
+      attempt.hadNeighbours ||= delivered.length > 1;
+      if (silentMs <= (attempt.terms.leaseMs ?? WORKER_TIMEOUT_MS)) continue;
+      this.#end(execution, attempt.hadNeighbours ? { ...GONE, excuse: 'shared-loss' } : GONE);
     }
     return delivered.some(([execution]) => !this.#runs.has(execution));
   }
 
-  #add(execution: string, terms: Terms, task: WorkerAttemptSpec | null, ended: RemoteAttempt['ended']): RemoteAttempt {
+  #add(execution: string, terms: Terms, spec: WorkerAttemptSpec | null, ended: RemoteAttempt['ended']): RemoteAttempt {
     const mask = terms.masked?.length ? new Mask(terms.masked) : NO_SECRETS;
-    const run: RemoteAttempt = {
-      task,
+    const attempt: RemoteAttempt = {
+      task: spec,
       execution,
       terms,
       tail: new Tail(terms.outputBytesMax, mask),
@@ -328,54 +329,55 @@ export class RemoteAttempts {
       ended,
       stop: null,
       timers: [],
-      deliveries: task === null ? 'received' : [],
+      deliveries: spec === null ? 'received' : [],
       timesOutAtMs: null,
       hasReported: false,
       hadNeighbours: false,
     };
-    this.#runs.set(execution, run);
-    return run;
+    this.#runs.set(execution, attempt);
+    return attempt;
   }
 
-  #limitTime(run: RemoteAttempt, elapsedMs = 0): void {
-    const { execution } = run;
-    const { timeoutMs, graceMs } = run.terms;
-    if (timeoutMs === null || run.timesOutAtMs !== null) return;
+  #limitTime(attempt: RemoteAttempt, elapsedMs = 0): void {
+    const { execution } = attempt;
+    const { timeoutMs, graceMs } = attempt.terms;
+    if (timeoutMs === null || attempt.timesOutAtMs !== null) return;
     const leftMs = Math.max(0, timeoutMs - elapsedMs);
-    run.timesOutAtMs = this.#clock.monotonic() + leftMs;
-    run.timers.push(this.#clock.after(leftMs, () => this.#stop(execution, timeLimitStop(timeoutMs), graceMs)));
+    attempt.timesOutAtMs = this.#clock.monotonic() + leftMs;
+    attempt.timers.push(this.#clock.after(leftMs, () => this.#stop(execution, timeLimitStop(timeoutMs), graceMs)));
   }
 
   /** Asks the worker to stop the attempt. After the grace period it counts as ended regardless. */
   #stop(execution: string, stop: Stop, graceMs: number): void {
-    const run = this.#runs.get(execution);
-    if (run === undefined) return;
-    if (!isDelivered(run)) return this.#end(execution, UNDELIVERED);
-    run.stop ??= stop;
+    const attempt = this.#runs.get(execution);
+    if (attempt === undefined) return;
+    if (!isDelivered(attempt)) return this.#end(execution, UNDELIVERED);
+    attempt.stop ??= stop;
     this.stops += 1;
-    run.timers.push(this.#clock.after(this.#kills ? graceMs + KILL_MS : graceMs, () => this.#end(execution, stop)));
+    attempt.timers.push(this.#clock.after(this.#kills ? graceMs + KILL_MS : graceMs, () => this.#end(execution, stop)));
     this.#onChange();
   }
 
   #end(execution: string, end: End): void {
-    const run = this.#runs.get(execution);
-    if (run !== undefined) this.#finish(execution, run, isDelivered(run) ? (run.stop ?? end) : UNDELIVERED);
+    const attempt = this.#runs.get(execution);
+    if (attempt !== undefined)
+      this.#finish(execution, attempt, isDelivered(attempt) ? (attempt.stop ?? end) : UNDELIVERED);
   }
 
-  #finish(execution: string, run: RemoteAttempt, end: End): void {
+  #finish(execution: string, attempt: RemoteAttempt, end: End): void {
     this.#runs.delete(execution);
     if (end.outcome === 'lost') this.stops += 1;
-    for (const timer of run.timers) timer.cancel();
-    run.ended(endingOf(run.tail.end(), end, run.mask));
+    for (const timer of attempt.timers) timer.cancel();
+    attempt.ended(endingOf(attempt.tail.end(), end, attempt.mask));
   }
 }
 
-function writeWarnings(run: RemoteAttempt, warnings: readonly string[]): void {
-  run.warned ??= new Set();
+function writeWarnings(attempt: RemoteAttempt, warnings: readonly string[]): void {
+  attempt.warned ??= new Set();
   for (const warning of warnings) {
-    if (run.warned.has(warning)) continue;
-    run.warned.add(warning);
-    run.tail.write(Buffer.from(`${run.tail.isMidLine ? '\n' : ''}${warningLines([warning])}`));
+    if (attempt.warned.has(warning)) continue;
+    attempt.warned.add(warning);
+    attempt.tail.write(Buffer.from(`${attempt.tail.isMidLine ? '\n' : ''}${warningLines([warning])}`));
   }
 }
 

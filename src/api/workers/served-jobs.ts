@@ -45,8 +45,8 @@ export class ServedJobs {
   }
 
   /** Returns false, and narrows the list, if the job of a task has left the scope. Throws if the worker is rejected. */
-  async allows(tasks: readonly WorkerAttemptSpec[], hasAttempts: boolean): Promise<boolean> {
-    for (const job of new Set(tasks.map((task) => task.job))) {
+  async allows(specs: readonly WorkerAttemptSpec[], hasAttempts: boolean): Promise<boolean> {
+    for (const job of new Set(specs.map((spec) => spec.job))) {
       try {
         await this.#backend.jobs.toRun(job, false);
       } catch (error) {

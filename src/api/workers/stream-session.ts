@@ -112,10 +112,10 @@ export class StreamSession {
   }
 
   /** The token may have been revoked or rotated, or a job may have left its scope. */
-  async #mayReceive(tasks: readonly WorkerAttemptSpec[]): Promise<boolean> {
+  async #mayReceive(specs: readonly WorkerAttemptSpec[]): Promise<boolean> {
     const { jobs, scope } = this.#options;
     await this.#checkToken();
-    if (scope === '' || (await jobs.allows(tasks, this.#attempts > 0))) return true;
+    if (scope === '' || (await jobs.allows(specs, this.#attempts > 0))) return true;
     this.#toLease({ type: 'jobs', jobs: jobs.names });
     return false;
   }

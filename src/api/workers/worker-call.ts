@@ -120,15 +120,15 @@ export function withoutOutput(call: WorkerCall): WorkerCall {
 const WORK_BYTES_MAX = 400_000;
 
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
-export function firstSpecs(tasks: readonly WorkerAttemptSpec[]): readonly WorkerAttemptSpec[] {
-  if (tasks.length === 1 || tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
+export function firstSpecs(specs: readonly WorkerAttemptSpec[]): readonly WorkerAttemptSpec[] {
+  if (specs.length === 1 || specs.reduce((sum, spec) => sum + bytesAtMost(spec), 0) <= WORK_BYTES_MAX) return specs;
   let bytes = 0;
-  const past = tasks.findIndex((task, index) => {
+  const past = specs.findIndex((spec, index) => {
     // The input is JSON, so escaping can at most double it.
-    bytes += Buffer.byteLength(JSON.stringify({ ...task, input: '' })) + 2 * Buffer.byteLength(task.input);
+    bytes += Buffer.byteLength(JSON.stringify({ ...spec, input: '' })) + 2 * Buffer.byteLength(spec.input);
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
-  return past === -1 ? tasks : tasks.slice(0, past);
+  return past === -1 ? specs : specs.slice(0, past);
 }
 
 /** Whether the task has none of the fields that may be large, apart from its input and its schedule key. */
@@ -137,16 +137,16 @@ export function isPlainTask({ parents, workflow, batch, headers, event, checkpoi
 }
 
 /** Saves serializing a plain task. */
-function bytesAtMost(task: WorkerAttemptSpec): number {
-  if (!isPlainTask(task)) return Number.POSITIVE_INFINITY;
-  let bytes = 1_000 + 3 * task.input.length + 6 * (task.scheduleKey?.length ?? 0);
-  for (const name of ATTRIBUTE_NAMES) bytes += task[name]?.length ?? 0;
+function bytesAtMost(spec: WorkerAttemptSpec): number {
+  if (!isPlainTask(spec)) return Number.POSITIVE_INFINITY;
+  let bytes = 1_000 + 3 * spec.input.length + 6 * (spec.scheduleKey?.length ?? 0);
+  for (const name of ATTRIBUTE_NAMES) bytes += spec[name]?.length ?? 0;
   return bytes;
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */
-export function isLargeSpec(task: WorkerAttemptSpec): boolean {
-  return Buffer.byteLength(JSON.stringify(task)) > WORK_BYTES_MAX;
+export function isLargeSpec(spec: WorkerAttemptSpec): boolean {
+  return Buffer.byteLength(JSON.stringify(spec)) > WORK_BYTES_MAX;
 }
 
 /** Messages between servers, used when a request reaches a server other than the one that the worker is attached to. */

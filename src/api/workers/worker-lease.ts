@@ -343,11 +343,11 @@ export class WorkerLease implements OrderHolder {
     nowMs: number,
   ): readonly WorkerAttemptSpec[] {
     if (this.runs.size === 0 || this.validUntilMs(receivedMs) <= nowMs) return [];
-    const tasks = firstSpecs(this.runs.specsExcept(known));
-    this.runs.delivered(tasks, connection);
+    const specs = firstSpecs(this.runs.specsExcept(known));
+    this.runs.delivered(specs, connection);
     const expireMs = receivedMs + CLOCK_DRIFT_FACTOR * (this.validUntilMs(receivedMs) - receivedMs);
-    if (tasks.length > 0) this.#attemptsExpireMs = Math.max(this.#attemptsExpireMs, expireMs);
-    return tasks;
+    if (specs.length > 0) this.#attemptsExpireMs = Math.max(this.#attemptsExpireMs, expireMs);
+    return specs;
   }
 
   refusalOf(job: string, type: string | undefined): RefusalReason | null {

@@ -32,15 +32,15 @@ export class CrashReporter {
       throw new Error(`--on-crash: the default export of ${path} must be a function`);
   }
 
-  readonly report = (error: CrashError, task: Task): void => {
-    const { run, job, execution, attempt, headers = {} } = task;
+  readonly report = (error: CrashError, spec: Task): void => {
+    const { run, job, execution, attempt, headers = {} } = spec;
     const hook = this.#hook;
     this.#note(`attempt ${attempt} of run ${run} of ${job}: ${error.message}`);
     if (hook === undefined) return;
     if (this.#pending.size >= PENDING_MAX) return this.#note(`--on-crash skipped: ${PENDING_MAX} calls are pending`);
-    const [payload, isLastAttempt] = [task.input ?? undefined, task.last_attempt === true];
+    const [payload, isLastAttempt] = [spec.input ?? undefined, spec.last_attempt === true];
     const call: Promise<unknown> = Promise.resolve()
-      .then(() => hook(error, { run, job, ...attributesOf(task), execution, attempt, headers, payload, isLastAttempt }))
+      .then(() => hook(error, { run, job, ...attributesOf(spec), execution, attempt, headers, payload, isLastAttempt }))
       .catch((failure: unknown) => this.#note(`--on-crash failed: ${describeError(failure)}`))
       .finally(() => this.#pending.delete(call));
     this.#pending.add(call);

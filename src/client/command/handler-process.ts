@@ -20,7 +20,7 @@ export interface ProcessOptions {
   readonly loader: string | undefined;
   /** Counts from 1, and is unique among live processes. It selects the debugger's port. */
   readonly number: number;
-  readonly onCrash: (error: CrashError, task: Task) => void;
+  readonly onCrash: (error: CrashError, spec: Task) => void;
   readonly note: (text: string) => void;
   /** It has become ready or responsive, or an attempt has ended. */
   readonly onChange: () => void;
@@ -103,12 +103,12 @@ export class HandlerProcess {
     return this.state === 'ready' && this.#child.connected && this.#silentMs < BLOCKED_MS;
   }
 
-  start(attempt: Attempt, task: Task): void {
-    const running: Running = { attempt, task, killTimers: [] };
+  start(attempt: Attempt, spec: Task): void {
+    const running: Running = { attempt, task: spec, killTimers: [] };
     this.startedRuns += 1;
-    this.#running.set(task.execution, running);
-    attempt.onStop = (why) => this.#stop(running, task, why);
-    this.#send({ carillon: 'start', task });
+    this.#running.set(spec.execution, running);
+    attempt.onStop = (why) => this.#stop(running, spec, why);
+    this.#send({ carillon: 'start', task: spec });
   }
 
   /** Call when it has no attempts. */

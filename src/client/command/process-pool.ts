@@ -41,12 +41,12 @@ export class ProcessPool implements Launcher {
     return this.#isDraining ? undefined : loaded()[0];
   }
 
-  launch(attempt: Attempt, task: Task): void {
+  launch(attempt: Attempt, spec: Task): void {
     attempt.onStop = (why) => {
       this.#waiting.delete(attempt);
       attempt.update({ end: why === 'stop' ? endWith({ error: 'stopped before it started' }) : handBack(why) });
     };
-    this.#waiting.set(attempt, task);
+    this.#waiting.set(attempt, spec);
     this.#balance();
   }
 
@@ -70,11 +70,11 @@ export class ProcessPool implements Launcher {
   }
 
   #balance(): void {
-    for (const [attempt, task] of this.#waiting) {
+    for (const [attempt, spec] of this.#waiting) {
       const target = this.#emptiest();
       if (this.#isDraining) attempt.handBack('unstarted');
       else if (target === undefined) break;
-      else target.start(attempt, task);
+      else target.start(attempt, spec);
       this.#waiting.delete(attempt);
     }
     let missing = this.#isDraining || this.#restartTimer !== undefined ? 0 : this.#wanted;

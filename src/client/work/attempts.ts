@@ -87,13 +87,13 @@ export class Attempts {
     this.#heartbeat?.update(this.identity, place, this.size + start.length > 0, this.#highestFence);
     for (const execution of stop) this.#active.get(execution)?.abort();
     this.#renew(sentMs, validMs);
-    for (const task of start) {
-      const { execution } = task;
+    for (const spec of start) {
+      const { execution } = spec;
       if (this.#active.has(execution) || this.#finished.has(execution) || this.#finishedEarlier.has(execution))
         continue;
-      if (this.isLeaving) this.#add(task).handBack('unstarted');
+      if (this.isLeaving) this.#add(spec).handBack('unstarted');
       // Check for each task, because the previous handler may have blocked the event loop.
-      else if (this.#clock.monotonic() < sentMs + validMs) this.#start(task);
+      else if (this.#clock.monotonic() < sentMs + validMs) this.#start(spec);
       else return false;
     }
     return true;
@@ -149,17 +149,17 @@ export class Attempts {
     return reports;
   }
 
-  #add(task: Task): Attempt {
-    const attempt = new Attempt(task, this.#onAttemptChange, this.onWarning, this.openCheckpoints);
-    this.#active.set(task.execution, attempt);
+  #add(spec: Task): Attempt {
+    const attempt = new Attempt(spec, this.#onAttemptChange, this.onWarning, this.openCheckpoints);
+    this.#active.set(spec.execution, attempt);
     return attempt;
   }
 
-  #start(task: Task): void {
-    const attempt = this.#add(task);
+  #start(spec: Task): void {
+    const attempt = this.#add(spec);
     if (attempt.isRetriedIfLost) this.#watchLease(attempt);
-    if (typeof this.#work === 'function') void attempt.run(this.#work, task, this.onException);
-    else this.#work.launch(attempt, task);
+    if (typeof this.#work === 'function') void attempt.run(this.#work, spec, this.onException);
+    else this.#work.launch(attempt, spec);
   }
 
   readonly #onAttemptChange = (attempt: Attempt): void => {

@@ -28,7 +28,7 @@ export interface Checkpoints {
   drop(): void;
 }
 
-export type OpenCheckpoints = (task: Pick<Task, 'execution' | 'fence'>, warn: Warn) => Checkpoints;
+export type OpenCheckpoints = (spec: Pick<Task, 'execution' | 'fence'>, warn: Warn) => Checkpoints;
 
 const COALESCE_MS = 5_000;
 const REQUEST_MS = 5_000;
@@ -54,8 +54,8 @@ export class CheckpointWriter implements Checkpoints {
   #ending: Error | undefined;
   #hasIgnoredSave = false;
 
-  constructor(task: Pick<Task, 'execution' | 'fence'>, send: SendCheckpoint, clock: Clock, warn: Warn) {
-    this.#task = task;
+  constructor(spec: Pick<Task, 'execution' | 'fence'>, send: SendCheckpoint, clock: Clock, warn: Warn) {
+    this.#task = spec;
     this.#send = send;
     this.#clock = clock;
     this.#warn = warn;

@@ -12,13 +12,13 @@ import { executorOfRun, variablesOfRun } from './run-executor.ts';
 type Destination = Pick<Job, 'executor' | 'executorConfig' | 'inputs'>;
 
 /** Applies a run's overrides. Environment variables are merged with the job's; everything else is replaced. */
-export function withRunOverrides(job: Job, change: RunOverrides | undefined): JobOfRun {
-  if (change === undefined) return job;
-  const executor = executorOfRun(job, change);
+export function withRunOverrides(job: Job, overrides: RunOverrides | undefined): JobOfRun {
+  if (overrides === undefined) return job;
+  const executor = executorOfRun(job, overrides);
   const destination = withExecutor(job, executor);
-  const given = optionsOfRun(destination, withEscapedPayload(executor, change));
+  const given = optionsOfRun(destination, withEscapedPayload(executor, overrides));
   const own = destination.executorConfig ?? {};
-  const wanted = { ...job, ...change, executor, executorConfig: { ...own, ...given } };
+  const wanted = { ...job, ...overrides, executor, executorConfig: { ...own, ...given } };
   if (given['env'] === undefined) return wanted;
   const env = joinVariables(String(own['env'] ?? ''), writeVariables(job.env ?? {}), String(given['env']));
   return { ...wanted, env: null, executorConfig: { ...wanted.executorConfig, env } };
@@ -30,12 +30,12 @@ export function withExecutor(job: Destination | undefined, executor: string): De
 }
 
 /** Returns the options in which the run differs from its job. Their order matters to `released-requests.ts`. */
-export function optionsOfRun(job: Destination, change: RunOverrides): ExecutorConfig {
+export function optionsOfRun(job: Destination, overrides: RunOverrides): ExecutorConfig {
   const own = job.executorConfig ?? {};
-  const payload = change.payload === undefined ? undefined : payloadOptions(job.executor, own, change.payload);
+  const payload = overrides.payload === undefined ? undefined : payloadOptions(job.executor, own, overrides.payload);
   if (!takesJson(job.executor))
-    return { ...change.executorConfig, ...payload, ...(change.inputValues && { env: envOfRun(change) }) };
-  const inputs = typedInputs(job, change);
+    return { ...overrides.executorConfig, ...payload, ...(overrides.inputValues && { env: envOfRun(overrides) }) };
+  const inputs = typedInputs(job, overrides);
   return Object.keys(inputs).length === 0 ? (payload ?? {}) : withRunInputs(payload ?? own, inputs);
 }
 
@@ -57,8 +57,8 @@ export function envOfRun({ executorConfig, inputValues = {} }: RunOverrides): st
 }
 
 /** Returns the run's inputs as a function gets them. Those that were accepted for a command are stored as text. */
-export function typedInputs({ inputs }: Pick<Job, 'inputs'>, change: RunOverrides): InputValues {
-  if ((change.inputValues ?? change.executorConfig) === undefined) return {};
-  const given = { ...variablesOfRun(change), ...change.inputValues };
+export function typedInputs({ inputs }: Pick<Job, 'inputs'>, overrides: RunOverrides): InputValues {
+  if ((overrides.inputValues ?? overrides.executorConfig) === undefined) return {};
+  const given = { ...variablesOfRun(overrides), ...overrides.inputValues };
   return { ...given, ...readInputs(inputs, given, []) };
 }

@@ -11,11 +11,11 @@ import { inputText, WRITTEN_INPUT } from '../values/raw-input.ts';
 import { escapeExactly, mentionsSecrets, secretNamesIn, unescapeExactly } from './references.ts';
 
 /** Converts a payload of storage format 1, which may have references and escapes. */
-export function readReferences(change: RunOverrides): RunOverrides {
-  if (change.payload?.includes('secret:') !== true) return change;
-  const marked = { ...change, hasReferences: true } as const;
+export function readReferences(overrides: RunOverrides): RunOverrides {
+  if (overrides.payload?.includes('secret:') !== true) return overrides;
+  const marked = { ...overrides, hasReferences: true } as const;
   if (secretsOfPayload(marked).length > 0) return marked;
-  return { ...change, payload: mapStrings(change.acceptedFor ?? '', change.payload, unescapeExactly) };
+  return { ...overrides, payload: mapStrings(overrides.acceptedFor ?? '', overrides.payload, unescapeExactly) };
 }
 
 /** Whether the options that are built from the overrides can have references or escapes. */
@@ -35,24 +35,24 @@ export function secretsOfPayload({ payload = '', hasReferences, acceptedFor = ''
 }
 
 /** Escapes whatever `executor` would take for a reference, although it was none when the payload was accepted. */
-export function withEscapedPayload(executor: string, change: RunOverrides): RunOverrides {
-  const { payload, hasReferences, acceptedFor = '' } = change;
-  if (payload?.includes('secret:') !== true) return change;
+export function withEscapedPayload(executor: string, overrides: RunOverrides): RunOverrides {
+  const { payload, hasReferences, acceptedFor = '' } = overrides;
+  if (payload?.includes('secret:') !== true) return overrides;
   const escapeLiteral = (text: string, isKey: boolean): string =>
     hasReferences !== true || (isKey && takesJson(acceptedFor)) ? escapeExactly(text) : text;
-  return { ...change, payload: mapStrings(executor, payload, escapeLiteral) };
+  return { ...overrides, payload: mapStrings(executor, payload, escapeLiteral) };
 }
 
 /** Inputs are escaped one by one, because an update by key can combine those of several callers. */
-export function withLiteralInputs(change: RunOverrides): RunOverrides {
-  return mapInputs(change, escapeExactly);
+export function withLiteralInputs(overrides: RunOverrides): RunOverrides {
+  return mapInputs(overrides, escapeExactly);
 }
 
-export function mapInputs(change: RunOverrides, map: (text: string) => string): RunOverrides {
-  if (change.inputValues === undefined) return change;
-  const entries = Object.entries(change.inputValues);
+export function mapInputs(overrides: RunOverrides, map: (text: string) => string): RunOverrides {
+  if (overrides.inputValues === undefined) return overrides;
+  const entries = Object.entries(overrides.inputValues);
   const mapped = entries.map(([name, value]) => [name, typeof value === 'string' ? map(value) : value]);
-  return { ...change, inputValues: Object.fromEntries(mapped) };
+  return { ...overrides, inputValues: Object.fromEntries(mapped) };
 }
 
 /** A key of `input` is never a reference, but would be taken for one in the JSON text that accompanies the value. */

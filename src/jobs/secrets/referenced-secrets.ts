@@ -20,9 +20,13 @@ export function secretsOfJob(job: Job): readonly string[] {
 }
 
 /** Returns the secrets that the caller's own values refer to. */
-export function secretsOfCaller(change: RunOverrides): readonly string[] {
-  const { executor = '', executorConfig, inputValues = {} } = change;
-  return [...secretNames(executor, executorConfig ?? {}), ...secretsOfPayload(change), ...secretsOfValues(inputValues)];
+export function secretsOfCaller(overrides: RunOverrides): readonly string[] {
+  const { executor = '', executorConfig, inputValues = {} } = overrides;
+  return [
+    ...secretNames(executor, executorConfig ?? {}),
+    ...secretsOfPayload(overrides),
+    ...secretsOfValues(inputValues),
+  ];
 }
 
 function secretsOfValues(values: InputValues): readonly string[] {

@@ -10,10 +10,10 @@ import type { WorkflowContext } from './workflow.ts';
 
 export function inputsOfRun(
   { inputs }: Job,
-  change: RunOverrides = {},
+  overrides: RunOverrides = {},
 ): Pick<WorkflowContext, 'inputs' | 'omittedInputs'> {
   if (inputs === null) return {};
-  const given = { ...change.payloadInputs, ...variablesOfRun(change), ...change.inputValues };
+  const given = { ...overrides.payloadInputs, ...variablesOfRun(overrides), ...overrides.inputValues };
   // Other fields and variables are not inputs, so their validation errors are ignored.
   const values = Object.entries(readInputs(inputs, given, [])).map(([name, value]) => {
     if (typeof value === 'string') return [name, unescaped(value)] as const;
@@ -27,13 +27,13 @@ export function inputsOfRun(
 }
 
 /** Notes the fields of a function's payload that set inputs, so that the state machine need not parse the payload. */
-export function withPayloadInputs(change: RunOverrides, isInput: (name: string) => boolean): RunOverrides {
-  if (change.acceptedFor !== 'function' || change.payload?.startsWith('{') !== true) return change;
-  const { payload = '{}' } = withEscapedPayload(change.acceptedFor, change);
+export function withPayloadInputs(overrides: RunOverrides, isInput: (name: string) => boolean): RunOverrides {
+  if (overrides.acceptedFor !== 'function' || overrides.payload?.startsWith('{') !== true) return overrides;
+  const { payload = '{}' } = withEscapedPayload(overrides.acceptedFor, overrides);
   const fields = Object.entries(JSON.parse(payload) as JsonMap).filter(
     ([name, value]) => isInput(name) && typeof value !== 'object',
   );
-  return fields.length === 0 ? change : { ...change, payloadInputs: Object.fromEntries(fields) as InputValues };
+  return fields.length === 0 ? overrides : { ...overrides, payloadInputs: Object.fromEntries(fields) as InputValues };
 }
 
 /** Descendants get their inputs literally, so escapes are removed here. A real reference stays text. */

@@ -63,7 +63,7 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
     events: [...firstOf('placed', assigned), ...firstOf('started', started)],
     status: statusOf(run.state, run.reason),
   };
-  const attempts = executions.map((execution) => attemptSpan(execution, whole, ofRun));
+  const attempts = executions.map((attempt) => attemptSpan(attempt, whole, ofRun));
   if (caller === undefined) return [whole, ...attempts];
   const wait: Span = {
     ...whole,

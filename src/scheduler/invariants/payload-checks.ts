@@ -29,8 +29,8 @@ export function checkPayloadsOfRun(inspection: Inspection, run: RunRow, uid: str
 }
 
 /** `holder` is as in `PayloadEntry.runs`. A deleted job loses its payloads before its runs. */
-export function expectPayload(inspection: Inspection, uid: string, holder: string, change?: RunOverrides): void {
-  const id = change?.storedPayload?.id;
+export function expectPayload(inspection: Inspection, uid: string, holder: string, overrides?: RunOverrides): void {
+  const id = overrides?.storedPayload?.id;
   if (id === undefined || !inspection.hasJob(uid)) return;
   const entry = entryOf(inspection, uid, id);
   inspection.expect(entry?.runs.includes(holder) === true, `has a payload that ${keys.payloads(uid)} does not keep`);

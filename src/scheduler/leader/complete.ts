@@ -24,6 +24,7 @@ import type {
   CompleteAnswer,
   DesiredJob,
   Intent,
+  OneRun,
   RequestKey,
   Result,
   VersionCondition,
@@ -32,7 +33,7 @@ import type {
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
 import type { CompletionContext } from './completion-context.ts';
-import { placeFirstRuns } from './place-first-runs.ts';
+import { placeNewRuns } from './placing.ts';
 import {
   backfillPositionOf,
   closeChain,
@@ -221,25 +222,21 @@ function completeToggle(
   return command({ type: 'toggle-job', nowMs, request, name: job.name, disabled, ...expected, closing, opening });
 }
 
-function completeRun(
-  completing: CompletionContext,
-  { request }: WriteCall,
-  row: JobRow,
-  { change, scheduledAtMs, isEvent, terms, headers, checkedIndex, isMissingOnly }: Extract<Intent, { type: 'run-job' }>,
-): Completed {
+function completeRun(completing: CompletionContext, { request }: WriteCall, row: JobRow, intent: OneRun): Completed {
   const { state, roster, random, nowMs, isSettled } = completing;
-  const job = { ...row.job, ...change, ...(terms?.type && { runType: terms.type }) };
+  const { change: overrides, terms: options, scheduledAtMs, isEvent, headers, checkedIndex, isMissingOnly } = intent;
+  const job = { ...row.job, ...overrides, ...(options?.type && { runType: options.type }) };
   const { name } = job;
   const given = {
-    ...(change === undefined ? {} : { change }),
-    ...(terms === undefined ? {} : { terms }),
-    ...refusedTypes(completing, row, [{ terms }]),
+    ...(overrides === undefined ? {} : { change: overrides }),
+    ...(options === undefined ? {} : { terms: options }),
+    ...refusedTypes(completing, row, [intent]),
     ...(headers === undefined ? {} : { headers }),
     ...(checkedIndex === undefined ? {} : { checkedIndex }),
-    ...utcOffsetOf(completing.schedules, state, row, scheduledAtMs ?? terms?.atMs ?? nowMs),
+    ...utcOffsetOf(completing.schedules, state, row, scheduledAtMs ?? options?.atMs ?? nowMs),
   };
   // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
-  if (isEvent === true || (scheduledAtMs === undefined && startsLater(withEnqueueDefaults(row.job, terms), nowMs))) {
+  if (isEvent === true || (scheduledAtMs === undefined && startsLater(withEnqueueDefaults(row.job, options), nowMs))) {
     const run = { name, uid: row.uid, targets: [], ...(isEvent === true ? { isEvent } : {}), ...given };
     return command({ type: 'run-job', nowMs, request, ...run });
   }
@@ -257,7 +254,7 @@ function completeRun(
     roster.hasUnitsLeft(state.limits, job, nowMs, placed.targets.length);
   const targets = mayStart ? placed.targets : [];
   // A run with overrides does not count as backfilling the time.
-  const coversTime = isBackfill && change === undefined;
+  const coversTime = isBackfill && overrides === undefined;
   const place = coversTime ? backfillPositionOf(completing.schedules, state, row, scheduledAtMs) : undefined;
   const own = {
     ...given,
@@ -280,9 +277,12 @@ function completeRunList(
   const list = Object.assign({ nowMs, request, uid }, intent, utcOffsetOf(completing.schedules, state, row, nowMs));
   Object.assign(list, refusedTypes(completing, row, intent.runs));
   if (intent.isUnbatched !== true) return command(list);
-  const targets = placeFirstRuns(completing, row, intent.runs);
+  const targets = placeNewRuns(completing, row, intent.runs);
   if (targets.length > 0) return command(Object.assign(list, { targets }), targets.flat());
-  if (awaitsWorker(job) || intent.runs.every(({ terms }) => startsLater(withEnqueueDefaults(job, terms), nowMs)))
+  if (
+    awaitsWorker(job) ||
+    intent.runs.every(({ terms: options }) => startsLater(withEnqueueDefaults(job, options), nowMs))
+  )
     return command(list);
   const placed = roster.place(job, state.meta.settings.defaultTargets, random);
   if (placed.type === 'no-target' && !isSettled) return { type: 'later' };

@@ -1,7 +1,8 @@
 /**
- * Placement: assigns waiting work to free slots on nodes. A "wait" is a queue entry for a whole run, or for one target
- * (one node's share of a run) that must be tried again. A pass examines only the first wait of each lane, in the order
- * that `wait-queue.ts` gives. After a pass that ends early the next one continues, so every lane is reached.
+ * Placement: gives runs free slots on the nodes that may take them (`requirements.ts`). A new run gets its slot in the
+ * entry that creates it, if nothing waits. Otherwise it becomes a "wait": a queue entry for a whole run, or for one
+ * target (one node's share of a run) that must be tried again. A pass examines only the first wait of each lane, in the
+ * order that `wait-queue.ts` gives. After a pass that ends early the next one continues, so every lane is reached.
  */
 
 import type { Random } from '../../base/random.ts';
@@ -20,6 +21,7 @@ import { runsOnAllNodes } from '../../jobs/placement/placement.ts';
 import { mayTake, requirementsOf } from '../../jobs/placement/requirements.ts';
 import { declaredTypes } from '../../jobs/placement/worker-types.ts';
 import type { Blocker } from '../../jobs/runs/blockers.ts';
+import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { jobOfRun, statusRow, withPlacement } from '../state/core/apply-context.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import {
@@ -29,6 +31,7 @@ import {
   type SlotOffer,
   type Target,
 } from '../state/model/command.ts';
+import type { RunOfList } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Wait } from '../state/model/run-row.ts';
@@ -39,6 +42,7 @@ import { RESTART_MS } from '../state/queue/start-deadlines.ts';
 import { DUE_PRIORITY, PriorityTurns } from './cache/priorities.ts';
 import type { Placed } from './cache/roster.ts';
 import type { Head, Lane, OpenLane } from './cache/wait-queue.ts';
+import type { CompletionContext } from './completion-context.ts';
 import { type OfferRound, SlotOffers, type SlotOffersOptions } from './slot-offers.ts';
 import { TargetSpread } from './target-spread.ts';
 
@@ -100,6 +104,35 @@ const FAILED_STREAK_MAX = 50;
 const FRUITLESS_PAUSE_MS = 50;
 /** A node silent for this long has lost its session. If it still has one and takes no work, it is draining. */
 const SILENT_MS = 10_000;
+
+/** Returns the targets of a prefix of `runs`, which start in the entry that creates them. The others wait. */
+export function placeNewRuns(
+  { state, roster, random, schedules, nowMs }: CompletionContext,
+  row: JobRow,
+  runs: readonly RunOfList[],
+): readonly (readonly Target[])[] {
+  // A new run must not overtake a waiting one, or one later in the list that has a higher priority.
+  if (statusRow(state, row.uid).waitingRuns > 0) return [];
+  const options = runs.map(({ terms: options }) => withEnqueueDefaults(row.job, options));
+  if (options.some(({ priority }) => priority !== options[0]?.priority)) return [];
+  // Only a pass reserves units of shared limits for older runs of other jobs.
+  if (row.job.limits !== null || schedules.isBlackout(row, nowMs)) return [];
+  const chosen: (readonly Target[])[] = [];
+  const attemptsMax = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
+  let attempts = 0;
+  for (const [position, { change: overrides, scheduledAtMs }] of runs.entries()) {
+    if (startsLater(options[position] ?? {}, nowMs) || scheduledAtMs !== undefined || attempts >= attemptsMax) break;
+    const job = withPlacement(row.job, overrides, options[position]?.type);
+    const placed = roster.place(job, state.meta.settings.defaultTargets, random);
+    if (placed.type !== 'placed') break;
+    roster.reserve(placed.targets);
+    chosen.push(placed.targets);
+    attempts += placed.targets.length;
+  }
+  // The caller reserves them for as long as the command is in flight.
+  roster.release(chosen.flat());
+  return chosen;
+}
 
 export class Placing {
   readonly #options: PlacingOptions;

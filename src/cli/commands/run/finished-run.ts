@@ -21,14 +21,14 @@ interface RunAttempt extends EndedAttempt, AttemptEnd, WithOutput {}
 /** Prints the job's output to stdout and everything else to stderr. */
 export function printFinishedRun(run: RunResponse): void {
   const last = lastAttempts(run.executions ?? []);
-  const shown = last.map((execution) => ({ node: execution.node_name, ...formatOutput(execution) }));
+  const shown = last.map((attempt) => ({ node: attempt.node_name, ...formatOutput(attempt) }));
   printJobOutput(outputText(shown.map(({ node, text }) => ({ node, output: text }))));
   for (const { node, cut } of shown) if (cut !== undefined) printError(`${node}: ${cut}\n`);
   explain(run, last);
 }
 
 function explain(run: RunResponse, last: readonly RunAttempt[]): void {
-  for (const execution of last) printError(endText(execution));
+  for (const attempt of last) printError(endText(attempt));
   if (last.length === 0) printError(runEndText(run));
 }
 

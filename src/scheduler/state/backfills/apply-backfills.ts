@@ -31,8 +31,8 @@ import { dropBackfill, storeBackfill, withWorkflowResult } from '../stores/backf
 
 export function startBackfill(applying: ApplyContext, command: Extract<Command, { type: 'start-backfill' }>): Applied {
   const { state, loggedMs, signature } = applying;
-  const { name, uid, times, parallel, waitsForWorkflows, change } = command;
-  const refusal = admitBackfill(applying, { name, uid }, Math.min(parallel, times.length), change);
+  const { name, uid, times, parallel, waitsForWorkflows, change: overrides } = command;
+  const refusal = admitBackfill(applying, { name, uid }, Math.min(parallel, times.length), overrides);
   if (refusal !== undefined) return refusal;
 
   const { active, ended } = backfillsOf(state, uid);
@@ -62,7 +62,7 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
     blocker: null,
     timerMs: null,
     ...signature,
-    ...definedFields({ change }),
+    ...definedFields({ change: overrides }),
     ...(command.isMissingOnly && { isMissingOnly: true }),
   };
   storeBackfill(applying, row);
@@ -73,12 +73,12 @@ function admitBackfill(
   applying: ApplyContext,
   job: { readonly name: string; readonly uid: string },
   runsAtOnce: number,
-  change: BackfillRow['change'],
+  overrides: BackfillRow['change'],
   resumedId?: string,
 ): Applied | undefined {
   const found = jobToRun(applying, job);
   if ('result' in found) return found;
-  const refusal = backfillRefusal(found.job, change);
+  const refusal = backfillRefusal(found.job, overrides);
   if (refusal !== undefined) return refused(refusal.code, refusal.message);
   const others = backfillsOf(applying.state, job.uid).active.filter((id) => id !== resumedId);
   if (others.length >= ACTIVE_BACKFILLS_MAX)
@@ -138,7 +138,7 @@ export function onBackfillTimer(applying: ApplyContext, id: string, step: Backfi
 
 function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step?: BackfillStep): BackfillRow {
   const { state, loggedMs } = applying;
-  const { change, resumedMs: acceptedMs = row.createdMs } = row;
+  const { change: overrides, resumedMs: acceptedMs = row.createdMs } = row;
   // The cluster that made the backup may have run the remaining times.
   if (state.meta.restoring !== undefined || acceptedMs <= (state.meta.restored?.untilMs ?? 0))
     return { ...row, cancelled: { isRestored: true } };
@@ -148,7 +148,7 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   if (activePauses(state, job.uid, loggedMs).some(({ sinceMs }) => sinceMs > acceptedMs))
     return { ...row, blocker: 'paused' };
   // The job may have been edited since the backfill was accepted.
-  const blocker = backfillRefusal(job.job, change);
+  const blocker = backfillRefusal(job.job, overrides);
   if (blocker !== undefined) return { ...row, blocker };
   const [atMs] = timesLeft(state, row);
   if (step === undefined || step.scheduledAtMs !== atMs) return row;
@@ -160,7 +160,7 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
     return { ...row, started: row.started + 1, skipped: (row.skipped ?? 0) + 1 };
   const outcome = submitRun({ ...applying, signature: definedFields({ by: row.by }) }, job, {
     ...step,
-    ...definedFields({ change }),
+    ...definedFields({ change: overrides }),
     targets: [],
   });
   if (outcome.type === 'refused') return { ...row, blocker: { code: outcome.code, message: outcome.message } };

@@ -153,15 +153,15 @@ export function jobOfRun(state: Pick<State, 'get'>, run: string): JobOfRun | und
 }
 
 /** Returns the job with the overrides that decide where a run executes. */
-export function withPlacement(job: Job, change: RunOverrides | undefined, type?: string): JobOfRun {
-  if (change === undefined) return withRunType(job, type);
-  const executor = executorOfRun(job, change);
+export function withPlacement(job: Job, overrides: RunOverrides | undefined, type?: string): JobOfRun {
+  if (overrides === undefined) return withRunType(job, type);
+  const executor = executorOfRun(job, overrides);
   // Most runs only add a payload. V8 builds a new hidden class, of several kilobytes, for each extended copy of a job.
   const isSame =
     executor === job.executor &&
-    !PLACEMENT_OVERRIDES.some((field) => field in change) &&
-    !Object.keys(change).some((field) => field in job);
-  return isSame ? withRunType(job, type) : { ...job, ...change, executor, ...(type && { runType: type }) };
+    !PLACEMENT_OVERRIDES.some((field) => field in overrides) &&
+    !Object.keys(overrides).some((field) => field in job);
+  return isSame ? withRunType(job, type) : { ...job, ...overrides, executor, ...(type && { runType: type }) };
 }
 
 /** By job and type, since a copy of a job is expensive. */

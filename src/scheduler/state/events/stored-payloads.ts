@@ -48,15 +48,15 @@ export function discardUpload(applying: ApplyContext, { name, id }: Pick<StagedP
 }
 
 /** Frees a request's upload, unless a run has taken it. */
-export function discardUploadOf(applying: ApplyContext, { job }: JobRow, change?: RunOverrides): void {
-  if (change?.storedPayload?.upload !== undefined)
-    discardUpload(applying, { name: job.name, id: change.storedPayload.id });
+export function discardUploadOf(applying: ApplyContext, { job }: JobRow, overrides?: RunOverrides): void {
+  if (overrides?.storedPayload?.upload !== undefined)
+    discardUpload(applying, { name: job.name, id: overrides.storedPayload.id });
 }
 
 /** Returns why a requested run is refused, if its payload is gone or cannot be given room. */
-export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOverrides): Refusal | undefined {
-  if (change?.storedPayload === undefined) return undefined;
-  const { id, upload } = change.storedPayload;
+export function admitPayload(applying: ApplyContext, row: JobRow, overrides?: RunOverrides): Refusal | undefined {
+  if (overrides?.storedPayload === undefined) return undefined;
+  const { id, upload } = overrides.storedPayload;
   if (upload !== undefined) {
     const isStaged = (entryOf(applying.state, row.uid, id)?.parts ?? 0) === upload.staged;
     // Parts are missing if there was no room for them.
@@ -77,26 +77,26 @@ export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOv
 }
 
 /** Stores the last part of an admitted payload, and returns the overrides as a run keeps them. */
-export function completePayload(applying: ApplyContext, uid: string, change: RunOverrides): RunOverrides {
-  if (change.storedPayload?.upload === undefined) return change;
-  const { upload, ...storedPayload } = change.storedPayload;
+export function completePayload(applying: ApplyContext, uid: string, overrides: RunOverrides): RunOverrides {
+  if (overrides.storedPayload?.upload === undefined) return overrides;
+  const { upload, ...storedPayload } = overrides.storedPayload;
   addPart(applying, uid, storedPayload.id, upload.last);
-  return { ...change, storedPayload };
+  return { ...overrides, storedPayload };
 }
 
 /** Whether an event can share a waiting run, without losing a payload that is to be kept. */
-export function canGather(state: State, { id, change: own }: Owner, change: RunOverrides | undefined): boolean {
-  const [list, added] = [own?.storedPayload, change?.storedPayload];
+export function canGather(state: State, { id, change: own }: Owner, overrides: RunOverrides | undefined): boolean {
+  const [list, added] = [own?.storedPayload, overrides?.storedPayload];
   if (list?.count === undefined || added?.count === undefined) return list?.count === added?.count;
   const isShared = entryOf(state, partsOfRun(id)[0], list.id)?.runs.length !== 1;
   return !isShared && list.bytes + added.bytes <= EVENT_BYTES_MAX;
 }
 
 /** Appends an admitted payload to the run's list, or replaces the run's. Returns the payload that the run then has. */
-export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOverrides): StoredPayload | undefined {
+export function gatherPayload(applying: ApplyContext, run: Owner, overrides: RunOverrides): StoredPayload | undefined {
   const { state } = applying;
   const [uid] = partsOfRun(run.id);
-  const [list, added] = [run.change?.storedPayload, change.storedPayload];
+  const [list, added] = [run.change?.storedPayload, overrides.storedPayload];
   if (list?.count !== undefined && added?.count !== undefined && added.upload !== undefined) {
     const parts = [...payloadParts(state, uid, added.id), added.upload.last];
     deletePayload(applying, uid, added.id);
@@ -104,17 +104,17 @@ export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOve
     return { id: list.id, bytes: list.bytes + added.bytes, count: list.count + 1 };
   }
   if (list?.id !== added?.id) releasePayload(applying, run);
-  const completed = completePayload(applying, uid, change);
+  const completed = completePayload(applying, uid, overrides);
   holdPayload(state, { id: run.id, change: completed });
   return completed.storedPayload;
 }
 
-export function holdPayload(state: State, { id, change }: Owner): void {
-  if (change?.storedPayload !== undefined) hold(state, ...partsOfRun(id), change.storedPayload);
+export function holdPayload(state: State, { id, change: overrides }: Owner): void {
+  if (overrides?.storedPayload !== undefined) hold(state, ...partsOfRun(id), overrides.storedPayload);
 }
 
-export function releasePayload(applying: ApplyContext, { id, change }: Owner): void {
-  if (change?.storedPayload !== undefined) release(applying, ...partsOfRun(id), change.storedPayload);
+export function releasePayload(applying: ApplyContext, { id, change: overrides }: Owner): void {
+  if (overrides?.storedPayload !== undefined) release(applying, ...partsOfRun(id), overrides.storedPayload);
 }
 
 /** For a run that is about to end: releases its payload, and returns the run with a reference to one that is gone. */
@@ -128,13 +128,13 @@ export function evictPayload(applying: ApplyContext, run: RunRow): RunRow {
 
 /** Like `completePayload`, for a follow-up of the job `uid`, whose run does not exist yet. */
 export function holdForFollowUp(applying: ApplyContext, uid: string, admitted: RunOverrides): RunOverrides {
-  const change = completePayload(applying, uid, admitted);
-  if (change.storedPayload !== undefined) hold(applying.state, uid, FOLLOW_UP, change.storedPayload);
-  return change;
+  const overrides = completePayload(applying, uid, admitted);
+  if (overrides.storedPayload !== undefined) hold(applying.state, uid, FOLLOW_UP, overrides.storedPayload);
+  return overrides;
 }
 
-export function releaseForFollowUp(applying: ApplyContext, uid: string, change: RunOverrides | undefined): void {
-  if (change?.storedPayload !== undefined) release(applying, uid, FOLLOW_UP, change.storedPayload);
+export function releaseForFollowUp(applying: ApplyContext, uid: string, overrides: RunOverrides | undefined): void {
+  if (overrides?.storedPayload !== undefined) release(applying, uid, FOLLOW_UP, overrides.storedPayload);
 }
 
 function hold(state: State, uid: string, key: string, { id }: StoredPayload): void {

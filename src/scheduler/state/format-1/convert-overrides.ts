@@ -50,9 +50,10 @@ export function convertOverrides(old: OldOverrides, run?: OldRun): RunOverrides 
     ...(inputs !== undefined && { inputValues: inputs, acceptedFor: executor }),
     ...(scope !== undefined && { scope }),
   };
-  const change = run === undefined || run.readsSecrets === true ? readReferences(split) : withLiteralVariables(split);
+  const overrides =
+    run === undefined || run.readsSecrets === true ? readReferences(split) : withLiteralVariables(split);
   const passesInputs = run === undefined || run.workflow !== undefined;
-  return passesInputs ? withPayloadInputs(change, (name) => VARIABLE_NAME.test(name)) : change;
+  return passesInputs ? withPayloadInputs(overrides, (name) => VARIABLE_NAME.test(name)) : overrides;
 }
 
 function payloadOf({ executorConfig, supplied, storedPayload }: OldOverrides, source: Payload): string | undefined {
@@ -74,9 +75,9 @@ function wasJsonValue(text: string): boolean {
   }
 }
 
-function withLiteralVariables(change: RunOverrides): RunOverrides {
-  if (!mentionsSecrets(change.executorConfig?.['env'])) return change;
-  const variables = Object.entries(variablesOfRun(change)).map(([name, value]) => [name, escapeExactly(value)]);
+function withLiteralVariables(overrides: RunOverrides): RunOverrides {
+  if (!mentionsSecrets(overrides.executorConfig?.['env'])) return overrides;
+  const variables = Object.entries(variablesOfRun(overrides)).map(([name, value]) => [name, escapeExactly(value)]);
   const env = writeVariables(Object.fromEntries(variables));
-  return { ...change, executorConfig: { ...change.executorConfig, env } };
+  return { ...overrides, executorConfig: { ...overrides.executorConfig, env } };
 }

@@ -80,14 +80,14 @@ function failureAfter(state: State, { lastFailure: before }: StatusRow, run: End
   };
 }
 
-export function affectsStatus({ phase: end, isStopped, change }: RunRow): boolean {
+export function affectsStatus({ phase: end, isStopped, change: overrides }: RunRow): boolean {
   const wasCancelled = isStopped === true && end !== 'succeeded';
-  return !wasCancelled && isOwnWork(change);
+  return !wasCancelled && isOwnWork(overrides);
 }
 
 /** A run with another payload, environment or tags still does the job's work; one with another command does not. */
-export function isOwnWork(change: RunOverrides | undefined): boolean {
-  return change?.executorConfig?.['command'] === undefined;
+export function isOwnWork(overrides: RunOverrides | undefined): boolean {
+  return overrides?.executorConfig?.['command'] === undefined;
 }
 
 /** A success resets the count; a cancelled or missed run leaves it unchanged. */

@@ -52,9 +52,14 @@ export function migrateSchedules(
   for (const put of puts) {
     const row = findSchedule(state, uid, put.key);
     if (row?.generation !== put.step.generation) continue;
-    const { by, change, terms } = row;
+    const { by, change: overrides, terms: options } = row;
     const asAuthor = { ...applying, signature: by === undefined ? {} : { by } };
-    putSchedule(asAuthor, queue, { ...put, ...(change && { change }), ...(terms && { terms }) }, recorded);
+    putSchedule(
+      asAuthor,
+      queue,
+      { ...put, ...(overrides && { change: overrides }), ...(options && { terms: options }) },
+      recorded,
+    );
   }
   reportMisses(applying, queue, recorded);
   armSchedules(applying, uid);

@@ -3,12 +3,13 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import { DAY_MS } from '../../../base/time-units.ts';
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { RunEnd, RunOverrides } from '../../../jobs/run.ts';
+import type { RunEnd } from '../../../jobs/run.ts';
 import type { BackfillCounts } from '../../../jobs/runs/backfill.ts';
+import type { WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { WorkflowState } from '../../../jobs/workflows/workflow.ts';
 
 /** `backfill/<uid>/<key>`. */
-export interface BackfillRow extends Attributed {
+export interface BackfillRow extends Attributed, WithOverrides {
   readonly type: 'backfill';
   readonly id: string;
   readonly job: string;
@@ -30,8 +31,6 @@ export interface BackfillRow extends Attributed {
   /** The scope of the stored response that is kept until the backfill has ended. */
   readonly request?: string;
   readonly timerMs: number | null;
-  /** The inputs of every run. */
-  readonly change?: RunOverrides;
   readonly resumedMs?: number;
   /** How many of its times have `skippedSteps`. */
   readonly incomplete?: number;

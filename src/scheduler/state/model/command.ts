@@ -9,8 +9,7 @@ import type { Finish, ResultPart } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
 import { packFinish, unpackFinish } from '../../../jobs/packed-finish.ts';
-import type { NodeShortage, RunOverrides } from '../../../jobs/run.ts';
-import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import type { NodeShortage } from '../../../jobs/run.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { Undelivered } from '../../../messages/notification.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
@@ -20,8 +19,8 @@ import type {
   BackfillRequest,
   CheckedVersion,
   DirectIntent,
-  EventHeaders,
   ManyRuns,
+  OneRun,
   RequestKey,
   VersionCondition,
 } from './intent.ts';
@@ -182,22 +181,12 @@ type RequestedChange =
     } & VersionCondition)
   | ({
       readonly type: 'run-job';
-      readonly name: string;
       readonly uid: string;
       readonly targets: readonly Target[];
-      readonly change?: RunOverrides;
-      /** The time that a backfill covers. */
-      readonly scheduledAtMs?: number;
-      readonly isMissingOnly?: true;
       /** Set for a backfill of a time that already has an outcome. */
       readonly place?: BackfillPosition;
-      /** The run was triggered by a NATS message or a webhook. */
-      readonly isEvent?: true;
-      /** Enqueue options such as delay, key and priority. */
-      readonly terms?: EnqueueOptions;
-    } & RefusedTypes &
-      CheckedVersion &
-      EventHeaders &
+    } & OneRun &
+      RefusedTypes &
       UtcOffset)
   | ({ readonly type: 'start-backfill'; readonly uid: string } & BackfillRequest)
   | ({

@@ -10,9 +10,9 @@ import type { ShortJob } from '../../../jobs/job.ts';
 import type { Label, Pause, SharedPause } from '../../../jobs/pause.ts';
 import type { LimitChange, SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import type { RunOverrides, RunState } from '../../../jobs/run.ts';
-import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
+import type { WithOptions, WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { StreamCursor, StreamPosition } from '../../../jobs/runs/stream-cursor.ts';
 import type { Work } from '../../../jobs/runs/work-state.ts';
 import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
@@ -66,19 +66,7 @@ export type Intent =
   | ({ readonly type: 'delete-job'; readonly name: string } & VersionCondition)
   /** Without `disabled` the flag is flipped. */
   | ({ readonly type: 'toggle-job'; readonly name: string; readonly disabled?: boolean } & VersionCondition)
-  /** `scheduledAtMs` is a time to backfill; `change` overrides job fields. */
-  | ({
-      readonly type: 'run-job';
-      readonly name: string;
-      readonly change?: RunOverrides;
-      readonly scheduledAtMs?: number;
-      /** Run only what is still owed. */
-      readonly isMissingOnly?: true;
-      readonly isEvent?: true;
-      /** Enqueue options such as delay, key and priority. */
-      readonly terms?: EnqueueOptions;
-    } & CheckedVersion &
-      EventHeaders)
+  | ({ readonly type: 'run-job' } & OneRun)
   | ({ readonly type: 'run-jobs' } & ManyRuns)
   | ({ readonly type: 'start-backfill' } & BackfillRequest)
   | ({
@@ -154,16 +142,26 @@ export type DirectIntent =
   | ({ readonly type: 'restore' } & RestoreStep)
   | { readonly type: 'set-settings'; readonly settings: Partial<ClusterSettings> };
 
+export interface OneRun extends WithOverrides, WithOptions, CheckedVersion, EventHeaders {
+  readonly name: string;
+  /** A time to backfill. */
+  readonly scheduledAtMs?: number;
+  /** Run only what is still owed. */
+  readonly isMissingOnly?: true;
+  /** The run was triggered by a NATS message or a webhook. */
+  readonly isEvent?: true;
+}
+
+export interface RunOfList extends WithOverrides, WithOptions {
+  readonly scheduledAtMs?: number;
+  /** It would overtake a refused run of its request (`list-order.ts`). Ignored below the feature `list-order`. */
+  readonly isBehindRefusal?: true;
+}
+
 /** Runs of one job. A request too large for one entry is sent in parts. */
 export interface ManyRuns extends CheckedVersion {
   readonly name: string;
-  readonly runs: readonly {
-    readonly change?: RunOverrides;
-    readonly terms?: EnqueueOptions;
-    readonly scheduledAtMs?: number;
-    /** It would overtake a refused run of its request (`list-order.ts`). Ignored below the feature `list-order`. */
-    readonly isBehindRefusal?: true;
-  }[];
+  readonly runs: readonly RunOfList[];
   /** The batch id returned for the first part. */
   readonly batch?: string;
   readonly isLast: boolean;
@@ -177,7 +175,7 @@ export interface ManyRuns extends CheckedVersion {
   readonly afterCursor?: StreamCursor | null;
 }
 
-export interface BackfillRequest {
+export interface BackfillRequest extends WithOverrides {
   readonly name: string;
   /** At least one; distinct, oldest first. */
   readonly times: readonly number[];
@@ -188,8 +186,6 @@ export interface BackfillRequest {
   readonly isMissingOnly?: true;
   /** With `isMissingOnly`: the times that were done at the start. Retention may remove their runs before their turn. */
   readonly doneTimes?: readonly number[];
-  /** The inputs of every run. */
-  readonly change?: RunOverrides;
 }
 
 export interface BackfillChange {
@@ -200,12 +196,10 @@ export interface BackfillChange {
   readonly times: number;
 }
 
-export interface FollowUpRequest {
+export interface FollowUpRequest extends WithOverrides, WithOptions {
   readonly name: string;
-  readonly change?: RunOverrides;
   /** Runs of the request that failed validation, and are in no part. */
   readonly invalidRuns: number;
-  readonly terms?: EnqueueOptions;
   /** It starts only if every run of the request was accepted and has succeeded. */
   readonly needsSuccess?: true;
   /** The UTC offset of the job's time zone, for the logical date of a workflow run that it starts. Default: 0. */
@@ -213,12 +207,11 @@ export interface FollowUpRequest {
 }
 
 /** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */
-export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'>, EventHeaders {
+export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'>, WithOverrides, EventHeaders {
   /** Set if other events may share the request ID (`deduplicate-event.ts`). */
   readonly subjectHash?: string;
   /** The sender chose the request ID, so it is held like a `callerKey`. */
   readonly isCallerKey?: boolean;
-  readonly change?: RunOverrides;
 }
 
 /** A message of the job's stream, which the job's cursor deduplicates. */

@@ -3,8 +3,8 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { StartCounts } from '../../../jobs/placement/rate-limit.ts';
-import type { RunOverrides, RunState } from '../../../jobs/run.ts';
-import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import type { RunState } from '../../../jobs/run.ts';
+import type { WithOptions, WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { PendingJump } from './run-row.ts';
 import type { RunView } from './views.ts';
 
@@ -68,11 +68,9 @@ export interface BatchHold {
  * `batch-part/<id>/<n>`: the runs that one part of the request added to a batch with a follow-up. The first also has the
  * caller and the follow-up's overrides and options, which are too large for a row that changes with each run.
  */
-export interface BatchPartRow extends Attributed {
+export interface BatchPartRow extends Attributed, WithOverrides, WithOptions {
   readonly type: 'batch-part';
   readonly runs: readonly string[];
-  readonly change?: RunOverrides;
-  readonly terms?: EnqueueOptions;
 }
 
 export const MEMBER_PREFIX = 'j';

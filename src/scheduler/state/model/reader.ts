@@ -192,10 +192,10 @@ export function finishedRun(
   source: RowSource,
   uid: string,
   run: RunRow,
-  executions = executionsOf(source, run),
+  attempts = executionsOf(source, run),
   job = viewOfJob(source, uid),
 ): FinishedRun {
-  const whole = executions.map((view) => withStoredResult(source, run, view));
+  const whole = attempts.map((view) => withStoredResult(source, run, view));
   return { run: runView(run), executions: whole, job };
 }
 
@@ -216,13 +216,13 @@ function viewOfJob(source: RowSource, uid: string): JobView | null {
 
 /** Returns all executions of a run, ordered by target and then by attempt. */
 export function executionsOf(source: RowSource, run: RunRow): readonly ExecutionView[] {
-  const executions: ExecutionView[] = [];
+  const attempts: ExecutionView[] = [];
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
       const row = attemptOf(source, run, ordinal, attempt);
       if (row === undefined) break;
-      executions.push(executionView(run, row));
+      attempts.push(executionView(run, row));
     }
   }
-  return executions;
+  return attempts;
 }

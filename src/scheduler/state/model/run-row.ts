@@ -6,9 +6,10 @@
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
-import type { Cause, NodeShortage, RunEnd, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { Cause, NodeShortage, RunEnd, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
 import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
+import type { WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import { type ExecutionRow, NEVER_MS } from './rows.ts';
 import type { ParentRunEnd } from './status-row.ts';
@@ -17,7 +18,7 @@ export type RunRow = Run & Phase;
 export type EndedRun = Extract<RunRow, { readonly phase: RunEnd }>;
 
 /** A run as requested, before admission. `by`: who requested the run. */
-export interface RunRequest extends Attributed {
+export interface RunRequest extends Attributed, WithOverrides {
   readonly cause: Cause;
   readonly createdMs: number;
   readonly scheduledAtMs: number | null;
@@ -27,8 +28,6 @@ export interface RunRequest extends Attributed {
   readonly delayFromMs?: number;
   /** Only while it is delayed by a duration. */
   readonly pendingJump?: PendingJump;
-  /** The payload, and overrides of the job's fields. */
-  readonly change?: RunOverrides;
   readonly options?: RunOptions;
   /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). */
   readonly expiryFromMs?: number;
@@ -241,8 +240,8 @@ export function isFannedOut(run: RunRow): run is RunRow & { readonly phase: 'run
 }
 
 /** Whether the run succeeded at its only attempt, and has no rows but its own. */
-export function isPlainSuccess({ phase, targets, attempts, change, resultRows }: RunRow): boolean {
-  return phase === 'succeeded' && targets * attempts === 1 && (change?.storedPayload ?? resultRows) === undefined;
+export function isPlainSuccess({ phase, targets, attempts, change: overrides, resultRows }: RunRow): boolean {
+  return phase === 'succeeded' && targets * attempts === 1 && (overrides?.storedPayload ?? resultRows) === undefined;
 }
 
 /** The `state` of the API: a run is `running` between attempts, and `delayed` until the first turn of its key. */

@@ -7,10 +7,11 @@ import type { Job, JobStatus } from '../../../jobs/job.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
-import type { Cause, NodeShortage, RunOverrides, RunPhase, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { Cause, NodeShortage, RunPhase, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
+import type { WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { Work } from '../../../jobs/runs/work-state.ts';
@@ -82,7 +83,7 @@ export type TriggerView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'outco
 export type MissView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'reason'>;
 
 /** `by`: who requested the run. */
-export interface RunView extends Attributed {
+export interface RunView extends Attributed, WithOverrides {
   readonly id: string;
   readonly job: string;
   readonly cause: Cause;
@@ -98,7 +99,6 @@ export interface RunView extends Attributed {
   readonly targets: number;
   readonly lack?: NodeShortage;
   readonly leftOut?: SkippedNodes;
-  readonly change?: RunOverrides;
   readonly options?: RunOptions;
   readonly parents?: readonly ParentRunEnd[];
   /** The run needs parent runs that end at or after this time. */

@@ -152,8 +152,11 @@ function meetDeadlines(state: State, uid: string, what: Check['what'], run: RunR
 }
 
 /** Returns why the run found no node, if that was recorded. */
-export function shortageFields({ job }: JobRow, { lack, change }: RunRow): Pick<NotifiedEvent, 'lack' | 'tags'> {
-  return lack === undefined ? {} : { lack, tags: change?.tags ?? job.tags };
+export function shortageFields(
+  { job }: JobRow,
+  { lack, change: overrides }: RunRow,
+): Pick<NotifiedEvent, 'lack' | 'tags'> {
+  return lack === undefined ? {} : { lack, tags: overrides?.tags ?? job.tags };
 }
 
 /** Queues a finished execution's output for its job's processors, like a notification. */

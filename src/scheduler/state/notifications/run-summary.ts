@@ -65,7 +65,7 @@ function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
 
 /** Returns the newest unsuccessful attempt, or the newest attempt if all succeeded. */
 function decidingAttempt({ phase }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
-  const bad = last.filter((execution) => execution.state !== 'succeeded');
+  const bad = last.filter((attempt) => attempt.state !== 'succeeded');
   const candidates = phase === 'succeeded' || bad.length === 0 ? last : bad;
   return candidates.reduce<ExecutionView | undefined>(
     (newest, one) => ((one.finishedMs ?? 0) >= (newest?.finishedMs ?? 0) ? one : newest),

@@ -50,12 +50,12 @@ export function newBatch(applying: ApplyContext, { uid, job }: JobRow, wanted?: 
 
 function newFollowUp(
   applying: ApplyContext,
-  { name, change, invalidRuns, offsetMs = 0, needsSuccess }: FollowUpRequest,
+  { name, change: overrides, invalidRuns, offsetMs = 0, needsSuccess }: FollowUpRequest,
 ): FollowUp | Refusal {
   const { state } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return { type: 'refused', code: 'not-found', ...noSuch('job', name) };
-  const refusal = followUpRefusal(state, row) ?? admitPayload(applying, row, change);
+  const refusal = followUpRefusal(state, row) ?? admitPayload(applying, row, overrides);
   return (
     refusal ?? {
       job: name,
@@ -95,8 +95,8 @@ function listPart(applying: ApplyContext, id: string, followUp: FollowUp, part: 
   const { state, signature } = applying;
   const { added: runs } = part;
   const { change: given, terms } = part.followUp ?? {};
-  const change = given && holdForFollowUp(applying, followUp.uid, given);
-  const first = followUp.parts === 0 ? { ...signature, ...definedFields({ change, terms }) } : {};
+  const overrides = given && holdForFollowUp(applying, followUp.uid, given);
+  const first = followUp.parts === 0 ? { ...signature, ...definedFields({ change: overrides, terms }) } : {};
   state.create(keys.batchPart(id, followUp.parts), { type: 'batch-part', runs, ...first });
   const failedDuplicates = followUp.needsSuccess ? (followUp.failedDuplicates ?? 0) + part.failedDuplicates : 0;
   return {

@@ -242,6 +242,6 @@ function keyOf({ id }: Run): string {
   return partsOfRun(id)[1];
 }
 
-function nodesOf({ job }: JobRow, { change }: Run): string {
-  return placementKey(change, job);
+function nodesOf({ job }: JobRow, { change: overrides }: Run): string {
+  return placementKey(overrides, job);
 }

@@ -121,6 +121,6 @@ export function isEventWaiting(state: State, uid: string): boolean {
 }
 
 /** An `@reboot` job has a separate run for each machine. */
-export function isBootRun({ cause, change }: RunRequest): boolean {
-  return cause === CAUSE.event && change?.node !== undefined;
+export function isBootRun({ cause, change: overrides }: RunRequest): boolean {
+  return cause === CAUSE.event && overrides?.node !== undefined;
 }

@@ -89,7 +89,7 @@ export function mayHoldUpOthers(state: State, row: JobRow, run: Run, { ordinal, 
   return run.line !== undefined && isBehind !== true && queueOf(state, row, hashKey(run.line)).row.isMixed === true;
 }
 
-export function isOnAllNodes(state: State, { job }: JobRow, { change }: Run): boolean {
-  const effective = change === undefined ? job : { ...job, ...change };
+export function isOnAllNodes(state: State, { job }: JobRow, { change: overrides }: Run): boolean {
+  const effective = overrides === undefined ? job : { ...job, ...overrides };
   return runsOnAllNodes(effective, state.meta.settings.defaultTargets);
 }

@@ -145,11 +145,11 @@ function viewOfRepair({ state }: ApplyContext, failed: RunRow, id: string): RunV
 
 function repeatsTime(
   { state }: ApplyContext,
-  { uid, scheduledAtMs, place, change, terms }: RunJob,
+  { uid, scheduledAtMs, place, change, terms: options }: RunJob,
 ): 'yes' | 'probably' | 'no' {
   if (scheduledAtMs === undefined) return 'no';
   if (place !== undefined && !isRangeUnchanged(state, uid, place)) throw new StaleCommand();
-  const unit = unitOfTime(state, uid, scheduledAtMs, { change, ...runOptionsOf(terms) });
+  const unit = unitOfTime(state, uid, scheduledAtMs, { change, ...runOptionsOf(options) });
   const fire = place && state.get(keys.fire(uid, place.firstMs));
   const work = workOfTime(state, uid, unit, fire);
   if (isClaimed(work)) return 'yes';
@@ -278,38 +278,40 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
   if (row.job.approveWithinMs !== null)
     return approvalRefusal(row, given.lineage?.type === 'step' ? given.lineage.workflow : undefined);
   const requested = withEventHeaders(row.job, given);
-  const { isEvent = false, change, targets, scheduledAtMs } = requested;
-  const terms = isEvent
-    ? (requested.terms ?? optionsForEvent(row.job, change))
+  const { isEvent = false, change: overrides, targets, scheduledAtMs } = requested;
+  const options = isEvent
+    ? (requested.terms ?? optionsForEvent(row.job, overrides))
     : scheduledAtMs === undefined
       ? optionsForJob(row.job, requested.terms)
       : (requested.terms ?? {});
-  const [missing] = change === undefined && !isEvent ? requiredInputs(row.job.inputs) : [];
+  const [missing] = overrides === undefined && !isEvent ? requiredInputs(row.job.inputs) : [];
   if (missing !== undefined) {
     const message = `job '${row.job.name}' needs a value for its input ${missing}`;
     return { type: 'refused', code: 'invalid', message };
   }
-  if (terms.type !== undefined && requested.refusedTypes?.includes(terms.type)) return typeRefusal(row.job, terms.type);
-  const noRoom = admitPayload(applying, row, change);
+  if (options.type !== undefined && requested.refusedTypes?.includes(options.type))
+    return typeRefusal(row.job, options.type);
+  const noRoom = admitPayload(applying, row, overrides);
   if (noRoom !== undefined) return noRoom;
-  const beginsMs = startTimeOf(applying, terms);
-  const known = terms.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, terms.key);
-  const { onSameKey } = terms;
+  const beginsMs = startTimeOf(applying, options);
+  const known = options.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, options.key);
+  const { onSameKey } = options;
   const shared =
-    known && deduplicate(applying, row, known, { ...requested, onSameKey, beginsMs, ...delayStartOf(applying, terms) });
+    known &&
+    deduplicate(applying, row, known, { ...requested, onSameKey, beginsMs, ...delayStartOf(applying, options) });
   if (shared !== undefined && 'type' in shared) return shared;
   // The server would discard it only with its response, which may wait for the run.
-  if (shared !== undefined) discardUploadOf(applying, row, change);
+  if (shared !== undefined) discardUploadOf(applying, row, overrides);
   // An event that joins an existing run is not a duplicate.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 
-  const run = requestedRun(applying, row, requested, terms);
-  const replaces = terms.onSameKey === 'replace' && known !== undefined && 'type' in known ? known : undefined;
-  const reservesKey = terms.keyForMs !== undefined;
+  const run = requestedRun(applying, row, requested, options);
+  const replaces = options.onSameKey === 'replace' && known !== undefined && 'type' in known ? known : undefined;
+  const reservesKey = options.keyForMs !== undefined;
   const isBehindRefusal = requested.isBehindRefusal === true;
   const admission = admit(applying, row, run, { targets, replaces, reservesKey, isBehindRefusal });
   if (admission.type === 'reject') return admission.refusal;
-  return { type: 'run', run: runView(createRequestedRun(applying, row, requested, terms, run, admission)) };
+  return { type: 'run', run: runView(createRequestedRun(applying, row, requested, options, run, admission)) };
 }
 
 function typeRefusal({ name }: Job, type: string): RunOutcome {
@@ -319,9 +321,9 @@ function typeRefusal({ name }: Job, type: string): RunOutcome {
 }
 
 function withEventHeaders(job: Job, requested: Enqueued): Enqueued {
-  const { headers, change } = requested;
+  const { headers, change: overrides } = requested;
   if (headers === undefined) return requested;
-  return { ...requested, terms: { headers, ...(requested.terms ?? optionsForEvent(job, change)) } };
+  return { ...requested, terms: { headers, ...(requested.terms ?? optionsForEvent(job, overrides)) } };
 }
 
 /** A purged or stale run must not absorb a new request, so it ends now, which frees its key. */
@@ -336,10 +338,11 @@ export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: str
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
 export function runOnCreate(applying: ApplyContext, row: JobRow, targets: Enqueued['targets']): void {
   if (row.job.approveWithinMs !== null) return;
-  const terms = optionsForJob(row.job);
-  if (terms.key !== undefined && unpurgedRunWithKey(applying, row.uid, terms.key) !== undefined) return;
-  const run = requestedRun(applying, row, { targets }, terms);
-  createRequestedRun(applying, row, { targets }, terms, run, admit(applying, row, run, { targets, isAccepted: true }));
+  const options = optionsForJob(row.job);
+  if (options.key !== undefined && unpurgedRunWithKey(applying, row.uid, options.key) !== undefined) return;
+  const run = requestedRun(applying, row, { targets }, options);
+  const admission = admit(applying, row, run, { targets, isAccepted: true });
+  createRequestedRun(applying, row, { targets }, options, run, admission);
 }
 
 /** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
@@ -349,8 +352,8 @@ function optionsForJob(job: Job, given?: EnqueueOptions): EnqueueOptions {
 }
 
 /** Events within the `gather` window share one delayed run. An event for a specific node (a reboot) is not gathered. */
-function optionsForEvent({ gatherMs }: Job, change: RunOverrides | undefined): EnqueueOptions {
-  if (gatherMs === null || change?.node !== undefined) return {};
+function optionsForEvent({ gatherMs }: Job, overrides: RunOverrides | undefined): EnqueueOptions {
+  if (gatherMs === null || overrides?.node !== undefined) return {};
   return { delayMs: gatherMs, key: '', onSameKey: 'update' };
 }
 
@@ -366,16 +369,16 @@ function delayStartOf(
   return pendingJump === undefined ? { delayFromMs: loggedMs } : { delayFromMs: loggedMs, pendingJump };
 }
 
-function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, terms: EnqueueOptions): RunRequest {
-  const { scheduledAtMs, isEvent, change, batch, afterBatch, parents, place, schedule, dueMs } = requested;
-  const { key, concurrencyKey: line, priority } = terms;
+function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, options: EnqueueOptions): RunRequest {
+  const { scheduledAtMs, isEvent, change: overrides, batch, afterBatch, parents, place, schedule, dueMs } = requested;
+  const { key, concurrencyKey: line, priority } = options;
   const isBackfill = scheduledAtMs !== undefined && schedule === undefined;
   const cause = isEvent === true ? CAUSE.event : isBackfill ? CAUSE.backfill : CAUSE.hand;
-  const startMs = startTimeOf(applying, terms);
+  const startMs = startTimeOf(applying, options);
   const run: Mutable<RunRequest> = requestOf(applying, row, cause);
-  if (startMs > applying.loggedMs) Object.assign(run, { beginsMs: startMs }, delayStartOf(applying, terms));
+  if (startMs > applying.loggedMs) Object.assign(run, { beginsMs: startMs }, delayStartOf(applying, options));
   if (scheduledAtMs !== undefined) run.scheduledAtMs = scheduledAtMs;
-  if (change !== undefined) run.change = change;
+  if (overrides !== undefined) run.change = overrides;
   if (key !== undefined) run.key = key;
   if (line !== undefined) run.line = line;
   if (priority !== undefined) run.priority = priority;
@@ -384,8 +387,8 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
   if (afterBatch !== undefined) run.afterBatch = afterBatch;
   if (parents !== undefined) run.parents = parents;
   if (place !== undefined) run.isFilling = true;
-  if (terms.startWithinMs !== undefined && dueMs !== undefined && dueMs < applying.loggedMs) run.expiryFromMs = dueMs;
-  Object.assign(run, runOptionsOf(terms));
+  if (options.startWithinMs !== undefined && dueMs !== undefined && dueMs < applying.loggedMs) run.expiryFromMs = dueMs;
+  Object.assign(run, runOptionsOf(options));
   return startMs > applying.loggedMs || dueMs !== undefined ? run : withExpiryJump(run, applying.pendingJump);
 }
 

@@ -32,11 +32,11 @@ export function saveCheckpoint({ state }: ApplyContext, { execution, fence, seq,
   const { ordinal, attempt } = parseExecutionId(execution) as AttemptIdParts;
   const stored = state.get(keys.checkpoint(...partsOfRun(found.run.id), ordinal));
   if (stored?.attempt === attempt && stored.seq >= seq) return SAVED;
-  const { change } = found.run;
+  const { change: overrides } = found.run;
   // A handler can carry a secret over from the previous checkpoint.
   const mayHaveSecret =
     stored?.mayHaveSecret === true ||
-    (change !== undefined && overridesMentionSecrets(change)) ||
+    (overrides !== undefined && overridesMentionSecrets(overrides)) ||
     hasReadSecretsSince(state, job, fence);
   store(state, found.run, ordinal, { data, attempt, seq, ...(mayHaveSecret && { mayHaveSecret }) });
   return SAVED;

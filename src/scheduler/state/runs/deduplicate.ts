@@ -2,6 +2,7 @@
 import { hasPayload, type RunOverrides } from '../../../jobs/run.ts';
 import { type EnqueueOptions, runOptionsOf } from '../../../jobs/runs/enqueue-options.ts';
 import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import type { WithOptions, WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import { type ApplyContext, groupOf, nextRunOrder, runRow } from '../core/apply-context.ts';
 import { keepPhase, markDelayed } from '../core/transitions.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
@@ -18,12 +19,9 @@ import { updateWorkflowInputs } from '../workflows/membership.ts';
 import { overtakeLongWaits } from './apply-ends.ts';
 import { dropCheckpoint, hasSameInput } from './checkpoints.ts';
 
-export interface Duplicate extends Pick<RunRow, 'delayFromMs' | 'pendingJump'> {
+export interface Duplicate extends Pick<RunRow, 'delayFromMs' | 'pendingJump'>, WithOverrides, WithOptions {
   readonly onSameKey: EnqueueOptions['onSameKey'];
   readonly beginsMs: number;
-  readonly change?: RunOverrides;
-  /** As requested, without the job's defaults. */
-  readonly terms?: EnqueueOptions;
   readonly isEvent?: boolean;
 }
 
@@ -48,9 +46,12 @@ export function deduplicate(
 }
 
 /** An update merges two requests, so a payload or input would reach the handler of another type. */
-function typeConflict({ options }: RunRow, { terms, change }: Duplicate): string | undefined {
-  const [own, wanted] = [options?.type, terms?.type];
-  if (own === wanted || (wanted ?? change) === undefined) return undefined;
+function typeConflict(
+  { options }: RunRow,
+  { terms: enqueueOptions, change: overrides }: Duplicate,
+): string | undefined {
+  const [own, wanted] = [options?.type, enqueueOptions?.type];
+  if (own === wanted || (wanted ?? overrides) === undefined) return undefined;
   const describe = (type: string | undefined): string => (type === undefined ? 'no type' : `the type ${type}`);
   return `it has ${describe(own)}, but the request has ${describe(wanted)}`;
 }
@@ -58,10 +59,11 @@ function typeConflict({ options }: RunRow, { terms, change }: Duplicate): string
 /** For a run without a running attempt. If the overrides cannot be merged, returns the reason. */
 export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, request: Duplicate): RunView | string {
   const { state, signature, loggedMs } = applying;
-  const { change, onSameKey, terms: { priority, startWithinMs } = {} } = request;
-  const merged = change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
+  const { change: overrides, onSameKey, terms: { priority, startWithinMs } = {} } = request;
+  const merged =
+    overrides !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, overrides) : overrides;
   if (typeof merged === 'string') return merged;
-  const kept = merged && change && withPayloadOf(applying, run, change, merged);
+  const kept = merged && overrides && withPayloadOf(applying, run, overrides, merged);
   const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, request);
   const options = runOptionsOf(request.terms, run.options);
   if (!isPostponed && (merged ?? priority ?? options.options) === undefined) return runView(run);
@@ -70,7 +72,7 @@ export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, requ
   // The reason why no node took the run may not apply to its new tags.
   const { lack: _lack, ...placeable } = runRow(state, run.id);
   const changed: RunRow = {
-    ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
+    ...((overrides?.tags ?? overrides?.node) === undefined ? runRow(state, run.id) : placeable),
     ...(kept === undefined ? {} : { change: kept }),
     ...ranked,
     ...options,
@@ -97,10 +99,15 @@ function atBackOfLane(applying: ApplyContext, { uid }: JobRow, wait: Wait): Wait
 }
 
 /** Gives the merged overrides the stored payload that follows from the request, if any. */
-function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides, merged: RunOverrides): RunOverrides {
-  if (!hasPayload(change)) return merged;
+function withPayloadOf(
+  applying: ApplyContext,
+  run: RunRow,
+  overrides: RunOverrides,
+  merged: RunOverrides,
+): RunOverrides {
+  if (!hasPayload(overrides)) return merged;
   const { storedPayload: _replaced, ...others } = merged;
-  const storedPayload = gatherPayload(applying, run, change);
+  const storedPayload = gatherPayload(applying, run, overrides);
   return storedPayload === undefined ? others : { ...others, storedPayload };
 }
 

@@ -92,13 +92,13 @@ function insert(lanes: TypeLane[], lane: TypeLane): void {
 export function takeSlot(
   state: State,
   { uid, job }: JobRow,
-  { change, terms }: Pick<ScheduleRow, 'change' | 'terms'>,
+  { change: overrides, terms: options }: Pick<ScheduleRow, 'change' | 'terms'>,
   free: Target[],
 ): readonly Target[] {
   if (free.length === 0 || statusRow(state, uid).waitingRuns > 0) return [];
-  const hasOwnNodes = (change?.node ?? change?.tags ?? change?.targets) !== undefined;
-  if (hasOwnNodes || executorOfRun(job, change) !== job.executor) return [];
-  const at = free.findIndex(({ node }) => takesType(state.get(keys.node(node)) ?? {}, job.name, terms?.type));
+  const hasOwnNodes = (overrides?.node ?? overrides?.tags ?? overrides?.targets) !== undefined;
+  if (hasOwnNodes || executorOfRun(job, overrides) !== job.executor) return [];
+  const at = free.findIndex(({ node }) => takesType(state.get(keys.node(node)) ?? {}, job.name, options?.type));
   return at === -1 ? [] : free.splice(at, 1);
 }
 

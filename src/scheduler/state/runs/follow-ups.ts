@@ -36,7 +36,7 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
   if (unmet !== undefined) return conflict(unmet);
   const target = jobRow(state, followUp.uid);
   if (target === undefined) return { type: 'refused', code: 'not-found', message: `job '${followUp.job}' was deleted` };
-  const { change, terms, by } = state.get(keys.batchPart(id, 0)) as BatchPartRow;
+  const { change: overrides, terms: options, by } = state.get(keys.batchPart(id, 0)) as BatchPartRow;
   const afterBatch = { id, job, runs, succeeded, failed, cancelled, missed, refused: followUp.refusedRuns };
   return (
     followUpRefusal(state, target) ??
@@ -47,8 +47,8 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
       {
         targets: [],
         afterBatch,
-        ...(terms === undefined ? {} : { terms }),
-        ...(change === undefined ? {} : { change }),
+        ...(options === undefined ? {} : { terms: options }),
+        ...(overrides === undefined ? {} : { change: overrides }),
         ...(followUp.offsetMs === 0 ? {} : { offsetMs: followUp.offsetMs }),
       },
     )

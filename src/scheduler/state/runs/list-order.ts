@@ -24,7 +24,8 @@ export class ListOrder {
  * The concurrency key, or null for the job's ordinary queue. Without a key, a run that has a limit of its own (delayed
  * runs, reserved keys, large payloads) is in no group, so that reaching that limit holds up no other run.
  */
-function groupOf({ terms, change }: Run): string | null | undefined {
-  const hasOwnLimit = (terms?.delayMs || terms?.atMs || terms?.keyForMs || change?.storedPayload) !== undefined;
-  return terms?.concurrencyKey ?? (hasOwnLimit ? undefined : null);
+function groupOf({ terms: options, change: overrides }: Run): string | null | undefined {
+  const hasOwnLimit =
+    (options?.delayMs || options?.atMs || options?.keyForMs || overrides?.storedPayload) !== undefined;
+  return options?.concurrencyKey ?? (hasOwnLimit ? undefined : null);
 }

@@ -44,8 +44,8 @@ export function runsPerEntry(action: FailureAction | BulkAction): number {
 }
 
 /** Estimates the fraction of a log entry that the run takes. */
-export function shareOfEntry(action: BulkAction, { change, checkpoints }: RunRow): number {
-  const bytes = JSON.stringify(change ?? '').length + (checkpoints ? CHECKPOINT_BYTES_MAX : 0);
+export function shareOfEntry(action: BulkAction, { change: overrides, checkpoints }: RunRow): number {
+  const bytes = JSON.stringify(overrides ?? '').length + (checkpoints ? CHECKPOINT_BYTES_MAX : 0);
   return Math.max(1 / runsPerEntry(action), bytes / PAYLOAD_BYTES_MAX);
 }
 
@@ -141,10 +141,10 @@ function retryEdited(
     code: 'conflict',
     message: `run ${run.id} cannot be retried with this edit: ${why}`,
   });
-  const change = mergeRunOverrides(run.change ?? {}, edit);
-  if (typeof change === 'string') return refuse(change);
-  const resuming = hasSameInput(run.change, change) ? request : ({ ...request, isFromStart: true } as const);
-  const outcome = retry(applying, row, { ...run, change }, resuming);
+  const overrides = mergeRunOverrides(run.change ?? {}, edit);
+  if (typeof overrides === 'string') return refuse(overrides);
+  const resuming = hasSameInput(run.change, overrides) ? request : ({ ...request, isFromStart: true } as const);
+  const outcome = retry(applying, row, { ...run, change: overrides }, resuming);
   if (outcome.type !== 'retried') return outcome;
   if (outcome.isRepeated === true) return refuse(`it was already retried as ${outcome.run}`);
   updateWorkflowInputs(applying, row, runRow(applying.state, outcome.run));
@@ -182,7 +182,7 @@ export function submitRetry(
   lineage?: Lineage,
 ): Extract<SettleOutcome, { type: 'retried' | 'refused' }> {
   const { scheduledAtMs, parents } = run;
-  const change = run.type === 'run' ? run.change : undefined;
+  const overrides = run.type === 'run' ? run.change : undefined;
   const timing = request.isAsScheduled
     ? retryTiming(applying.state, row, run.type === 'run' ? run : undefined, applying.loggedMs)
     : undefined;
@@ -202,7 +202,7 @@ export function submitRetry(
       targets: [],
       terms:
         run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run, timing) : { delayMs: 0, ...timing },
-      ...(change === undefined ? {} : { change }),
+      ...(overrides === undefined ? {} : { change: overrides }),
       schedule: run.type === 'run' ? run.schedule : undefined,
       afterBatch: run.type === 'run' ? run.afterBatch : undefined,
       linedUpMs: run.type === 'run' && timing ? formerPlace(applying.state, run, timing) : undefined,

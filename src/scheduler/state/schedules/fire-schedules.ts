@@ -194,7 +194,7 @@ export function advance(
 export function enqueueTime(
   applying: ApplyContext,
   queue: JobRow,
-  { key, change, terms }: ScheduleRow,
+  { key, change, terms: options }: ScheduleRow,
   { firstMs, beginsMs, offsetMs, dueMs }: Pick<ScheduleLink, 'firstMs' | 'beginsMs' | 'offsetMs'> & { dueMs?: number },
   targets: readonly Target[] = [],
 ): ReturnType<typeof submitRun> {
@@ -204,7 +204,7 @@ export function enqueueTime(
     targets,
     schedule: key,
     scheduledAtMs: firstMs,
-    terms: withEnqueueDefaults(defaults, beginsMs === undefined ? terms : { atMs: beginsMs, ...terms }),
+    terms: withEnqueueDefaults(defaults, beginsMs === undefined ? options : { atMs: beginsMs, ...options }),
     ...definedFields({ change, offsetMs, dueMs }),
   });
 }

@@ -90,8 +90,8 @@ export function armSchedules(applying: Writing & Pick<ApplyContext, 'loggedMs'>,
 }
 
 /** The work of rewriting a schedule or enqueueing its run, in items of a command. */
-export function weightOf({ change, terms }: QueueSchedule): number {
-  return Math.ceil(JSON.stringify([change, terms]).length / BYTES_PER_WEIGHT);
+export function weightOf({ change: overrides, terms: options }: QueueSchedule): number {
+  return Math.ceil(JSON.stringify([overrides, options]).length / BYTES_PER_WEIGHT);
 }
 
 export function dueTimeOf({ nextMs, delayMs = 0 }: NextTime): number {

@@ -32,7 +32,7 @@ export function enterWorkflow(
 ): WorkflowContext | undefined {
   const { state, loggedMs } = applying;
   const { uid, job } = row;
-  const { change, parents } = run;
+  const { change: overrides, parents } = run;
   if (lineage.type === 'root' && !startsWorkflow(state, uid, run)) return undefined;
   const context =
     lineage.type === 'step'
@@ -40,7 +40,7 @@ export function enterWorkflow(
       : createWorkflow(
           applying,
           { uid, job: job.name, order },
-          lineage.type === 'copy' ? lineage.context : { ...lineage, ...inputsOfRun(job, change) },
+          lineage.type === 'copy' ? lineage.context : { ...lineage, ...inputsOfRun(job, overrides) },
         );
   putStep(applying, context.id, {
     uid,
@@ -52,23 +52,27 @@ export function enterWorkflow(
     ...(lineage.type === 'step' && lineage.opensBranch && { opensBranch: true }),
     ...afterOf(job),
     ...(parents === undefined ? {} : { parents }),
-    ...(change === undefined && run.afterBatch === undefined ? {} : { hasOverrides: true }),
+    ...(overrides === undefined && run.afterBatch === undefined ? {} : { hasOverrides: true }),
   });
   return context;
 }
 
 /** A trial run with an overridden command does not do the work that child jobs depend on. */
-export function startsWorkflow(state: State, uid: string, { change }: Pick<RunRow, 'change'>): boolean {
-  return statusRow(state, uid).children.length > 0 && isOwnWork(change);
+export function startsWorkflow(state: State, uid: string, { change: overrides }: Pick<RunRow, 'change'>): boolean {
+  return statusRow(state, uid).children.length > 0 && isOwnWork(overrides);
 }
 
 /** Call after a request has changed the overrides of a run that has not started. */
-export function updateWorkflowInputs(applying: ApplyContext, { job }: JobRow, { id, workflow, change }: RunRow): void {
+export function updateWorkflowInputs(
+  applying: ApplyContext,
+  { job }: JobRow,
+  { id, workflow, change: overrides }: RunRow,
+): void {
   const { state } = applying;
   const row = workflow === undefined || workflow.branch !== undefined ? undefined : workflowRow(state, workflow.id);
-  if (row === undefined || row.job !== job.name || change === undefined) return;
+  if (row === undefined || row.job !== job.name || overrides === undefined) return;
   const { omittedInputs: _outdated, ...kept } = row;
-  const updated = { ...kept, ...inputsOfRun(job, change) };
+  const updated = { ...kept, ...inputsOfRun(job, overrides) };
   storeWorkflow(applying, updated);
   putStep(applying, row.id, { ...(stepRow(state, row.id, job.name) as Step), hasOverrides: true });
   patchRun(state, ...partsOfRun(id), { workflow: contextOf(updated) });
