@@ -32,9 +32,16 @@ interface Rule {
 }
 
 const { payload, inputs, type } = LIMITS.run;
-const TERMS = Object.fromEntries(RUN_TERMS.map((name) => [name, LIMITS.run[name]]));
+const OPTION_LIMITS = Object.fromEntries(RUN_TERMS.map((name) => [name, LIMITS.run[name]]));
 const RUN = { ...Object.fromEntries(Object.keys(OPERATIONS.run.fields).map((name) => [name, {}])), ...LIMITS.run };
-const FOLLOW_UP = { job: {}, payload, inputs, type, ...TERMS, only_if: { allowed: 'succeeded', exact: 'succeeded' } };
+const FOLLOW_UP = {
+  job: {},
+  payload,
+  inputs,
+  type,
+  ...OPTION_LIMITS,
+  only_if: { allowed: 'succeeded', exact: 'succeeded' },
+};
 
 /** Returns why a server would refuse the fields, if that can be foreseen. */
 export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {

@@ -100,8 +100,8 @@ export function writeWorkerResponse(
   messageBytesMax = Number.POSITIVE_INFINITY,
 ): Record<string, JsonOut> {
   const carried = Math.max(INLINE_RESULT_BYTES_MAX, messageBytesMax - REQUEST_RESERVE_BYTES);
-  const tasks = start.map((spec) => writeSpec(spec, Math.min(RESULT_BYTES_MAX, carried)));
-  return { place, start: tasks, stop, done, valid_ms: validMs };
+  const specs = start.map((spec) => writeSpec(spec, Math.min(RESULT_BYTES_MAX, carried)));
+  return { place, start: specs, stop, done, valid_ms: validMs };
 }
 
 const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);

@@ -26,9 +26,9 @@ import type { StallReport, WorkerAttemptSpec, WorkerRun } from './worker-call.ts
 
 interface RemoteAttempt {
   /** Null if the attempt started while the worker was attached to another server. */
-  readonly task: WorkerAttemptSpec | null;
+  readonly spec: WorkerAttemptSpec | null;
   readonly execution: string;
-  readonly terms: Terms;
+  readonly settings: AttemptSettings;
   readonly tail: Tail;
   readonly mask: Mask;
   readonly ended: (ending: Ending) => void;
@@ -58,7 +58,7 @@ export interface Resuming
   readonly isLate?: true;
 }
 
-type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
+type AttemptSettings = Omit<Resuming, 'execution' | 'startedAtMs'>;
 
 /** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
 export interface SpecVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
@@ -96,7 +96,7 @@ export class RemoteAttempts {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #kills: boolean;
-  readonly #runs = new Map<string, RemoteAttempt>();
+  readonly #attempts = new Map<string, RemoteAttempt>();
   #readers: TailReaders | undefined;
   /** The attempts that a poll's response has asked the worker to stop. */
   #sentStops: Map<string, true> | undefined;
@@ -113,10 +113,10 @@ export class RemoteAttempts {
   specsExcept(known: KnownAttempts): readonly WorkerAttemptSpec[] {
     const specs: WorkerAttemptSpec[] = [];
     let hasSuspect = false;
-    for (const attempt of this.#runs.values()) {
-      const { task: spec, stop, terms } = attempt;
-      const mustWait = hasSuspect && terms.isSuspect === true;
-      hasSuspect ||= terms.isSuspect === true;
+    for (const attempt of this.#attempts.values()) {
+      const { spec, stop, settings } = attempt;
+      const mustWait = hasSuspect && settings.isSuspect === true;
+      hasSuspect ||= settings.isSuspect === true;
       if (spec !== null && stop === null && !mustWait && !known.has(spec.execution) && !this.#withdraw(attempt))
         specs.push(spec);
     }
@@ -125,8 +125,8 @@ export class RemoteAttempts {
 
   /** Whether the worker should stop the attempt. The cluster considers attempts that are unknown here to be finished. */
   mustStop(execution: string): boolean {
-    const attempt = this.#runs.get(execution);
-    return attempt === undefined || attempt.stop !== null || attempt.terms.isLate === true;
+    const attempt = this.#attempts.get(execution);
+    return attempt === undefined || attempt.stop !== null || attempt.settings.isLate === true;
   }
 
   /** Records that a poll's response carries these stops. Returns true if any of them is new. */
@@ -141,7 +141,7 @@ export class RemoteAttempts {
 
   /** Whether another server could resume the attempts `known` without losing their output or delaying other tasks. */
   canMove(known: KnownAttempts): boolean {
-    return [...this.#runs].every(
+    return [...this.#attempts].every(
       ([execution, attempt]) =>
         !attempt.hasReported && attempt.stop === null && (known.has(execution) || !isDelivered(attempt)),
     );
@@ -149,16 +149,16 @@ export class RemoteAttempts {
 
   /** True if a running attempt would be retried elsewhere should the worker become unreachable. */
   get isTriedAgain(): boolean {
-    for (const { task: spec } of this.#runs.values()) if (spec?.isTriedAgain ?? true) return true;
+    for (const { spec } of this.#attempts.values()) if (spec?.isTriedAgain ?? true) return true;
     return false;
   }
 
   get size(): number {
-    return this.#runs.size;
+    return this.#attempts.size;
   }
 
   has(execution: string): boolean {
-    return this.#runs.has(execution);
+    return this.#attempts.has(execution);
   }
 
   /** Reads a task's options once, for all attempts that are like it. */
@@ -173,7 +173,7 @@ export class RemoteAttempts {
     const { timeoutMs } = read.options;
     const graceMs = this.#kills ? task.graceMs : undefined;
     const shared = definedFields({ checkpoint, retries, isLastAttempt, retriesUsed, graceMs });
-    const terms = { ...task, timeoutMs };
+    const settings = { ...task, timeoutMs };
     return (variant, ended) => {
       const { execution, run, fence, input = task.input ?? read.options.input, enqueuedMs = task.enqueuedMs } = variant;
       const work = {
@@ -193,7 +193,12 @@ export class RemoteAttempts {
       const isOwn = execution === task.execution;
       // The attempts that are like the task have no headers, so each has a trace of its own.
       const trace = isOwn || task.traceparent === undefined ? null : { traceparent: traceparentOf(execution) };
-      this.#add(execution, terms, Object.assign(work, shared, isOwn ? contextOf(task) : variant.context, trace), ended);
+      this.#add(
+        execution,
+        settings,
+        Object.assign(work, shared, isOwn ? contextOf(task) : variant.context, trace),
+        ended,
+      );
     };
   }
 
@@ -211,7 +216,7 @@ export class RemoteAttempts {
   /** Records that the response to a request carries these tasks. Their time limits start now. */
   delivered(specs: readonly WorkerAttemptSpec[], request: string | undefined): void {
     for (const { execution } of specs) {
-      const attempt = this.#runs.get(execution);
+      const attempt = this.#attempts.get(execution);
       if (attempt === undefined || attempt.deliveries === 'received') continue;
       if (request === undefined || attempt.deliveries.length >= DELIVERIES_MAX) attempt.deliveries = 'received';
       else attempt.deliveries = [...attempt.deliveries, request];
@@ -222,9 +227,9 @@ export class RemoteAttempts {
   }
 
   /** Records that the response to a request was not sent after all. */
-  notDelivered(request: string, executions: Iterable<string> = this.#runs.keys()): void {
+  notDelivered(request: string, executions: Iterable<string> = this.#attempts.keys()): void {
     for (const execution of executions) {
-      const attempt = this.#runs.get(execution);
+      const attempt = this.#attempts.get(execution);
       if (attempt !== undefined && attempt.deliveries !== 'received')
         attempt.deliveries = attempt.deliveries.filter((one) => one !== request);
     }
@@ -232,13 +237,13 @@ export class RemoteAttempts {
 
   /** Refuses the attempts that were in no response. Newest first, since each returns to the front of its queue. */
   refuseUndelivered(exceptJobs: readonly string[] = []): void {
-    for (const [execution, attempt] of [...this.#runs].toReversed())
-      if (!isDelivered(attempt) && !exceptJobs.includes(attempt.task?.job ?? '')) this.#end(execution, UNDELIVERED);
+    for (const [execution, attempt] of [...this.#attempts].toReversed())
+      if (!isDelivered(attempt) && !exceptJobs.includes(attempt.spec?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
   /** After this time, the task is offered no more. */
   offerWithin(execution: string, withinMs: number): void {
-    const attempt = this.#runs.get(execution);
+    const attempt = this.#attempts.get(execution);
     if (attempt !== undefined) attempt.offer = { untilMs: this.#clock.monotonic() + withinMs, validUntilMs: 0 };
   }
 
@@ -254,10 +259,10 @@ export class RemoteAttempts {
 
   /** Refuses the tasks that a stalled worker has not read, and loses the others if it hands them back. */
   reclaim({ fence, handsBack }: StallReport): void {
-    for (const [execution, attempt] of [...this.#runs].toReversed())
-      if (attempt.task !== null && attempt.task.fence > fence) this.#finish(execution, attempt, UNDELIVERED);
-    const end: End = this.#runs.size > 1 ? { ...STALLED, excuse: 'shared-loss' } : STALLED;
-    if (handsBack) for (const execution of this.#runs.keys()) this.#end(execution, end);
+    for (const [execution, attempt] of [...this.#attempts].toReversed())
+      if (attempt.spec !== null && attempt.spec.fence > fence) this.#finish(execution, attempt, UNDELIVERED);
+    const end: End = this.#attempts.size > 1 ? { ...STALLED, excuse: 'shared-loss' } : STALLED;
+    if (handsBack) for (const execution of this.#attempts.keys()) this.#end(execution, end);
   }
 
   cancel(execution: string, graceMs: number, isBlackout = false): void {
@@ -265,19 +270,19 @@ export class RemoteAttempts {
   }
 
   read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
-    this.#readers ??= new TailReaders((execution) => this.#runs.get(execution)?.tail);
+    this.#readers ??= new TailReaders((execution) => this.#attempts.get(execution)?.tail);
     this.#readers.read(wanted, answer);
   }
 
   /** Forgets all attempts without ending them, because another lease may resume them. */
   discard(): void {
-    for (const { timers } of this.#runs.values()) for (const timer of timers) timer.cancel();
-    this.#runs.clear();
+    for (const { timers } of this.#attempts.values()) for (const timer of timers) timer.cancel();
+    this.#attempts.clear();
   }
 
   /** Applies the worker's report about one attempt. */
   applyReport({ execution, output, progress, warnings, end }: WorkerRun): void {
-    const attempt = this.#runs.get(execution);
+    const attempt = this.#attempts.get(execution);
     if (attempt === undefined) return;
     if (end?.isUnstarted === true) return this.#finish(execution, attempt, UNDELIVERED);
     attempt.deliveries = 'received';
@@ -290,7 +295,7 @@ export class RemoteAttempts {
     if (error !== null) {
       // A worker with its own deadline can report the resulting error before the overdue timer has fired here.
       const isOverdue = attempt.timesOutAtMs !== null && this.#clock.monotonic() >= attempt.timesOutAtMs;
-      if (isOverdue && attempt.terms.timeoutMs !== null) attempt.stop ??= timeLimitStop(attempt.terms.timeoutMs);
+      if (isOverdue && attempt.settings.timeoutMs !== null) attempt.stop ??= timeLimitStop(attempt.settings.timeoutMs);
       const retry = definedFields({ retryInMs, isExact, excuse });
       const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
@@ -303,28 +308,33 @@ export class RemoteAttempts {
 
   /** Ends resumed attempts that the worker no longer lists. Another server took their results; this frees the slots. */
   loseForgotten(known: KnownAttempts): void {
-    for (const { task: spec, execution } of this.#runs.values())
+    for (const { spec, execution } of this.#attempts.values())
       if (spec === null && !known.has(execution)) this.#end(execution, FORGOTTEN);
   }
 
   /** Ends the attempts whose leases have expired as lost, and returns true if there were any. */
   loseExpired(silentMs: number): boolean {
-    const delivered = [...this.#runs].filter(([, attempt]) => isDelivered(attempt));
+    const delivered = [...this.#attempts].filter(([, attempt]) => isDelivered(attempt));
     for (const [execution, attempt] of delivered) {
       attempt.hadNeighbours ||= delivered.length > 1;
-      if (silentMs <= (attempt.terms.leaseMs ?? WORKER_TIMEOUT_MS)) continue;
+      if (silentMs <= (attempt.settings.leaseMs ?? WORKER_TIMEOUT_MS)) continue;
       this.#end(execution, attempt.hadNeighbours ? { ...GONE, excuse: 'shared-loss' } : GONE);
     }
-    return delivered.some(([execution]) => !this.#runs.has(execution));
+    return delivered.some(([execution]) => !this.#attempts.has(execution));
   }
 
-  #add(execution: string, terms: Terms, spec: WorkerAttemptSpec | null, ended: RemoteAttempt['ended']): RemoteAttempt {
-    const mask = terms.masked?.length ? new Mask(terms.masked) : NO_SECRETS;
+  #add(
+    execution: string,
+    settings: AttemptSettings,
+    spec: WorkerAttemptSpec | null,
+    ended: RemoteAttempt['ended'],
+  ): RemoteAttempt {
+    const mask = settings.masked?.length ? new Mask(settings.masked) : NO_SECRETS;
     const attempt: RemoteAttempt = {
-      task: spec,
+      spec,
       execution,
-      terms,
-      tail: new Tail(terms.outputBytesMax, mask),
+      settings,
+      tail: new Tail(settings.outputBytesMax, mask),
       mask,
       ended,
       stop: null,
@@ -334,13 +344,13 @@ export class RemoteAttempts {
       hasReported: false,
       hadNeighbours: false,
     };
-    this.#runs.set(execution, attempt);
+    this.#attempts.set(execution, attempt);
     return attempt;
   }
 
   #limitTime(attempt: RemoteAttempt, elapsedMs = 0): void {
     const { execution } = attempt;
-    const { timeoutMs, graceMs } = attempt.terms;
+    const { timeoutMs, graceMs } = attempt.settings;
     if (timeoutMs === null || attempt.timesOutAtMs !== null) return;
     const leftMs = Math.max(0, timeoutMs - elapsedMs);
     attempt.timesOutAtMs = this.#clock.monotonic() + leftMs;
@@ -349,7 +359,7 @@ export class RemoteAttempts {
 
   /** Asks the worker to stop the attempt. After the grace period it counts as ended regardless. */
   #stop(execution: string, stop: Stop, graceMs: number): void {
-    const attempt = this.#runs.get(execution);
+    const attempt = this.#attempts.get(execution);
     if (attempt === undefined) return;
     if (!isDelivered(attempt)) return this.#end(execution, UNDELIVERED);
     attempt.stop ??= stop;
@@ -359,13 +369,13 @@ export class RemoteAttempts {
   }
 
   #end(execution: string, end: End): void {
-    const attempt = this.#runs.get(execution);
+    const attempt = this.#attempts.get(execution);
     if (attempt !== undefined)
       this.#finish(execution, attempt, isDelivered(attempt) ? (attempt.stop ?? end) : UNDELIVERED);
   }
 
   #finish(execution: string, attempt: RemoteAttempt, end: End): void {
-    this.#runs.delete(execution);
+    this.#attempts.delete(execution);
     if (end.outcome === 'lost') this.stops += 1;
     for (const timer of attempt.timers) timer.cancel();
     attempt.ended(endingOf(attempt.tail.end(), end, attempt.mask));

@@ -66,8 +66,8 @@ export class WorkerHost implements LeaseHost {
   }
 
   /** Opens a lease, and asks the leader for its session without waiting for the next beacon. */
-  open(terms: LeaseSettings): void {
-    const lease = new WorkerLease(this, terms);
+  open(settings: LeaseSettings): void {
+    const lease = new WorkerLease(this, settings);
     this.leases.set(lease.node, lease);
     this.#timer ??= this.#scheduleTick();
     if (this.leader === null) return;

@@ -102,7 +102,7 @@ export class WorkerLease implements OrderHolder {
   isLeaving: boolean;
   isDropped = false;
   readonly #host: LeaseHost;
-  readonly #terms: LeaseSettings;
+  readonly #settings: LeaseSettings;
   readonly #orders: WorkerOrders;
   readonly #place: string;
   #jobs: readonly string[];
@@ -122,17 +122,17 @@ export class WorkerLease implements OrderHolder {
   #attemptsExpireMs = 0;
   #leaveTries = 0;
 
-  constructor(host: LeaseHost, terms: LeaseSettings) {
-    const { node, boot, slots, jobs, started } = terms;
+  constructor(host: LeaseHost, settings: LeaseSettings) {
+    const { node, boot, slots, jobs, started } = settings;
     const { clock, server, leaseMs } = host.options;
     this.node = node;
     this.boot = boot;
     this.slots = slots;
-    this.isLeaving = terms.isLeaving;
+    this.isLeaving = settings.isLeaving;
     this.session = new SessionLease({ boot, leaseMs });
-    this.runs = new RemoteAttempts(clock, () => this.onChange(), terms.kills);
+    this.runs = new RemoteAttempts(clock, () => this.onChange(), settings.kills);
     this.#host = host;
-    this.#terms = terms;
+    this.#settings = settings;
     this.#orders = new WorkerOrders(host, this);
     this.#place = encodeLocation({ server, boot });
     this.#jobs = jobs;
@@ -177,7 +177,7 @@ export class WorkerLease implements OrderHolder {
 
   hello(): FromNode {
     const { version, knownLevel, server, clock } = this.#host.options;
-    const { node, boot, name, tags, sharing, types } = this.#terms;
+    const { node, boot, name, tags, sharing, types } = this.#settings;
     return {
       ...{ type: 'hello', node, boot, name: `${name}-${node.slice(0, 6)}`, tags, slots: this.slots },
       ...{ isServer: false, version, knownLevel, address: '', via: server },
@@ -285,7 +285,7 @@ export class WorkerLease implements OrderHolder {
 
   /** Whether the request declares other types than the lease has. One that declares none keeps them. */
   hasOtherTypes({ types }: WorkerCall): boolean {
-    return types !== undefined && JSON.stringify(types) !== JSON.stringify(this.#terms.types);
+    return types !== undefined && JSON.stringify(types) !== JSON.stringify(this.#settings.types);
   }
 
   /** Renews the worker's half of the lease, but gives it no work until its next report. */
@@ -352,7 +352,7 @@ export class WorkerLease implements OrderHolder {
 
   refusalOf(job: string, type: string | undefined): RefusalReason | null {
     if (this.isLeaving) return 'draining';
-    if (!takesType(this.#terms, job, type)) return 'undelivered';
+    if (!takesType(this.#settings, job, type)) return 'undelivered';
     return this.#isAway || (this.#haveJobsChanged && !this.#jobs.includes(job)) ? 'undelivered' : null;
   }
 
@@ -382,7 +382,7 @@ export class WorkerLease implements OrderHolder {
     const silentMs = nowMs - this.#lastSeenMs;
     if (silentMs > WORKER_TIMEOUT_MS && (this.runs.loseExpired(silentMs) || this.runs.size === 0)) {
       if (!this.isLeaving)
-        this.#host.log.warn('worker timed out', { worker: this.#terms.name, jobs: this.#jobs.join() });
+        this.#host.log.warn('worker timed out', { worker: this.#settings.name, jobs: this.#jobs.join() });
       this.hasExpired = true;
       this.#leave();
     }

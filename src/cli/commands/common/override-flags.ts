@@ -25,7 +25,7 @@ export interface OverrideFlags extends PayloadFlags {
 
 export function overridesOf(
   { command, env, payload, input, tag, node }: Omit<OverrideFlags, 'payload'> & { readonly payload?: Payload },
-  terms: Readonly<Record<string, Json | undefined>> = {},
+  options: Readonly<Record<string, Json | undefined>> = {},
 ): Pick<ClientCall, 'body'> {
   const change = writeJson({
     command,
@@ -34,7 +34,7 @@ export function overridesOf(
     inputs: input && pairs('--input', input),
     tags: tag && pairs('--tag', tag),
     node,
-    ...terms,
+    ...options,
   });
   return change === '{}' ? {} : { body: change };
 }

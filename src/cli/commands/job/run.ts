@@ -98,12 +98,12 @@ export async function runJob(session: Session, name: string, flags: RunFlags): P
   const { waitWorkflow = false } = flags;
   if (waitWorkflow && !flags.wait)
     throw new CodedError('invalid', '--wait-workflow and --no-wait cannot be used together');
-  const terms = enqueueFields(flags);
+  const options = enqueueFields(flags);
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist || waitWorkflow);
   const job =
     isNamed || flags.payload !== undefined ? answerOf(await session.ask({ operation: 'get', name })) : undefined;
-  const given = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags) }, terms);
+  const given = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags) }, options);
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job?.delay);
   if (!flags.wait || (isLater && !waitWorkflow)) return enqueueRun(session, call, flags);
