@@ -7,6 +7,7 @@ export const FEATURES = {
   'corrected-defaults': [18, 'One set of defaults, with the previous meaning written into stored jobs'],
   'queue-actions': [18, "The audit log records a bulk action on a queue's route under that route's operation"],
   'recorded-reasons': [18, "Stored refusals and a restore's pause record their reason, and not only a text"],
+  'recorded-errors': [18, "Error groups use the fingerprint in an attempt's result, and count their messages"],
 } as const satisfies Record<string, readonly [level: number, summary: string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -5,6 +5,7 @@ import type { ExecuteItem } from '../executors/protocol.ts';
 import { contextOf } from '../executors/run-context.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { uidOfExecution } from '../jobs/ids.ts';
+import { withError } from '../jobs/runs/fingerprint.ts';
 import { withReasonCode } from '../jobs/runs/reason-code.ts';
 import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
 
@@ -38,8 +39,11 @@ export function executeBatches(items: readonly ExecuteItem[]): readonly (readonl
 
 function finishBatches(finishes: Iterable<Finish>): readonly (readonly Finish[])[] {
   // A result is compact JSON, so escaping can at most double it.
-  const size = ({ outputTail, result, reason }: Finish) =>
-    400 + escapedBytesMax(outputTail) + 2 * Buffer.byteLength(result ?? '') + escapedBytesMax(reason);
+  const size = ({ outputTail, result, reason, error = '', fingerprint = '' }: Finish) =>
+    400 +
+    escapedBytesMax(outputTail) +
+    2 * Buffer.byteLength(result ?? '') +
+    escapedBytesMax(reason + error + fingerprint);
   return batches(finishes, size, { countMax: FINISHES_MAX, bytesMax: FINISH_BYTES_PER_COMMAND });
 }
 
@@ -138,7 +142,7 @@ export class PendingFinishes {
   }
 
   #add(uid: string | undefined, finish: Finish): void {
-    this.#waiting.set(finish.execution, withReasonCode(finish));
+    this.#waiting.set(finish.execution, withError(withReasonCode(finish)));
     if (uid !== undefined && (this.byJob.size < COUNTED_JOBS_MAX || this.byJob.has(uid)))
       this.byJob.set(uid, (this.byJob.get(uid) ?? 0) + 1);
   }

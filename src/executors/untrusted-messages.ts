@@ -9,6 +9,8 @@ import type { AgentIdentity } from '../cluster/agents/agent-registry.ts';
 import { EXECUTION_OUTCOMES, type Finish, REASON_CODES } from '../jobs/execution.ts';
 import { parseExecutionId } from '../jobs/ids.ts';
 import { selectableExecutors } from '../jobs/placement/node-executors.ts';
+import { ERROR_LENGTH_MAX } from '../jobs/runs/failure-cause.ts';
+import { FINGERPRINT_LENGTH_MAX, hasError } from '../jobs/runs/fingerprint.ts';
 import { progressOf } from '../jobs/runs/progress.ts';
 import { capRetryDelayMs } from '../jobs/runs/retry.ts';
 import {
@@ -123,12 +125,15 @@ function readFinish(value: unknown, reporter: string): readonly Finish[] {
   if (!isExecutionId(execution) || outcome === undefined) return [];
   const kept = typeof result === 'string' ? keepRawResult(result, INLINE_RESULT_BYTES_MAX) : NO_RESULT;
   const reasonCode = REASON_CODES.find((known) => known === fields['reasonCode']);
+  const error = text(fields['error'], ERROR_LENGTH_MAX);
+  const fingerprint = text(fields['fingerprint'], FINGERPRINT_LENGTH_MAX);
   const finish: Finish = {
     execution,
     reporter,
     outcome,
     reason: text(fields['reason'], REASON_LENGTH_MAX) || kept.reason,
     ...(reasonCode && { reasonCode }),
+    ...(hasError(outcome) && error !== '' && fingerprint !== '' && { error, fingerprint }),
     startedAtMs: startedAtMs === null ? null : count(startedAtMs, TIME_MS_MAX),
     finishedAtMs: count(fields['finishedAtMs'], TIME_MS_MAX),
     exitCode: Number.isSafeInteger(exitCode) ? (exitCode as number) : null,

@@ -61,8 +61,16 @@ export type RetryHint = number | null;
  */
 export type Excuse = 'snooze' | 'shutdown' | 'shared-loss';
 
-/** The result of an execution, as written to the Raft log. */
-export interface Finish {
+/** Why an attempt failed, timed out or was lost (`fingerprint.ts`). Either both fields are present, or neither. */
+export interface RecordedError {
+  /** One line, without secrets. */
+  readonly error?: string;
+  /** The error with placeholders for IDs, times and counts. Failures with the same fingerprint form a group. */
+  readonly fingerprint?: string;
+}
+
+/** The result of an execution, as written to the Raft log. The leader adds the error if the node has not. */
+export interface Finish extends RecordedError {
   readonly execution: string;
   /** Set by the leader if the reporting node is not trusted. The finish then counts only if that node ran the attempt. */
   readonly reporter?: string;

@@ -21,6 +21,8 @@ const finish = {
     result: '{"n":12345678901234567890}',
     retryInMs: 70,
     excuse: 'snooze',
+    error: 'why 7',
+    fingerprint: 'why <n>',
     outputTail: 'é',
     outputBytes: 8,
     storedBytes: 3,
@@ -60,6 +62,25 @@ test('validation preserves every field of well-formed agent messages', () => {
     ...{ type: 'finish', node, boot: 2 },
     finishes: [{ ...finish, reporter: node }],
   });
+});
+
+test("an agent's error is bounded, and is left to the leader if a part is missing", () => {
+  const long = { ...finish, error: 'e'.repeat(9_000), fingerprint: 'f'.repeat(9_000) };
+
+  const report = readAgentReport(
+    { type: 'finish', node, boot: 2, finishes: [long, { ...finish, error: 7 }] },
+    agent,
+    2,
+  );
+
+  const finishes = report?.type === 'finish' ? report.finishes : [];
+  assert.deepEqual(
+    finishes.map(({ error, fingerprint }) => [error?.length, fingerprint?.length]),
+    [
+      [200, 300],
+      [undefined, undefined],
+    ],
+  );
 });
 
 test('a non-JSON result and an out-of-range timestamp from an agent are sanitised', () => {

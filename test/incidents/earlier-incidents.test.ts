@@ -1,15 +1,16 @@
 /** An open incident that was stored before level 17 has no `openedMs` and no variant. It keeps its key and its jobs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorPattern } from '../../src/jobs/runs/failure-cause.ts';
 import { groupIdOf } from '../../src/scheduler/state/failures/error-groups.ts';
+import { level17Error } from '../../src/scheduler/state/failures/level-17-errors.ts';
 import { Scene } from './scene.ts';
 
 const refused = (host: string) => `psql: connection to "${host}" failed`;
 
 /** Stores such an incident, as it is after its first message. */
 async function storeUndivided(scene: Scene, names: readonly string[], cause: string) {
-  const id = groupIdOf(errorPattern(cause));
+  const attempt = { state: 'failed', reason: cause, exitCode: null, signal: null, outputTail: '' };
+  const id = groupIdOf(level17Error(attempt, attempt).pattern);
   const { nowMs } = scene.cluster;
   const incident = {
     key: `error ${id}`,

@@ -8,6 +8,7 @@ import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { Attributed } from '../../src/jobs/caller.ts';
 import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
+import { withError } from '../../src/jobs/runs/fingerprint.ts';
 import { withReasonCode } from '../../src/jobs/runs/reason-code.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { Roster } from '../../src/scheduler/leader/cache/roster.ts';
@@ -244,7 +245,9 @@ export class Machine {
   }
 
   finish(execution: string, outcome: ExecutionOutcome, changes: Partial<Finish> = {}): void {
-    const finishes = [withReasonCode(makeFinish(execution, outcome, { finishedAtMs: this.nowMs, ...changes }))];
+    const finishes = [
+      withError(withReasonCode(makeFinish(execution, outcome, { finishedAtMs: this.nowMs, ...changes }))),
+    ];
     this.apply({ type: 'finish', nowMs: this.nowMs, finishes });
   }
 

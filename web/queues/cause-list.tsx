@@ -23,6 +23,11 @@ export function causeText({ type, error }: FailureGroup): string {
   return type === undefined ? error : `${type}: ${error}`;
 }
 
+function messagesText({ messages, has_more_messages: hasMore }: FailureGroup): string {
+  if (hasMore) return messages > 1 ? `At least ${messages} different messages. ` : '';
+  return messages === 1 ? 'One message. ' : `${messages} different messages. `;
+}
+
 export function CauseList({ state, groups, examples, total, actions }: CauseListProps): ReactNode {
   const zone = useZone();
   const [, write] = useUrlState();
@@ -53,7 +58,8 @@ export function CauseList({ state, groups, examples, total, actions }: CauseList
               </code>
               {example(group)}
               <p className="soft">
-                Last at {formatTimeWithZone(group.last_at, zone)}, first at {formatTimeWithZone(group.first_at, zone)}.{' '}
+                {messagesText(group)}Last at {formatTimeWithZone(group.last_at, zone)}, first at{' '}
+                {formatTimeWithZone(group.first_at, zone)}.{' '}
                 <button
                   type="button"
                   className="link"

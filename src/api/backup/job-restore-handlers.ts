@@ -1,5 +1,7 @@
 /** The steps and the progress of `carillon restore --job`. */
 import { levelOf } from '../../base/features.ts';
+import { hasError, recordError } from '../../jobs/runs/fingerprint.ts';
+import type { RestoredRun } from '../../scheduler/state/model/job-restore.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { checkBodySize, parseBody } from '../json.ts';
@@ -30,10 +32,17 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
   const { runs, isLast, backupMs } = step.restore;
   if (runs.some(({ change }) => change?.isByOperator !== undefined))
     await requireFeatureLevel(context, "restoring an operator's overrides", levelOf('corrected-defaults'));
-  const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
+  const intent = { type: 'restore-runs', name, ...step.restore, runs: runs.map(withRecordedError) } as const;
+  const result = await submit(context, request, intent, { body });
   const { job } = expectResult(result, 'job');
   const undoesDeletion = isLast === true && backupMs < job.createdMs;
   return withWarnings(restoresOf(job), undoesDeletion ? await restoreWarnings(context, name, backupMs) : []);
+}
+
+/** A step has only an attempt's reason and output, and `apply` does not read those. */
+function withRecordedError(run: RestoredRun): RestoredRun {
+  const { attempt } = run;
+  return attempt && hasError(attempt.state) ? { ...run, attempt: { ...attempt, ...recordError(attempt) } } : run;
 }
 
 function restoresOf({ restores = [], hasKeptPosition }: Pick<JobView, 'restores' | 'hasKeptPosition'>): ApiResponse {

@@ -79,8 +79,18 @@ async function listRetrying(context: ApiContext, request: ApiRequest): Promise<A
   return { status: 200, headers: indexHeader(page.index), body };
 }
 
-function writeGroup({ id, type, error, count, firstMs, lastMs }: ErrorGroup): JsonOut {
-  return { id, type, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) };
+function writeGroup({ id, type, error, count, messages = {}, firstMs, lastMs }: ErrorGroup): JsonOut {
+  const counted = Object.values(messages);
+  return {
+    ...{ id, type, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) },
+    messages: Math.max(1, counted.length),
+    has_more_messages:
+      count >
+      Math.max(
+        1,
+        counted.reduce((sum, runs) => sum + runs, 0),
+      ),
+  };
 }
 
 function writeFailure(

@@ -3,7 +3,7 @@ import { pause } from '../../base/system-clock.ts';
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
 import { ATTRIBUTE_NAMES, type AttributeName } from '../../jobs/runs/run-attributes.ts';
 import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
-import { causeOfFailure, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
+import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
@@ -57,7 +57,7 @@ export async function readKeptFailures(
     if (row.atMs < (filter.sinceMs ?? 0)) break;
     if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
     const run = reader.get(keys.run(uid, row.run));
-    items.push({ ...row, number, run: `${uid}-${row.run}`, ...(run && { error: causeOfFailure(reader, run).error }) });
+    items.push({ ...row, number, run: `${uid}-${row.run}`, ...(run && { error: errorGroupOf(reader, run).error }) });
     if (items.length % RUNS_PER_TURN === 0) await pause();
   }
   return { items, next: null, groups, status };
@@ -120,12 +120,13 @@ async function countGroups(
   const { group } = filter;
   const stored = groupsOf(reader, uid).filter(({ id }) => group === undefined || id === group);
   if (!selectsBeyond(filter, 'group')) return stored;
-  const counted = new Map<string, Pick<ErrorGroup, 'count' | 'firstMs' | 'lastMs'>>();
+  const counted = new Map<string, Pick<ErrorGroup, 'count' | 'messages' | 'firstMs' | 'lastMs'>>();
   for await (const { row } of failureRows(reader, uid, status, range, true)) {
     if (row.atMs < (filter.sinceMs ?? 0)) break;
     if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
-    const { count = 0, lastMs = row.atMs } = counted.get(row.group) ?? {};
-    counted.set(row.group, { count: count + 1, firstMs: row.atMs, lastMs });
+    const { count = 0, messages = {}, lastMs = row.atMs } = counted.get(row.group) ?? {};
+    const own = row.message === undefined ? {} : { [row.message]: (messages[row.message] ?? 0) + 1 };
+    counted.set(row.group, { count: count + 1, messages: { ...messages, ...own }, firstMs: row.atMs, lastMs });
   }
   return stored.filter(({ id }) => counted.has(id)).map((one) => ({ ...one, ...counted.get(one.id) }));
 }

@@ -3,7 +3,7 @@
 import { definedFields } from '../../base/defined-fields.ts';
 import { pause } from '../../base/system-clock.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import { errorGroupOf, GROUPS_MAX } from '../../scheduler/state/failures/error-groups.ts';
+import { countMessage, errorGroupOf, GROUPS_MAX } from '../../scheduler/state/failures/error-groups.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
@@ -73,8 +73,9 @@ export async function readRetrying(
     if (!matchesFailure(reader, id, found, filter)) continue;
     if (++count <= limit) items.push(found);
     const { count: before = 0, firstMs = atMs, lastMs = atMs } = groups.get(group) ?? {};
+    const { messages } = countMessage(groups.get(group)?.messages, error);
     const times = { firstMs: Math.min(firstMs, atMs), lastMs: Math.max(lastMs, atMs) };
-    groups.set(group, { id: group, error: pattern, ...definedFields({ type }), count: before + 1, ...times });
+    groups.set(group, { id: group, error: pattern, ...definedFields({ type }), count: before + 1, messages, ...times });
   }
   const largest = [...groups.values()].sort((left, right) => right.count - left.count).slice(0, GROUPS_MAX);
   return { total, count, groups: largest, items, isCut };

@@ -16,8 +16,10 @@ export const FAILURE_GROUP = object(
   {
     id: text('the value for the `group` filter'),
     type: optional(text('the type of its runs')),
-    error: text('the error, with placeholders for IDs and numbers'),
+    error: text('the fingerprint: the error, with placeholders for IDs, times and counts'),
     count: integer('the number of runs with this error'),
+    messages: integer('the number of different error messages among these runs, counted up to 10'),
+    has_more_messages: bool('some runs were not compared, so `messages` is a minimum'),
     first_at: time('when this error first occurred'),
     last_at: time('when it last occurred'),
   },

@@ -106,6 +106,7 @@ export class FinishSender {
 }
 
 /** Estimates the JSON size without serializing. Control characters expand sixfold but are rare in output. */
-export function approximateBytes({ execution, reason, outputTail, result }: Finish): number {
-  return 256 + execution.length + reason.length + 2 * outputTail.length + (result?.length ?? 0);
+export function approximateBytes({ execution, reason, outputTail, result, error, fingerprint }: Finish): number {
+  const textLength = outputTail.length + (error?.length ?? 0) + (fingerprint?.length ?? 0);
+  return 256 + execution.length + reason.length + 2 * textLength + (result?.length ?? 0);
 }

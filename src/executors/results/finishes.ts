@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Log } from '../../base/telemetry.ts';
 import { continuationBytes } from '../../base/text/decode.ts';
 import { NODE_STOPPED, type RefusalReason, UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { withError } from '../../jobs/runs/fingerprint.ts';
 import { withReasonCode } from '../../jobs/runs/reason-code.ts';
 import type { Ending } from '../executor.ts';
 import type { Finish } from '../protocol.ts';
@@ -18,13 +19,13 @@ export function finishOfEnding(
 ): Finish {
   const outputTail = tailText(output, FINISH_TAIL_BYTES);
   const isWholeInTail = output.length <= FINISH_TAIL_BYTES && isUtf8(output);
-  return {
+  return withError({
     execution,
     ...withReasonCode(how),
     ...times,
     outputTail,
     storedBytes: isWholeInTail ? 0 : output.length,
-  };
+  });
 }
 
 /** The finish of an attempt that never started on this node and never will. */

@@ -1,4 +1,4 @@
-/** Finds the line of a failed attempt's output that describes the error. Error groups store it: changes need a feature level. */
+/** Finds the line of a failed attempt's output that describes the error. */
 import { exceptionMessage } from './exception-message.ts';
 import { ERROR_WORDS, explainingLine, isSummary } from './explaining-line.ts';
 import { readLogRecord } from './log-record.ts';

@@ -1,4 +1,4 @@
-/** Finds the message of the exception with which an output ends. Error groups store it: changes need a feature level. */
+/** Finds the message of the exception with which an output ends. */
 import { isConsequence } from './explaining-line.ts';
 
 /** What Node and `go run` print after a stack trace. */

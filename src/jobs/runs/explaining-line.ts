@@ -1,6 +1,6 @@
 /**
  * Many programs end with a summary, such as `exiting now`, after the line that explains their failure. This finds that
- * line. Error groups store it: changes need a feature level.
+ * line.
  */
 
 export const ERROR_WORDS = /error|exception|fatal|fail|panic|denied|refused|cannot|timed? ?out/i;
@@ -36,7 +36,7 @@ const CONSEQUENCE =
 
 /**
  * `lines[at]` is the last line that mentions an error. It stays unless it is a summary, or a consequence of the errors
- * just before it, because stored error groups derive from it.
+ * just before it.
  */
 export function explainingLine(lines: readonly string[], at: number): string {
   const isSummaryAt = (index: number): boolean => isSummary(lines[index] ?? '') || POINTER.test(lines[index + 1] ?? '');

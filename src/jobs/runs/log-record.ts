@@ -1,6 +1,6 @@
 /**
  * Reduces a JSON or logfmt line to its message and error, without the fields that differ between runs. Lines are
- * scanned, not parsed, because either end may be cut off. Error groups store the result: changes need a feature level.
+ * scanned, not parsed, because either end may be cut off.
  */
 import { exceptionMessage } from './exception-message.ts';
 

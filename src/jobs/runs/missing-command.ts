@@ -1,4 +1,4 @@
-/** Recognises a report of a command that was not found. Error groups store the result: changes need a feature level. */
+/** Recognises a report of a command that was not found. */
 
 /** As zsh, `env`, and dash, bash or BusyBox word it. */
 const REPORTS = [

@@ -69,6 +69,7 @@ function checkFailure(inspection: Inspection, row: FailureRow, uid: string): voi
   inspection.count(keys.status(uid), 'kept failures');
   if (row.isInterrupted === true) inspection.count(keys.status(uid), 'interrupted runs');
   inspection.count(keys.errors(uid), `failures in group ${row.group}`);
+  if (row.message !== undefined) inspection.count(keys.errors(uid), `messages ${row.message} in group ${row.group}`);
   const isLinked =
     row.newer === null ? status.newestFailure === number : row.newer > number && (!newer || newer.older === number);
   inspection.expect(isLinked && (row.older === null) === (status.oldestFailure === number), 'is out of order');
@@ -83,5 +84,9 @@ function checkFailure(inspection: Inspection, row: FailureRow, uid: string): voi
 
 function checkErrors(inspection: Inspection, { groups }: ErrorsRow): void {
   inspection.expect(groups.length > 0 && groups.every(({ count }) => count > 0), 'is empty, or has an empty group');
-  for (const { id, count } of groups) inspection.claim(`failures in group ${id}`, count);
+  for (const { id, count, messages = {} } of groups) {
+    inspection.claim(`failures in group ${id}`, count);
+    for (const [message, runs] of Object.entries(messages))
+      inspection.claim(`messages ${message} in group ${id}`, runs);
+  }
 }

@@ -5,6 +5,7 @@
  */
 
 import { UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { withError } from '../../jobs/runs/fingerprint.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
@@ -67,7 +68,9 @@ export class RestoreFinisher {
     const able = (command: Command['type']): readonly string[] =>
       uids.filter((uid) => quarantineOf(state, uid)?.commands.includes(command) !== true);
     const attempts = able('finish').flatMap((uid) => [...attemptsOfJob(state, uid)].map(({ id }) => id));
-    const finishes = [...orphans, ...attempts].map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
+    const finishes = [...orphans, ...attempts].map((execution) =>
+      withError({ ...LOST, execution, finishedAtMs: nowMs }),
+    );
     let isOver = finishes.length === 0;
     while (finishes.length > 0) yield { type: 'finish', nowMs, finishes: finishes.splice(0, FINISHES_MAX) };
     if (!isOver) return;

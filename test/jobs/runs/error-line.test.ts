@@ -1,21 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pino } from 'pino';
-import { causePattern, type FailureCause, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
+import { type FailedAttempt, type FailureCause, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
+import { recordError } from '../../../src/jobs/runs/fingerprint.ts';
 import { fc } from '../../helpers/seed.ts';
 
-function causeOf(output: string, reason = ''): FailureCause {
-  const attempt = {
+function attemptOf(output: string, reason = ''): FailedAttempt {
+  return {
     state: 'failed',
     reason,
     exitCode: reason ? null : 2,
     signal: null,
     outputTail: output.slice(-4_096),
   };
-  return failureCause({ state: 'failed', reason: '' }, attempt);
 }
 
-const patternOf = (...args: Parameters<typeof causeOf>): string => causePattern(causeOf(...args));
+const causeOf = (...args: Parameters<typeof attemptOf>): FailureCause =>
+  failureCause({ state: 'failed', reason: '' }, attemptOf(...args));
+const patternOf = (...args: Parameters<typeof causeOf>): string => recordError(attemptOf(...args)).fingerprint;
 
 function pinoOutput(frames: number): string {
   let output = '';

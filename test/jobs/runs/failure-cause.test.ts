@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { warningLines } from '../../../src/executors/attempt-failure.ts';
-import { errorPattern, type FailedAttempt, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
+import { type FailedAttempt, failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 
 const FAILED = { state: 'failed', reason: '' };
 
@@ -9,23 +9,6 @@ function errorOf(changes: Partial<FailedAttempt>): string {
   const attempt = { state: 'failed', reason: 'exit status 3', exitCode: 3, signal: null, outputTail: '', ...changes };
   return failureCause(FAILED, attempt).error;
 }
-
-const PATTERNS = [
-  ['no customer 4711', 'no customer <n>'],
-  ['no customer cus_9s6XKzkNRiz8i3', 'no customer <id>'],
-  ['order 0b9f3c1e-52aa-4c1d-9f3e-abcdefabcdef is locked', 'order <id> is locked'],
-  ['connect ECONNREFUSED 10.0.3.17:5432', 'connect ECONNREFUSED <n>:<n>'],
-  ['timed out after 30000ms', 'timed out after <n>ms'],
-  ['mailbox ann.lee+x@example.org is full', 'mailbox <email> is full'],
-  ['GET https://ann:pw@api.example.org/users/ann?token=x failed', 'GET https://api.example.org failed'],
-  [`can't open "a.png" or 'b.png'`, "can't open <text> or <text>"],
-  ['rejected {"to": "ann", "tags": {}} at 2026-03-01T10:00:00.5Z', 'rejected <json> at <time>'],
-  ['exit code 137: status 503 for item 503', 'exit code 137: status 503 for item <n>'],
-] as const;
-
-for (const [error, pattern] of PATTERNS)
-  test(`the error '${error}' is generalised to the pattern '${pattern}'`, () =>
-    assert.equal(errorPattern(error), pattern));
 
 test("the failure cause of a handler is the first line of its error, without the run's output", () => {
   const attempt = { reason: 'Error: no route\n    at send (mail.js:3)', exitCode: null, outputTail: 'sending' };

@@ -30,6 +30,7 @@ import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
 import { EnqueueOptionChecks } from './enqueue-option-checks.ts';
 import { commandsOf } from './entry-commands.ts';
+import { checkRecordedError } from './error-checks.ts';
 import { EventChecks } from './event-checks.ts';
 import { FollowUpChecks } from './follow-up-checks.ts';
 import { KeyOrderChecks } from './key-order-checks.ts';
@@ -427,6 +428,7 @@ export class Invariants {
           outcome !== 'refused' || !this.starts.has(execution),
           () => `${execution} is recorded as refused but was started`,
         );
+        checkRecordedError(state, execution);
         this.finished.set(execution, { outcome, index });
         return;
       }

@@ -317,7 +317,11 @@ export class World {
           if (behaviour !== undefined) return behaviour;
           const runMs = randomInteger(executorRandom, 0, Math.ceil(this.plan.runMsMax));
           const outcome = chance(executorRandom, this.plan.failedShare) ? 'failed' : 'succeeded';
-          return { runMs, outcome, outputBytes: task.fence % LARGE_OUTPUT_EVERY === 0 ? LARGE_OUTPUT_BYTES : 5 };
+          // Two error groups, each with more messages than it counts.
+          const error = `Error: order ${task.fence % 25}: status ${task.fence % 2 === 0 ? 429 : 403}\n`;
+          const output = outcome === 'failed' ? error : 'done\n';
+          const outputBytes = task.fence % LARGE_OUTPUT_EVERY === 0 ? LARGE_OUTPUT_BYTES : output.length;
+          return { runMs, outcome, output, outputBytes };
         };
         if (node.config.outlivedMs === undefined) return new SimExecutor({ clock: incarnation.main.clock, onStart });
         return this.hosts.executor({ node, incarnation, onStart, onPromise: this.#watchDisk(node).onPromise });

@@ -1,7 +1,7 @@
 /** Generates a "run now" request for delayed or retrying runs, which selects them by ID or by a filter. */
 import { parseRunId } from '../../../src/jobs/ids.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
-import { errorGroupOf } from '../../../src/scheduler/state/failures/error-groups.ts';
+import { recordedGroupOf } from '../../../src/scheduler/state/failures/error-groups.ts';
 import { PROMOTED_KINDS, type PromoteRuns } from '../../../src/scheduler/state/model/promotion.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { parseWaitId, partsOfTimer } from '../../../src/scheduler/state/model/run-index.ts';
@@ -31,7 +31,7 @@ export function drawPromotion({
     { run: run.id },
     { only: pick(random, PROMOTED_KINDS) },
     { key: run.line ?? run.key ?? 'none' },
-    { group: errorGroupOf(state, run).group },
+    { group: recordedGroupOf(state, run).group },
     { cursor: { sinceMs: nowMs - 1_000, floorMs: nowMs + 50, after } },
   ]);
   return { type: 'promote-runs', name: run.job, ...selection };

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import type {
   DiscardedFailures,
+  FailureGroup,
   KeptFailure,
   KeptFailures,
   RetriedFailures,
@@ -171,15 +172,17 @@ async function settle<Answer extends RetriedFailures | DiscardedFailures>(
   return total;
 }
 
+function groupsText(groups: readonly FailureGroup[], countHeading: string, ifEmpty: string): string {
+  const nowMs = Date.now();
+  const rows = groups.map(({ id, count, messages, has_more_messages: hasMore, last_at: at, error }) => {
+    return [id, String(count), `${messages}${hasMore ? '+' : ''}`, relativeTime(at, nowMs), error];
+  });
+  return tableWithTypes(groups, 'GROUP', ['GROUP', countHeading, 'MESSAGES', 'LAST', 'ERROR'], rows, ifEmpty);
+}
+
 function failuresText({ job, count, groups, items }: KeptFailures): string {
   const nowMs = Date.now();
-  const byError = tableWithTypes(
-    groups,
-    'GROUP',
-    ['GROUP', 'RUNS', 'LAST', 'ERROR'],
-    groups.map((group) => [group.id, String(group.count), relativeTime(group.last_at, nowMs), group.error]),
-    `job ${job} keeps no matching failed runs`,
-  );
+  const byError = groupsText(groups, 'RUNS', `job ${job} keeps no matching failed runs`);
   if (items.length === 0) return byError;
   const rows = items.map(({ run, group, failed_at: at, key, concurrency_key: concurrencyKey, error }) => {
     return [run, group, relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
@@ -192,18 +195,12 @@ function retryingText({ total, count, groups, items, is_cut: isCut }: RetryingRu
   const cut = isCut ? `only the newest of ${pluralize(total, 'retrying run')} were examined\n` : '';
   if (count === 0) return cut;
   const nowMs = Date.now();
-  const byError = groups.map((group) => [
-    group.id,
-    String(group.count),
-    relativeTime(group.last_at, nowMs),
-    group.error,
-  ]);
   const rows = items.map(({ run, group, attempts, retry_at: at, key, concurrency_key: concurrencyKey, error }) => {
     return [run, group, String(attempts), relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
   });
   const newest = tableWithTypes(items, 'GROUP', ['RUN', 'GROUP', 'ATTEMPTS', 'NEXT ATTEMPT', 'KEY', 'ERROR'], rows, '');
   const more = count > items.length ? `and ${count - items.length} more\n` : '';
-  return `\n${tableWithTypes(groups, 'GROUP', ['GROUP', 'RETRYING', 'LAST', 'ERROR'], byError, '')}\n${newest}${more}${cut}`;
+  return `\n${groupsText(groups, 'RETRYING', '')}\n${newest}${more}${cut}`;
 }
 
 function dropNotes({

@@ -67,13 +67,13 @@ export function addFailure(applying: ApplyContext, run: EndedRun, number: number
   const { state, loggedMs } = applying;
   const [uid, key] = partsOfRun(run.id);
   const { failedRuns, interruptedRuns, oldestFailure, newestFailure: older } = statusRow(state, uid);
-  const group = joinGroup(applying, uid, run);
-  noteKeptError(state, uid, group);
+  const membership = joinGroup(applying, uid, run);
+  noteKeptError(state, uid, membership.group);
   const row = {
     type: 'failure',
     run: key,
     atMs: loggedMs,
-    group,
+    ...membership,
     ...keysOfRun(run),
     ...definedFields({ runType: run.options?.type }),
     older,
@@ -112,7 +112,7 @@ export function removeFailure(state: State, uid: string, number: number): Failur
   state.delete(keys.failure(uid, number));
   if (older !== null) patchFailure(state, uid, older, { newer });
   if (newer !== null) patchFailure(state, uid, newer, { older });
-  leaveGroup(state, uid, row.group);
+  leaveGroup(state, uid, row);
   patchStatus(state, uid, {
     failedRuns: failedRuns - 1,
     interruptedRuns: interruptedRuns - Number(row.isInterrupted === true),

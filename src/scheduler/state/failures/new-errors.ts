@@ -17,7 +17,7 @@ import type { RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { forgetCause } from '../notifications/incident-facts.ts';
 import { reportAgain } from '../notifications/subscribers.ts';
-import { errorGroupOf, groupOfAttempt, groupsOf } from './error-groups.ts';
+import { groupOfAttempt, groupsOf, recordedGroupOf } from './error-groups.ts';
 
 /** After this time, a group is present only if a retrying run still has it. */
 const RECENT_MS = 5 * MINUTE_MS;
@@ -42,13 +42,13 @@ export function noteKeptError(state: State, uid: string, group: string): void {
   else if (uncoverGroup(state, uid, group, others)) notifyAgain(state, uid, 'unretried-failures');
 }
 
-/** The group in which one of the newest kept failures has the same error: those stored before level 17 may be grouped differently. */
+/** The group in which one of the newest kept failures has the same error: it may have joined a coarser group. */
 function formerGroup(state: State, uid: string, group: string): string | undefined {
   let number = statusRow(state, uid).newestFailure;
   for (let count = 0; number !== null && count < SAMPLED_FAILURES; count += 1) {
     const row = state.get(keys.failure(uid, number));
     const run = row && state.get(keys.run(uid, row.run));
-    if (run && errorGroupOf(state, run).group === group) return row.group;
+    if (run && recordedGroupOf(state, run).group === group) return row.group;
     number = row?.older ?? null;
   }
   return undefined;
@@ -58,7 +58,7 @@ function formerGroup(state: State, uid: string, group: string): string | undefin
 export function acknowledgedRunError(state: State, status: StatusRow): string | undefined {
   if (status.lastFailure === null || !isAcknowledged(status, 'failed-run')) return undefined;
   const run = findRun(state, status.lastFailure.run);
-  return run && errorGroupOf(state, run).errorId;
+  return run && recordedGroupOf(state, run).errorId;
 }
 
 /** `before` is the `acknowledgedRunError` from before a run ended, whose end may have removed the earlier run. */
@@ -76,13 +76,14 @@ export function noteAttemptError(
   const status = statusRow(state, uid);
   const { trend } = status;
   if (trend === null || !isAcknowledged(status, 'failing-attempts')) return;
-  const group = groupOfAttempt(run, failed.row);
+  const group = groupOfAttempt(state, failed.row);
   const recent = (trend.groups ?? []).filter(({ lastMs }) => loggedMs - lastMs < RECENT_MS);
   const seen = new Set([group]);
   if (!recent.some(({ id }) => id === group)) {
     if (recent.length >= RECENT_GROUPS_MAX) return;
     const previous = attemptOf(state, run, failed.ordinal, failed.attempt - 1);
-    const present = previous && groupOfAttempt(run, previous) === group ? [group] : retryingGroups(state, uid, run.id);
+    const present =
+      previous && groupOfAttempt(state, previous) === group ? [group] : retryingGroups(state, uid, run.id);
     for (const id of present) seen.add(id);
     if (!present.includes(group) && seen.size <= RECENT_GROUPS_MAX) reopen(state, uid, 'failing-attempts');
   }
@@ -104,7 +105,7 @@ function retryingGroups(state: State, uid: string, except: string): readonly str
     const run = findRun(state, id);
     if (run === undefined) return [];
     const last = attemptOf(state, run, 0, attemptsOfTarget(state, run, 0) - Number(run.attempt?.state === 'assigned'));
-    return last === undefined ? [] : groupOfAttempt(run, last);
+    return last === undefined ? [] : groupOfAttempt(state, last);
   });
 }
 

@@ -46,6 +46,12 @@ export function lastExecutions(source: Pick<RowSource, 'get'>, run: RunRow, max:
   return [...ids.values()];
 }
 
+/** The attempt that has the run's error. */
+export function decidingAttempt(source: Pick<RowSource, 'get'>, run: RunRow): ExecutionRow | undefined {
+  const judged = run.judgedBy && attemptOf(source, run, ...run.judgedBy);
+  return judged ?? (run.targets > 0 ? lastOfTarget(source, run, 0) : undefined);
+}
+
 export function* assignedAttempts(source: Pick<RowSource, 'get'>, run: RunRow): Iterable<ExecutionRow> {
   for (let ordinal = 0; run.phase === 'running' && ordinal < run.targets; ordinal += 1) {
     const row = lastOfTarget(source, run, ordinal);

@@ -8,6 +8,8 @@ export interface FailureRow {
   readonly atMs: number;
   /** The id of its `ErrorGroup`. */
   readonly group: string;
+  /** Its key in that group's `messages`. Absent if it is not counted there. */
+  readonly message?: string;
   /** Copies from the run, so that a filter need not read payloads. */
   readonly key?: string;
   readonly concurrencyKey?: string;
@@ -31,10 +33,13 @@ export interface ErrorsRow {
 
 export interface ErrorGroup {
   readonly id: string;
+  /** The fingerprint of its runs. */
   readonly error: string;
   /** The type of its runs. */
   readonly type?: string;
   readonly count: number;
+  /** The number of runs by the hash of their error. It omits runs beyond `MESSAGES_MAX` errors, or from before level 18. */
+  readonly messages?: Readonly<Record<string, number>>;
   readonly firstMs: number;
   readonly lastMs: number;
 }

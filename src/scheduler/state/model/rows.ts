@@ -7,7 +7,7 @@
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { ExecutionState, ReasonCode } from '../../../jobs/execution.ts';
+import type { ExecutionState, ReasonCode, RecordedError } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job.ts';
 import type { MachineStart } from '../../../jobs/machine-boot.ts';
@@ -147,7 +147,7 @@ export interface GenerationRow extends ScheduleSettings {
 }
 
 /** An attempt: in its run's row, or else in `execution/<uid>/<cause><key>/<ordinal>/<attempt>`. */
-export interface ExecutionRow {
+export interface ExecutionRow extends RecordedError {
   readonly type: 'execution';
   readonly id: string;
   readonly node: string;

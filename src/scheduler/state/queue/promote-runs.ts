@@ -10,7 +10,7 @@ import { type Applied, type ApplyContext, groupOf, jobNamed, nextRunOrder, refus
 import { isPurged } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
 import { markDelayed } from '../core/transitions.ts';
-import { errorGroupOf } from '../failures/error-groups.ts';
+import { recordedGroupOf } from '../failures/error-groups.ts';
 import type { PromoteRuns, PromotionCursor } from '../model/promotion.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -76,7 +76,7 @@ function isSelected(
   if (wait === undefined) return only !== 'retrying' && group === undefined;
   const attempt = attemptOf(state, run, wait.ordinal ?? 0, wait.attempt - 1);
   if (only === 'delayed' || (attempt?.assignedMs ?? 0) >= sinceMs) return false;
-  return group === undefined || errorGroupOf(state, run).group === group;
+  return group === undefined || recordedGroupOf(state, run).group === group;
 }
 
 /** Promotes runs so that they keep the order of the calls. */

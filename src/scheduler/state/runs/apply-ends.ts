@@ -18,7 +18,7 @@ import {
 import { releaseResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { markEnded, markRunning } from '../core/transitions.ts';
-import { errorGroupOf } from '../failures/error-groups.ts';
+import { recordedGroupOf } from '../failures/error-groups.ts';
 import { acknowledgedRunError, noteRunError } from '../failures/new-errors.ts';
 import { countRunEnd } from '../history/count-statistics.ts';
 import { endBackfill, fireTimeOf, resolveFire } from '../history/fires.ts';
@@ -134,7 +134,7 @@ export function endRun(
   if (isSerial) leaveKey(applying, job, run);
   if (status.queued !== null) overtakeLongWaits(applying, job, true);
   if (!isSerial) leaveKey(applying, job, run);
-  notifyEnd(applying, job, run, errorGroupOf);
+  notifyEnd(applying, job, run, recordedGroupOf);
   events.push(endEvent(state, job, status, run));
   scheduleRemoval(state, job);
   endStepOfRun(applying, run);

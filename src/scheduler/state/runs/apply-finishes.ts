@@ -4,12 +4,14 @@ import type { Finish } from '../../../jobs/execution.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import { storeAttempt } from '../core/run-store.ts';
+import type { State } from '../core/state.ts';
 import { trendAfterFailure, trendAfterSuccess } from '../failures/failure-trend.ts';
 import { noteAttemptError } from '../failures/new-errors.ts';
 import { tallyAttempt } from '../history/activity.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import type { RunRow, Wait } from '../model/run-row.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
@@ -29,7 +31,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (attempt.type === 'orphaned') endOrphan(state, attempt.run, reported);
   if (attempt.type !== 'ended') return lateFinish(applying, execution);
   const { job, parts } = attempt;
-  const ended = finishedRow(attempt.row, attempt.finish);
+  const ended = finishedRow(state, attempt.row, attempt.finish);
   const next = decideNextStep(applying, attempt, reported);
 
   const run = recordAttempt(applying, attempt, ended);
@@ -78,7 +80,7 @@ function queueTarget(applying: ApplyContext, job: JobRow, run: RunRow, wait: Wai
   setWait(applying, job, wait.needsUnits ? withoutUnits : run, withRecheck(applying, job, run, wait));
 }
 
-function finishedRow(before: ExecutionRow, finish: Finish): ExecutionRow {
+function finishedRow(state: State, before: ExecutionRow, finish: Finish): ExecutionRow {
   const row = {
     ...before,
     state: finish.outcome,
@@ -96,6 +98,14 @@ function finishedRow(before: ExecutionRow, finish: Finish): ExecutionRow {
   if (finish.reasonCode) row.reasonCode = finish.reasonCode;
   // A late result replaces a loss.
   else if (row.reasonCode !== undefined) delete row.reasonCode;
+  if (row.fingerprint !== undefined) {
+    delete row.error;
+    delete row.fingerprint;
+  }
+  const { error, fingerprint } = finish;
+  // An attempt that was reported as failed counts as cancelled if it was snoozed or its worker was closed.
+  if (error !== undefined && fingerprint !== undefined && finish.outcome !== 'cancelled')
+    if (hasFeature(state, 'recorded-errors')) Object.assign(row, { error, fingerprint });
   return row;
 }
 

@@ -63,7 +63,17 @@ test('`queue failures` shows failures grouped by error, the newest failed runs, 
   const { cli } = await scriptedServer(
     {
       ...{ job: 'mail', count: 40, next: '0.39', dropped: 5, expired: 0, dropped_results: 0, evicted_payloads: 2 },
-      groups: [{ id: 'abc', error: 'no user <n>', count: 40, first_at: TIMESTAMP, last_at: TIMESTAMP }],
+      groups: [
+        {
+          id: 'abc',
+          error: 'no user <n>',
+          count: 40,
+          messages: 10,
+          has_more_messages: true,
+          first_at: TIMESTAMP,
+          last_at: TIMESTAMP,
+        },
+      ],
       items: [{ run: 'r1', group: 'abc', error: 'no user 7', failed_at: TIMESTAMP, expires_at: TIMESTAMP, key: 'k' }],
     },
     { count: 0, groups: [], items: [] },
@@ -71,7 +81,7 @@ test('`queue failures` shows failures grouped by error, the newest failed runs, 
 
   const { out, error } = await cli('queue', 'failures', 'mail');
 
-  assert.match(out, /^abc +40 .* no user <n>$.*^r1 +abc .* k +no user 7\nand 39 more$/ms);
+  assert.match(out, /^abc +40 +10\+ .* no user <n>$.*^r1 +abc .* k +no user 7\nand 39 more$/ms);
   assert.match(error, /dropped by keep_failures so far: 5 failed runs/);
   assert.match(error, /payload evicted by the quota for large payloads so far: 2 failed runs/);
 });
