@@ -95,8 +95,9 @@ func (x *executor) execute(ctx context.Context, task assignment, e *execution) (
 			fail(err)
 		} else {
 			end = &ending{}
-			end.Result, output = attempt.EncodeResult(result, task.MaxResultBytes)
-			end.ResultOmitted = end.Result == nil
+			if end.Result, end.Omission = attempt.EncodeResult(result, task.MaxResultBytes); end.Result == nil {
+				end.ResultOmitted, output = true, attempt.OmissionNote(end.Omission)
+			}
 		}
 		return nil
 	})

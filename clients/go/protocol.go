@@ -51,6 +51,7 @@ type report struct {
 type ending struct {
 	Result        json.RawMessage `json:"result,omitempty"`
 	ResultOmitted bool            `json:"result_omitted,omitempty"`
+	Omission      string          `json:"omission,omitempty"`
 	Error         string          `json:"error,omitempty"`
 	// False, or a delay, which is a minimum unless Exact is set.
 	Retry    any    `json:"retry,omitempty"`

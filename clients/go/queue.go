@@ -181,8 +181,8 @@ func (q *Queue[P, R]) Wait(ctx context.Context, id string) (R, error) {
 		return result, &RunError{run}
 	}
 	for _, attempt := range slices.Backward(run.Attempts) {
-		if attempt.hasOmittedResult() {
-			return result, q.client.omissionOf(ctx, run, attempt)
+		if attempt.ResultOmitted {
+			return result, &ResultOmittedError{run, attempt.Reason}
 		}
 		if attempt.Outcome == "succeeded" && len(attempt.Result) > 0 {
 			if err := json.Unmarshal(attempt.Result, &result); err != nil {

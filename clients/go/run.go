@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"strings"
 	"time"
 )
 
@@ -59,16 +58,14 @@ type Attempt struct {
 	// ReasonCode classifies Reason, such as "time-limit".
 	ReasonCode string `json:"reason_code"`
 	// ExitCode is the exit code of a process or the status of an HTTP response, if there is one.
-	ExitCode   int             `json:"exit_code"`
-	Result     json.RawMessage `json:"result"`
-	StartedAt  time.Time       `json:"started_at"`
-	FinishedAt time.Time       `json:"finished_at"`
+	ExitCode int             `json:"exit_code"`
+	Result   json.RawMessage `json:"result"`
+	// ResultOmitted reports that Result is null only because it was too large or not JSON. Reason says why.
+	ResultOmitted bool      `json:"result_omitted"`
+	StartedAt     time.Time `json:"started_at"`
+	FinishedAt    time.Time `json:"finished_at"`
 	// Progress is the latest report of a running attempt, or nil.
 	Progress *Progress `json:"progress"`
-}
-
-func (a Attempt) hasOmittedResult() bool {
-	return a.Outcome == "succeeded" && strings.HasPrefix(a.Reason, "result ") && (a.Result == nil || string(a.Result) == "null")
 }
 
 // Progress is a handler's progress report.
@@ -116,17 +113,6 @@ func (c *Client) Output(ctx context.Context, id string) (string, error) {
 		return "", err
 	}
 	return string(reply.body), nil
-}
-
-// omissionOf explains an omitted result. The details are only in the output; without it, the attempt's reason is used.
-func (c *Client) omissionOf(ctx context.Context, run *Run, attempt Attempt) *ResultOmittedError {
-	output, _ := c.Output(ctx, run.ID)
-	_, note, found := strings.CutLast(output, "carillon: the result is left out: ")
-	if !found {
-		return &ResultOmittedError{run, attempt.Reason}
-	}
-	reason, _, _ := strings.Cut(note, "\n")
-	return &ResultOmittedError{run, reason}
 }
 
 // Cancel cancels a run, and returns without waiting for a running attempt to stop.

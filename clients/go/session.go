@@ -230,8 +230,8 @@ func (s *session) isolateResult(why string) bool {
 	case len(ended) > 1:
 		s.isolating = true
 	case len(ended) == 1 && len(ended[0].end.Result) >= omittedBytesMin:
-		ended[0].end.Result, ended[0].end.ResultOmitted = nil, true
-		ended[0].output.write([]byte("carillon: the result is left out: " + why + "\n"))
+		ended[0].end.Result, ended[0].end.ResultOmitted, ended[0].end.Omission = nil, true, why
+		ended[0].output.write([]byte(attempt.OmissionNote(why)))
 	default:
 		return false
 	}

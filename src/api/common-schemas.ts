@@ -2,6 +2,7 @@
  * Response schemas shared by several resources. The web UI's and the client's types, the OpenAPI document and the
  * reference are derived from the schemas, and tests validate real responses against them.
  */
+import { WARNING_REASONS } from '../jobs/warning.ts';
 import { ERROR_REASONS, type ErrorReason } from '../base/errors.ts';
 import {
   anything,
@@ -59,6 +60,10 @@ export const JOB_PROBLEM = PROBLEM as Shape<
   Omit<Problem, 'reason'> & { readonly reason?: Exclude<ErrorReason, 'attempt-ended'> }
 >;
 
+export const REASONS_OF_WARNINGS = optional(
+  listOf(orNull(word(WARNING_REASONS)), 'the reason of each item of `warnings`, or null; absent if none has one'),
+);
+
 export const PAUSE = object(
   {
     reason: text('the reason given; may be empty'),
@@ -69,6 +74,12 @@ export const PAUSE = object(
     ),
     hold: optional(bool('the pause holds manual and enqueued runs, whatever `on_pause` says')),
     hold_until: optional(time("in a job's shared pause: the end of its own, shorter pause with `hold`")),
+    restore: optional(
+      as(
+        object({ earlier_reason: orNull(text('the reason of the pause that the restore replaced; null without one')) }),
+        'present if `carillon restore --job` has set the pause',
+      ),
+    ),
     by: optional(text('who paused, if known')),
   },
   'Pause',

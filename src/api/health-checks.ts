@@ -6,6 +6,8 @@ export interface Check {
   readonly name: string;
   readonly isOk: boolean;
   readonly detail: string;
+  /** For a failed `leader` check: the part of `detail` that says why. */
+  readonly cause?: string;
 }
 
 export const LAGGING: Check = {

@@ -1,5 +1,6 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
+import { restoreOfPause } from '../jobs/stored-wording.ts';
 import { formatCaller } from '../jobs/caller.ts';
 import { OLD_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import type { Field } from '../jobs/fields/field.ts';
@@ -158,12 +159,15 @@ function writeJobPause({ paused, hold }: JobView, nowMs: number): JobJson | null
 }
 
 /** `label` is null for a pause of all jobs, and absent for a pause of one job. */
-export function writePause({ reason, sinceMs, untilMs, label, isHolding, by }: PauseView): JobJson {
+export function writePause(pause: PauseView): JobJson {
+  const { reason, sinceMs, untilMs, label, isHolding, by } = pause;
+  const restore = restoreOfPause(pause);
   return {
     reason,
     since: writeInstant(sinceMs),
     until: writeInstantOrNull(untilMs),
     ...(isHolding && { hold: true }),
+    ...(restore && { restore: { earlier_reason: restore.earlierReason } }),
     ...(label === undefined ? {} : { label: label?.join('=') ?? null }),
     ...(by === undefined ? {} : { by: formatCaller(by) }),
   };

@@ -19,7 +19,7 @@ import {
 } from '../base/json/shape.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../jobs/job-fields.ts';
-import { CHANGE, JOB_PROBLEM, PAUSE, QUARANTINE, TAKEN } from './common-schemas.ts';
+import { CHANGE, JOB_PROBLEM, PAUSE, QUARANTINE, TAKEN, REASONS_OF_WARNINGS } from './common-schemas.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './runs/schemas.ts';
 
 export const JOB_CONTENTS = object(
@@ -203,6 +203,7 @@ export const PUT_OUTCOME = object(
     outcome: word(['created', 'changed', 'unchanged', 'refused'], 'the outcome for this job'),
     job: optional(as(JOB, 'the stored job')),
     warnings: optional(listOf(text(), 'warnings about the job')),
+    warning_reasons: REASONS_OF_WARNINGS,
     problem: optional(as(JOB_PROBLEM, 'why the job was rejected')),
   },
   'PutOutcome',

@@ -1,5 +1,6 @@
 /** The transport-independent types of the API: the handlers' context, requests, responses and streamed events. */
 
+import { readWarnings, type Warning, warningHeader } from '../jobs/warning.ts';
 import type { RestoreGate } from '../backup/restore-gate.ts';
 import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
@@ -353,27 +354,16 @@ export type StreamEvent = {
   readonly event: LogEvent | ChangeEvent;
 } | null;
 
-/** Builds the `Carillon-Warning` header, percent-encoding anything that is not printable ASCII. */
-export function warningHeader(warnings: readonly string[]): Record<string, string> {
-  if (warnings.length === 0) return {};
-  const plain = warnings.join('; ');
-  // Clients show a header unchanged if they cannot decode it, so a percent sign needs an escape only among other escapes.
-  const text = /[^\x20-\x7e]|%[\da-f]{2}/i.test(plain)
-    ? plain.replace(/[^\x20-\x7e]|%/gu, (char) => encodeURIComponent(Buffer.from(char).toString()))
-    : plain;
-  return { 'Carillon-Warning': text };
-}
+export { warningHeader };
 
 /** Appends to the response's existing warnings. */
-export function withWarnings(answer: ApiResponse, warnings: readonly string[]): ApiResponse {
+export function withWarnings(answer: ApiResponse, warnings: readonly Warning[]): ApiResponse {
   if (warnings.length === 0) return answer;
   return { ...answer, headers: { ...answer.headers, ...warningHeader([...warningsIn(answer), ...warnings]) } };
 }
 
-/** Reverses the encoding of `warningHeader`, whose text contains `%XX` exactly if it is encoded. */
-export function warningsIn({ headers }: ApiResponse): readonly string[] {
-  const text = headers['Carillon-Warning'];
-  return text === undefined ? [] : [/%[\dA-F]{2}/.test(text) ? decodeURIComponent(text) : text];
+export function warningsIn({ headers }: ApiResponse): readonly Warning[] {
+  return readWarnings((name) => headers[name]);
 }
 
 export type ChangeEvent = { readonly type: 'change' } & Changes;

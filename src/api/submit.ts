@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import type { Writable } from '../base/defined-fields.ts';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
-import { factsOfRefusal } from '../jobs/older-wording.ts';
+import { factsOfRefusal } from '../jobs/stored-wording.ts';
 import { removedRunOf } from '../jobs/runs/removed-run.ts';
 import type { AuditNote } from '../scheduler/state/model/audit-rows.ts';
 import type { Intent, Refusal, Result, Submission } from '../scheduler/state/model/intent.ts';

@@ -2,7 +2,7 @@
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
-import type { ExecutionState } from '../jobs/execution.ts';
+import { type ExecutionState, isResultOmitted } from '../jobs/execution.ts';
 import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
@@ -53,6 +53,7 @@ export function writeAttempt(view: ExecutionView, output: OutputText, form: 'sin
     signal: view.signal,
     run: view.run,
     result: readResult(view.result),
+    result_omitted: isResultOmitted(view) || undefined,
     node: view.node,
     output_bytes: view.outputBytes,
     waits_for: output.waitsFor && { name: output.waitsFor.name, pid: output.waitsFor.pid },

@@ -1,10 +1,11 @@
 /** The client interface that both transports implement, and helpers that turn responses into values and errors. */
 import type { Agent } from 'node:http';
+import { joinWarnings, readWarnings, type WarningFields } from '../jobs/warning.ts';
 import type { OperationName } from '../api/operation-table.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
 import { CodedError, type ErrorCode, type ErrorFacts, messageOf, type ValidationError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
-import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
+import { readStaleness, type Staleness } from '../jobs/staleness.ts';
 
 /** The server address, and the option names that error messages suggest changing. */
 export interface Target {
@@ -161,20 +162,13 @@ export function throwIfError(reply: ClientReply, target: Target, where = ''): Cl
   throw new ForeignResponseError(error, status, status === 404 && detail === undefined && target.hasAnswered === true);
 }
 
-/** Returns a response's percent-decoded warnings, except for the stale-read warning, which goes to `onStale`. */
-export function warningOf({ header }: ClientReply): string | undefined {
-  const staleness = readStaleness(header);
-  const stale = staleness && stalenessWarning(staleness);
-  const others = header('Carillon-Warning')
-    ?.split('; ')
-    .filter((part) => part !== stale);
-  const warning = others?.join('; ') || undefined;
-  try {
-    return warning && decodeURIComponent(warning);
-  } catch {
-    // Not valid percent-encoding, so show it unchanged.
-    return warning;
-  }
+/** Returns a response's warnings, except for the stale-read warning, which goes to `onStale`. */
+export function warningsOf({ header }: ClientReply): readonly WarningFields[] {
+  return readWarnings(header).filter(({ reason }) => reason !== 'stale-read');
+}
+
+export function warningOf(reply: ClientReply): string | undefined {
+  return joinWarnings(warningsOf(reply)) || undefined;
 }
 
 export function reportStaleness({ onStale }: ClientOptions, header: ClientReply['header']): void {

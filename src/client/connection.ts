@@ -13,7 +13,6 @@ import { CodedError } from '../base/errors.ts';
 import { losslessJson } from '../base/json/lossless-json.ts';
 import { isFinished } from '../jobs/run.ts';
 import { catchRemovedRun } from '../jobs/runs/removed-run.ts';
-import { UNUSED_RETRY_WARNING } from '../jobs/runs/retry.ts';
 import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
 import { type BatchOptions, type BatchRun, type StartedBatch, startBatch } from './batches.ts';
 import { checkOptions } from './check-options.ts';
@@ -26,6 +25,7 @@ import {
   type SendRequest,
   throwIfError,
   warningOf,
+  warningsOf,
 } from './client.ts';
 import { Deadlines, heldMsOf } from './deadlines.ts';
 import { type EndedRun, hasEnded } from './ended-run.ts';
@@ -108,8 +108,8 @@ export class Connection {
       send: async (call) => {
         const reply = throwIfError(await client.call(call), client);
         // The other warnings summarise the outcomes, which each call gets itself.
-        if (warningOf(reply)?.includes(UNUSED_RETRY_WARNING))
-          this.#warnOnce({ kind: 'unused retry', text: `enqueue: ${UNUSED_RETRY_WARNING}` });
+        const unused = warningsOf(reply).find(({ reason }) => reason === 'unused-retry');
+        if (unused !== undefined) this.#warnOnce({ kind: 'unused retry', text: `enqueue: ${unused.message}` });
         return reply;
       },
       retryPolicy: () => this.#retryPolicy(),
@@ -343,7 +343,8 @@ export class Connection {
       if (!isHealth) throwIfError(reply, this.#client);
       const warning = warningOf(reply);
       // A `put` response has its warnings in the body, so repeat only those about fields that were dropped.
-      const shouldWarn = asked.operation !== 'put' || warning?.includes(' is not stored ');
+      const shouldWarn =
+        asked.operation !== 'put' || warningsOf(reply).some(({ reason }) => reason === 'field-not-stored');
       if (warning !== undefined && shouldWarn) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
     };

@@ -298,13 +298,16 @@ function receives({ jobs, types = {} }: PoolQueues, { queue, type = '' }: FakeRu
 }
 
 function describe({ id, queue, options, payload, state, outcomes }: StoredRun): Fields {
-  const executions = outcomes.map(({ state: end, result = null, isResultOmitted, error = '', output }, index) => ({
-    attempt: index + 1,
-    success: end === 'succeeded',
-    reason: isResultOmitted ? 'result omitted' : error,
-    result,
-    output,
-  }));
+  const executions = outcomes.map(
+    ({ state: end, result = null, isResultOmitted, omission, error = '', output }, index) => ({
+      attempt: index + 1,
+      success: end === 'succeeded',
+      reason: isResultOmitted ? `result omitted: ${omission}` : error,
+      result,
+      result_omitted: isResultOmitted,
+      output,
+    }),
+  );
   return { id, job: queue, ...attributesOf(options), payload, state, reason: '', executions };
 }
 

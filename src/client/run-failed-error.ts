@@ -29,6 +29,6 @@ export function resultOf(run: FinishedRun): unknown {
   if (run.state !== 'succeeded') throw new RunFailedError(run);
   // A lost attempt may succeed after its retry was recorded.
   const attempt = run.executions.findLast(({ success }) => success);
-  if (attempt?.result === null && attempt.reason.startsWith('result ')) throw new ResultOmittedError(run.id, attempt);
+  if (attempt?.result_omitted === true) throw new ResultOmittedError(run.id, attempt.reason);
   return attempt?.result ?? null;
 }

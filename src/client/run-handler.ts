@@ -25,8 +25,10 @@ export interface HandlerOutcome<Result = unknown> {
   readonly delayMs?: number;
   /** True if the handler passed `exact` to `fail`. */
   readonly exact?: true;
-  /** True if `result` is null because it is too large or has no JSON form. `output` says which. */
+  /** True if `result` is null because it is too large or has no JSON form. */
   readonly isResultOmitted?: true;
+  /** Why the result was omitted. */
+  readonly omission?: string;
   /** Unless it succeeded: the checkpoint that the next attempt would get, if there is one. */
   readonly checkpoint?: unknown;
   /** The lines passed to `log`, warnings, and the stack trace of what the handler threw. */
@@ -86,15 +88,15 @@ export async function runHandler<Payload, Result>(
     result = null,
     error,
     exact,
-    result_omitted: isResultOmitted,
-  } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string; exact?: true; result_omitted?: true };
+    omission,
+  } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string; exact?: true; omission?: string };
   const end =
     error === undefined ? ({ state: 'succeeded', result: result as Result } as const) : failureOf(error, thrown);
   const kept = error !== undefined && saved !== null && { checkpoint: saved };
   return {
     ...end,
     ...(exact && { exact }),
-    ...(isResultOmitted && { isResultOmitted }),
+    ...(omission !== undefined && { isResultOmitted: true, omission }),
     ...kept,
     output: attempt.output,
     progress,

@@ -17,6 +17,8 @@ export interface KeptResult {
   readonly reason: string;
   /** The same explanation as a line for the output. */
   readonly note: string;
+  /** The details in `note`. Absent if the result was kept. */
+  readonly why?: string;
 }
 
 export const NO_RESULT: KeptResult = { result: null, reason: '', note: '' };
@@ -60,5 +62,5 @@ export function keepRawResult(json: string | JsonText, bytesMax = RESULT_BYTES_M
 }
 
 export function omittedResult(reason: OmissionReason, why: string): KeptResult {
-  return { result: null, reason, note: `carillon: the result is left out: ${why}\n` };
+  return { result: null, reason, why, note: `carillon: the result is left out: ${why}\n` };
 }

@@ -116,7 +116,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   catchUpWithinMs: FIRING,
   retry: {
     ...ALL,
-    prerequisite: (job) => neverRetries(job) && UNUSED_RETRY_WARNING,
+    prerequisite: (job) => neverRetries(job) && UNUSED_RETRY_WARNING.message,
   },
   pauseAfter: ALL,
   timeoutMs: ALL,

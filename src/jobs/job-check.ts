@@ -31,14 +31,14 @@ import { hasEventTriggers, isManualOnly, parentField, triggersOf } from './trigg
 import { shortDuration } from './values/field-types.ts';
 import { formatSize } from './values/size.ts';
 
-export const NO_WORKER_WARNING = 'no worker is connected for this job';
-
 export interface JobCheckContext extends TimingContext {
   readonly executors: readonly string[];
   /** Custom executors whose manifests are known. Default: none. */
   readonly programs?: ReadonlyMap<string, ExecutorKind>;
   /** The live nodes that can execute jobs. Null if unknown, which disables the placement warnings. */
   readonly nodes: readonly LiveNode[] | null;
+  /** The job's workers are expected to connect later, so their absence gets no warning. */
+  readonly awaitsWorkers?: boolean;
 }
 
 export interface LiveNode extends HasExecutors, HasTypes {
@@ -184,7 +184,7 @@ function placementWarnings(
   job: Job,
   { conditions, count }: ParsedTags,
   schedule: Schedule | null,
-  { nodes }: JobCheckContext,
+  { nodes, awaitsWorkers }: JobCheckContext,
 ): string[] {
   if (nodes === null) return [];
   const wanted = Object.entries(conditions);
@@ -192,7 +192,8 @@ function placementWarnings(
   const eligible = matching.filter((node) => hasExecutor(node, job));
   if (eligible.length === 0) {
     const fate = describeWithoutNode(job, schedule);
-    if (job.executor === 'worker' && wanted.length === 0) return [`${NO_WORKER_WARNING}: ${fate}`];
+    if (job.executor === 'worker' && wanted.length === 0)
+      return awaitsWorkers ? [] : [`no worker is connected for this job: ${fate}`];
     const tagged = wanted.length === 0 ? 'has slots' : `matches the tags ${shown(wanted)}`;
     const able = `${wanted.length === 0 ? '' : `${tagged} and `}has the executor ${job.executor}`;
     const requirement = matching.length === 0 ? tagged : `${able}${describeRequirements(job.executor)}`;

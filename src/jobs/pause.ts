@@ -15,6 +15,8 @@ export interface Pause extends Attributed {
   readonly reason: string;
   /** It holds manual and enqueued runs, whatever the job's `on_pause`. */
   readonly isHolding?: boolean;
+  /** Set by the restore of a job. Read it with `restoreOfPause`, since older pauses lack it. */
+  readonly restore?: { readonly earlierReason: string | null };
 }
 
 export const PAUSE_REASON_MAX = 500;

@@ -1,4 +1,5 @@
 /** How a response tells its client that the data may be out of date. Shared by the server, the client and the web UI. */
+import type { WarningFields } from './warning.ts';
 import { parseInstant, writeInstant } from './schedule/time/instant.ts';
 
 export const STALE_HEADER = 'Carillon-Stale';
@@ -17,8 +18,8 @@ export function stalenessHeaders({ reason, asOfMs }: Staleness): Record<string, 
 }
 
 /** The sentence in `Carillon-Warning`, for clients that do not know the headers above. */
-export function stalenessWarning(staleness: Staleness): string {
-  return stalenessText(staleness, writeAsOf);
+export function stalenessWarning(staleness: Staleness): WarningFields {
+  return { reason: 'stale-read', message: stalenessText(staleness, writeAsOf) };
 }
 
 /** Rounds down to whole seconds, which is easier to read and keeps the time a valid lower bound. */

@@ -146,6 +146,12 @@ function certificateError(pair: CertificatePair): readonly ['http-tls-cert' | 'h
 export class SecretFileReader {
   readonly faults: ValidationError[] = [];
   readonly warnings: string[] = [];
+  readonly #title: string | undefined;
+
+  /** `title` replaces the setting's flag in warnings, for a path that is given inside the setting's file. */
+  constructor(title?: string) {
+    this.#title = title;
+  }
 
   /** A world-readable file causes a warning if it is `secret`, and an error if it is `private`. */
   async read<Value>(
@@ -164,7 +170,7 @@ export class SecretFileReader {
       if (kind === 'private' && !(await isOnReadOnlyMount(path)))
         return this.reject(name, path, 'can be read by every user of this machine: restrict it with chmod 600');
       this.warnings.push(
-        `--${publicName(name)} ${path}: every user of this machine can read it; chmod 600 would keep it secret`,
+        `${this.#title ?? `--${publicName(name)}`} ${path}: every user of this machine can read it; chmod 600 would keep it secret`,
       );
     }
     return reading.value;

@@ -1,7 +1,6 @@
 /** Starts and stops `carillon server`, a node that takes part in Raft consensus, serves clients and can run jobs. */
 
 import type { HealthView } from '../api/backend.ts';
-import { whyNoLeader } from '../api/cluster/state-checks.ts';
 import { API } from '../api/dispatch.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
@@ -369,7 +368,7 @@ export class LeadershipLog {
     if (nowMs < this.#gap.warnAtMs) return;
     this.#gap.warnAtMs = nowMs + REPEAT_WARNING_MS;
     const seconds = Math.round((nowMs - this.#gap.sinceMs) / 1_000);
-    const reason = whyNoLeader(checks)?.replace(/^no leader is known: /, '') ?? 'no leader is reachable';
+    const reason = checks.find(({ name, isOk }) => name === 'leader' && !isOk)?.cause ?? 'no leader is reachable';
     this.#log.warn(`this server knows no leader: ${reason}`, { seconds });
   }
 }

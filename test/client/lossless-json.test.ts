@@ -62,7 +62,11 @@ test('a run whose result is omitted succeeds, but reading the result throws with
   queue.work((name) => results[name as keyof typeof results]);
   const id = await queue.enqueue('large');
 
-  await assert.rejects(queue.result(id), { name: 'ResultOmittedError', run: id, reason: /^it has 1100002 bytes/ });
+  await assert.rejects(queue.result(id), {
+    name: 'ResultOmittedError',
+    run: id,
+    reason: /^result omitted: it has 1100002 bytes/,
+  });
   await assert.rejects(queue.run('set'), {
     code: 'result-omitted',
     message: /the Set in result\.ids has no JSON form/,

@@ -10,7 +10,7 @@ import type { ClientReply } from '../../src/client/client.ts';
 import { ATTENTION_KINDS } from '../../src/jobs/attention.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { checkJob, NO_WORKER_WARNING } from '../../src/jobs/job-check.ts';
+import { checkJob } from '../../src/jobs/job-check.ts';
 import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
 import { type ManualTopic, manualPath } from '../../src/jobs/manual-links.ts';
 import { WARNING_SECTIONS, warningSection } from '../../src/jobs/manual-sections.ts';
@@ -170,14 +170,12 @@ test('the help links to the first HTTP server, with its path prefix and without 
 test('the CLI prints the link of a repeated warning once', () => {
   const printed: string[] = [];
   const print = warningPrinter((text) => printed.push(text), 'http://one.example/ui/');
-  const reply = { header: (name: string) => (/warning/i.test(name) ? NO_WORKER_WARNING : undefined) } as ClientReply;
+  const warning = 'no worker is connected for this job';
+  const reply = { header: (name: string) => (name === 'Carillon-Warning' ? warning : undefined) } as ClientReply;
 
   for (const name of ['mail', 'images']) print({ operation: 'put', name }, reply);
 
-  assert.deepEqual(printed, [
-    `${NO_WORKER_WARNING}\n  see http://one.example/ui/manual/executors.html#workers`,
-    NO_WORKER_WARNING,
-  ]);
+  assert.deepEqual(printed, [`${warning}\n  see http://one.example/ui/manual/executors.html#workers`, warning]);
 });
 
 function assertLinked(topics: readonly ManualTopic[]): void {

@@ -4,7 +4,6 @@ import { silentLog } from '../../src/base/telemetry.ts';
 import { LeadershipLog } from '../../src/startup/server-node.ts';
 
 const REASON = 'it takes 2 of 3 servers to elect a leader, and this server cannot reach s2, s3';
-const DETAIL = `no leader is known: ${REASON}`;
 
 function setup() {
   const lines: string[] = [];
@@ -14,7 +13,10 @@ function setup() {
   const elect = (name: string, term: number, nowMs: number) =>
     leadership.observe({ leader: { node: `id-of-${name}`, name }, term, checks: [] }, nowMs);
   const leaderless = (nowMs: number) =>
-    leadership.observe({ leader: null, term: 2, checks: [{ name: 'leader', isOk: false, detail: DETAIL }] }, nowMs);
+    leadership.observe(
+      { leader: null, term: 2, checks: [{ name: 'leader', isOk: false, detail: '', cause: REASON }] },
+      nowMs,
+    );
   return { lines, leadership, elect, leaderless };
 }
 

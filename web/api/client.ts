@@ -1,5 +1,6 @@
 /** HTTP client for the public API of the server that served the UI. Sends the signed-in user's token. */
 
+import { readWarnings, type WarningFields } from '../../src/jobs/warning.ts';
 import type { Problem } from '../../src/api/common-schemas.ts';
 import { readStaleness, type Staleness } from '../../src/jobs/staleness.ts';
 import { isUnexpired, keyOf, markAnswered } from './idempotency-keys.ts';
@@ -26,7 +27,7 @@ export type FieldError = NonNullable<Problem['errors']>[number];
 
 export interface Reply<Body> {
   readonly body: Body;
-  readonly warning?: string | null;
+  readonly warnings?: readonly WarningFields[];
   /** The total number of items across all pages. */
   readonly total: number;
   readonly node: string | null;
@@ -51,7 +52,7 @@ export async function fetchJson<Body>(path: string, request: Request = {}): Prom
   const { headers } = response;
   return {
     body: (request.parse ?? JSON.parse)(text) as Body,
-    warning: warningOf(response),
+    warnings: warningsOf(response),
     total: Number(headers.get('X-Total-Count') ?? 0),
     node: headers.get('X-Whom'),
     index: Number(headers.get('X-Carillon-Index') ?? 0),
@@ -74,7 +75,7 @@ export async function fetchResponse(path: string, request: Request): Promise<Res
       // A saved job's name is not in the request's path.
       const written = path === '/v1/jobs' ? (response.headers.get('Location') ?? path) : path;
       // The dialog of a bulk action shows the warnings of its preview.
-      if (!/^\/v1\/runs\/.*[?&]preview=true/.test(path)) recordWarning(written, warningOf(response));
+      if (!/^\/v1\/runs\/.*[?&]preview=true/.test(path)) recordWarning(written, warningsOf(response));
       return response;
     } catch (error) {
       const isDefinitive = !isOutcomeUnknown(error);
@@ -122,13 +123,6 @@ export function selection(fields: QueryFields): string {
   return text === '' ? '' : `?${text}`;
 }
 
-export function warningOf({ headers }: Response): string | null {
-  const text = headers.get('Carillon-Warning');
-  if (text === null) return null;
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    // The text contains a literal percent sign.
-    return text;
-  }
+export function warningsOf({ headers }: Response): readonly WarningFields[] {
+  return readWarnings((name) => headers.get(name));
 }

@@ -2,6 +2,7 @@
 
 import { Component, type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
+import { joinWarnings } from '../../src/jobs/warning.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
 import { type Staleness, stalenessText } from '../../src/jobs/staleness.ts';
 import { ApiError } from '../api/client.ts';
@@ -125,10 +126,10 @@ function WarningsBanner(): ReactNode {
       {warnings.length > 0 && (
         <>
           <div>
-            {warnings.map(({ route, subject, text }) => (
+            {warnings.map(({ route, subject, parts }) => (
               <p key={route}>
                 <b>Warning:</b> {subject}
-                <ServerText>{text}</ServerText> <ManualLink warning={text} />
+                <ServerText>{joinWarnings(parts)}</ServerText> <ManualLink warning={joinWarnings(parts)} />
               </p>
             ))}
           </div>

@@ -59,7 +59,7 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
   }, [saveError]);
   // The editor shows the job's warnings itself, so the banner about its last save would repeat them.
   useEffect(() => {
-    if (name !== undefined) recordWarning(`/v1/jobs/${encodeSegment(name)}`, null);
+    if (name !== undefined) recordWarning(`/v1/jobs/${encodeSegment(name)}`, []);
   }, [name]);
 
   const save = (request: Saving): void => {

@@ -48,9 +48,9 @@ async function* serverSteps(verb: Verb, selector: Selector, mode: Mode): AsyncGe
   let cursor: string | null = null;
   do {
     const path: string = `/v1/runs/${verb}${selection({ ...selector, preview: mode === 'preview' ? 'true' : null, cursor })}`;
-    const { body, warning } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
+    const { body, warnings = [] } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
     const matched = Object.values(body.skipped).reduce((left, runs) => left - runs, body.matched);
-    yield { ...body, matched, warnings: warning?.split('; ') ?? [] };
+    yield { ...body, matched, warnings };
     cursor = body.next;
   } while (cursor !== null);
 }
@@ -64,7 +64,9 @@ function add(totals: Totals, step: Step): Totals {
     matched: totals.matched + step.matched,
     changed: totals.changed + step.changed,
     scanned: totals.scanned + step.scanned,
-    warnings: [...new Set([...(totals.warnings ?? []), ...(step.warnings ?? [])])],
+    warnings: [
+      ...new Map([...(totals.warnings ?? []), ...(step.warnings ?? [])].map((one) => [one.message, one])).values(),
+    ],
     skipped,
     sample: [...totals.sample, ...step.sample].slice(0, SAMPLE_MAX),
   };

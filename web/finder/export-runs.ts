@@ -1,5 +1,6 @@
 /** Follows a scan to its end, and saves the runs as a file. Nothing is saved unless the scan is complete. */
 
+import { joinWarnings } from '../../src/jobs/warning.ts';
 import type { FoundRuns } from '../../src/api/selection/schemas.ts';
 import { MINUTE_MS } from '../../src/base/time-units.ts';
 import { type ExportOptions, RunExport } from '../../src/jobs/runs/run-export.ts';
@@ -26,14 +27,14 @@ const SAVING_MS = 10 * MINUTE_MS;
 /** Returns the warnings about what the file lacks. */
 export async function exportRuns({ selector, signal, onProgress, ...options }: ExportRequest): Promise<string[]> {
   const [file, spool] = [new RunExport(options), new Spool()];
-  const warnings = new Set<string | null | undefined>();
+  const warnings = new Set<string>();
   const unsearched = { items: [], next: null, scanned: 0, total: null, skipped_payloads: 0, partial_outputs: 0 };
   try {
     for (let cursor: string | null = ''; cursor !== null;) {
-      const { body, warning } = await fetchPage(query({ ...selector, ...file.query, cursor }), signal);
+      const { body, warnings: ofPage = [] } = await fetchPage(query({ ...selector, ...file.query, cursor }), signal);
       const page: FoundRuns = JSON.parse(body);
       await spool.write(file.write(body));
-      warnings.add(warning);
+      warnings.add(joinWarnings(ofPage));
       unsearched.skipped_payloads += page.skipped_payloads ?? 0;
       unsearched.partial_outputs += page.partial_outputs ?? 0;
       onProgress(file.runs);

@@ -1,4 +1,5 @@
 /** The bulk writes on runs, with their texts, in which `#` is the number of runs. */
+import type { WarningFields } from '../../src/jobs/warning.ts';
 import type { ChangedRuns } from '../../src/api/selection/actions/schemas.ts';
 import { phasesOf } from './phase-counts.ts';
 
@@ -51,7 +52,7 @@ export function verbsFor(filter: string, mayHave: (phase: string) => boolean): r
 }
 
 export type Mode = 'preview' | 'write';
-export type Step = { readonly warnings?: readonly string[] } & Pick<
+export type Step = { readonly warnings?: readonly WarningFields[] } & Pick<
   ChangedRuns,
   'matched' | 'changed' | 'scanned' | 'skipped' | 'skipped_because' | 'sample' | 'until'
 >;

@@ -76,8 +76,11 @@ const CAUSES: Readonly<Record<Run['cause'], string>> = {
 };
 
 /** Returns what a queued run is waiting for, as a phrase that can follow "waiting". */
-export function waitReasonOf({ why = '' }: Pick<ListedRun, 'why'>, zone: string): string {
-  return withLocalTimes(why.replace(/^waits /, ''), zone);
+export function waitReasonOf(
+  { why = '', wait_phrase: phrase = why }: Pick<ListedRun, 'why' | 'wait_phrase'>,
+  zone: string,
+): string {
+  return withLocalTimes(phrase, zone);
 }
 
 /** Returns the scheduled time, the delayed start time or the creation time, in that order of preference. */

@@ -25,16 +25,16 @@ export interface CrontabPreview {
 
 export async function previewCrontab(input: CrontabInput): Promise<CrontabPreview> {
   const { text, labels, ...options } = input;
-  const imported = importCrontab(text, options);
+  const imported = importCrontab(text, { ...options, where: FIELDS });
   const jobs = imported.jobs.map((job) => {
     const document = { ...job.document, ...(labels && { metadata: labels }) };
-    return { ...job, document, notes: job.notes.map(withFieldNames) };
+    return { ...job, document };
   });
   const body = jobs.map(({ document }) => document);
   const plans = jobs.length === 0 ? [] : (await fetchJson<PlannedJob[]>('/v1/plan', { method: 'POST', body })).body;
   return {
     jobs: jobs.map((job, index) => ({ ...job, plan: plans[index], refusal: refusalOf(plans[index]) })),
-    notes: imported.notes.map((note) => ({ ...note, text: withFieldNames(note.text) })),
+    notes: imported.notes,
   };
 }
 
@@ -45,13 +45,7 @@ function refusalOf(plan: PlannedJob | undefined): string | undefined {
   return plan?.problem?.detail ?? 'the server did not check it';
 }
 
-/** The importer's advice refers to the CLI's flags. */
-function withFieldNames(note: string): string {
-  return note
-    .replace(/with --user$/, 'in the field “User”')
-    .replace(/with --home$/, 'in the field “Home directory”')
-    .replace(/with --tag name=value$/, 'in the field “Node tags”');
-}
+const FIELDS = { user: 'in the field “User”', home: 'in the field “Home directory”', tags: 'in the field “Node tags”' };
 
 /** Never replaces a job. A job that is to be paused stays disabled until then, so that it cannot start in between. */
 export function createImported(jobs: readonly ImportedJob[], shouldPause: boolean): JobAction {
@@ -61,7 +55,7 @@ export function createImported(jobs: readonly ImportedJob[], shouldPause: boolea
     const body = shouldPause ? { ...document, disabled: true } : document;
     await fetchJson(path, { method: 'PUT', body, headers: { 'If-None-Match': '*' } });
     // The preview shows the same warnings next to the job.
-    recordWarning(path, null);
+    recordWarning(path, []);
     if (!shouldPause) return 'was created';
     try {
       await fetchJson(`${path}/pause${query({ reason: 'imported from a crontab' })}`, { method: 'POST' });

@@ -115,7 +115,7 @@ export function pauseJob(pause: Pause, shouldHold: boolean): JobAction {
     const path = `/v1/queues/${encodeSegment(job)}`;
     // The pause has taken effect, so a failure here must not be reported as "not changed".
     await fetchJson(path, { method: 'PUT', body: { on_pause: 'hold' } }).catch((error: unknown) =>
-      recordWarning(path, `it is paused, but on_pause was not saved: ${textOf(error)}`),
+      recordWarning(path, [{ message: `it is paused, but on_pause was not saved: ${textOf(error)}` }]),
     );
     return 'is paused';
   };

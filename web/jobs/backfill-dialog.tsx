@@ -192,7 +192,7 @@ function useMissed(job: string, period: Period | null, also: readonly Kind[], is
   return {
     times: times.toReversed(),
     others,
-    warnings: (range && found.data?.warning?.split('; ')) ?? [],
+    warnings: (range && found.data?.warnings) ?? [],
     hasMore: all > times.length,
     isKnown: range === null || isFresh(found),
     error: found.error,

@@ -1,6 +1,7 @@
 /** Warns if the job's shell command can end with the wrong result. */
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
+import { joinWarnings } from '../../src/jobs/warning.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { textToCheck } from '../../src/jobs/options/shell-syntax.ts';
 import type { ShellJob } from '../../src/jobs/shell/advice.ts';
@@ -16,7 +17,10 @@ export function CommandWarning({ job }: { readonly job: Job }): ReactNode {
     queryFn: async () => (await import('../../src/jobs/shell/advice.ts')).commandWarning(definition) ?? '',
   });
   const banner = useWriteWarnings();
-  if (!warning || banner.some(({ subject, text }) => subject === `${job.name}: ` && text.includes(warning)))
+  if (
+    !warning ||
+    banner.some(({ subject, parts }) => subject === `${job.name}: ` && joinWarnings(parts).includes(warning))
+  )
     return null;
   return (
     <p className="warning command-warning">

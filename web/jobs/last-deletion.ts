@@ -18,7 +18,7 @@ export function noteDeleted(job: Job): void {
 
 /** Also removes the server's warning about the deletion, which is out of date. */
 export function noteRestored(name: string): void {
-  recordWarning(`/v1/jobs/${encodeSegment(name)}`, null);
+  recordWarning(`/v1/jobs/${encodeSegment(name)}`, []);
   publish(deleted.filter((job) => job.name !== name));
 }
 

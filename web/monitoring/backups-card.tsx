@@ -3,7 +3,7 @@ import { useMutation } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type { BackupStatus } from '../../src/api/backup/schemas.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
-import { fetchResponse, warningOf } from '../api/client.ts';
+import { fetchResponse, warningsOf } from '../api/client.ts';
 import { saveResponse } from '../api/download.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { useApi } from '../api/queries.ts';
@@ -96,6 +96,6 @@ async function downloadBackup(): Promise<string> {
   const response = await fetchResponse('/v1/backup', {});
   const name = /filename="(.+)"/.exec(response.headers.get('Content-Disposition') ?? '')?.[1] ?? 'carillon.jsonl.gz';
   await saveResponse(response, name);
-  recordWarning('/v1/backup', warningOf(response));
+  recordWarning('/v1/backup', warningsOf(response));
   return name;
 }

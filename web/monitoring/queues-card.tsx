@@ -1,6 +1,7 @@
 /** The overview's queues: the largest backlogs, paused queues, and those with a problem. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
+import { waitReasonOf } from '../format/status.ts';
 import type { AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Queue, Queues } from '../../src/api/queues/schemas.ts';
 import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
@@ -11,7 +12,7 @@ import { endOfPause } from '../format/text.ts';
 import { useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { notableQueues, QUEUES_SHOWN, type QueueState, stateOf } from '../queues/queue-state.ts';
-import { figure, queuePath, queueReasonOf } from '../queues/queue-text.ts';
+import { figure, queuePath } from '../queues/queue-text.ts';
 
 const LOADED_MAX = 50;
 const COLUMNS = [
@@ -68,7 +69,7 @@ export function QueuesCard({ problems }: { readonly problems: readonly Attention
 function detailOf(queue: Queue, { text }: QueueState, zone: string): string {
   if (queue.paused !== null && text === 'paused') return `paused ${endOfPause(queue.paused, zone)}`;
   if (queue.waiting === 0 || queue.paused !== null || queue.disabled) return text;
-  const wait = `waiting ${queueReasonOf(queue, zone)}`;
+  const wait = `waiting ${waitReasonOf(queue, zone)}`;
   return ['active', 'no workers', 'quarantined'].includes(text) ? wait : `${text}, ${wait}`;
 }
 

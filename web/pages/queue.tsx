@@ -2,6 +2,7 @@
 
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
+import { waitReasonOf } from '../format/status.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { WholeQueue } from '../../src/api/queues/schemas.ts';
 import { ApiError, encodeSegment } from '../api/client.ts';
@@ -16,7 +17,7 @@ import { LimitsCard } from '../queues/limits-card.tsx';
 import { QueueActions } from '../queues/queue-actions.tsx';
 import { QueueSearch } from '../queues/queue-search.tsx';
 import { type QueueState, stateOf } from '../queues/queue-state.ts';
-import { ageText, drainText, figure, NO_FIGURE, queueReasonOf } from '../queues/queue-text.ts';
+import { ageText, drainText, figure, NO_FIGURE } from '../queues/queue-text.ts';
 import { RetryingCard } from '../queues/retrying-card.tsx';
 import { RunsCard } from '../queues/runs-card.tsx';
 import { SchedulesCard } from '../queues/schedules-card.tsx';
@@ -92,7 +93,7 @@ function Summary({ queue, state: { needsAttention, kind, text } }: StateProps): 
           : `${count(queue.retrying, 'run is', 'runs are')} waiting to retry.`
         : why === undefined || paused !== null
           ? `${count(waiting, 'run is', 'runs are')} waiting.`
-          : `The oldest run is waiting ${queueReasonOf(queue, zone)}.`}
+          : `The oldest run is waiting ${waitReasonOf(queue, zone)}.`}
     </p>
   );
 }

@@ -1,7 +1,6 @@
 /** Describes queues in words and figures. */
 import type { Queue } from '../../src/api/queues/schemas.ts';
 import { estimateDrain } from '../../src/jobs/runs/drain-estimate.ts';
-import { waitReasonOf } from '../format/status.ts';
 import { duration } from '../format/time.ts';
 
 export function queuePath(name: string): string {
@@ -11,11 +10,6 @@ export function queuePath(name: string): string {
 /** How long the oldest run has waited, in whole seconds, or null if none is waiting. */
 function oldestMs({ waiting_since: since }: Pick<Queue, 'waiting_since'>, nowMs: number): number | null {
   return since === null ? null : Math.max(0, Math.floor((nowMs - Date.parse(since)) / 1_000) * 1_000);
-}
-
-/** What the oldest run is waiting for, without the runs that hold a limit: in a busy queue they change constantly. */
-export function queueReasonOf(queue: Pick<Queue, 'why'>, zone: string): string {
-  return waitReasonOf(queue, zone).replace(/, held by run .*$/, '');
 }
 
 /** Shown for a figure that does not apply or is not known yet. */

@@ -16,11 +16,14 @@ export interface Step {
   readonly before?: string;
 }
 
+/** Such a wait is described by the event that ends it. */
+const ENDING_BLOCKERS: ReadonlySet<WholeRun['blocked_by']> = new Set(['paused', 'disabled', 'quarantined']);
+
 /** The current wait of an active run that has no running attempt. The page's header gives the reason. */
 function lastStepOf(run: WholeRun, executions: readonly Execution[], waitedMs: number, zone: string) {
   if (executions.length === 0) {
-    const reason = waitReasonOf(run, zone);
-    return { name: 'waiting', took: reason.startsWith('until ') ? reason : `${duration(waitedMs)} so far` };
+    const hasEnd = run.state === 'delayed' ? run.begins_at !== undefined : ENDING_BLOCKERS.has(run.blocked_by);
+    return { name: 'waiting', took: hasEnd ? waitReasonOf(run, zone) : `${duration(waitedMs)} so far` };
   }
   const { next_try_at: next } = run;
   return { name: 'waiting to retry', took: next ? `until ${formatTime(next, zone, 'second')}` : '' };

@@ -21,6 +21,8 @@ type Outcome[R any] struct {
 	// Result is what a producer would get: the handler's result after a round trip through JSON, or the zero value if
 	// a worker would have omitted it.
 	Result R
+	// Omission says why a worker would have omitted the result, or is empty.
+	Omission string
 	// Err is the handler's error, or a [*carillon.PanicError]. Use errors.As to find a [*carillon.SnoozeError] or a
 	// [*carillon.PermanentError].
 	Err error
@@ -87,7 +89,11 @@ func drain[R any](ctx context.Context, cluster *Cluster, routes []carillon.Route
 		task.ExecutionID, task.Fence = fmt.Sprintf("%s-%d", run.ID, task.Attempt), int64(task.Attempt)
 		task.Type, task.EnqueuedAt, task.Checkpoint, task.Batch = run.Type, run.CreatedAt, run.checkpoint, run.follows
 		outcome, result := call[R](ctx, handler, task, run.Payload)
-		cluster.record(run.ID, carillon.Attempt{ID: task.ExecutionID, Result: result}, outcome.Err, outcome.Output, outcome.Checkpoint)
+		ended := carillon.Attempt{ID: task.ExecutionID, Result: result}
+		if outcome.Omission != "" {
+			ended.ResultOmitted, ended.Reason = true, "result omitted: "+outcome.Omission
+		}
+		cluster.record(run.ID, ended, outcome.Err, outcome.Output, outcome.Checkpoint)
 		outcomes = append(outcomes, outcome)
 	}
 	return outcomes
@@ -115,8 +121,6 @@ func (c *Cluster) record(id string, ended carillon.Attempt, err error, output st
 	state := carillon.StateSucceeded
 	if err != nil {
 		state, ended.Reason = carillon.StateFailed, fmt.Sprint(err)
-	} else if ended.Result == nil {
-		ended.Reason = "result omitted"
 	}
 	var snooze *carillon.SnoozeError
 	if errors.As(err, &snooze) {
@@ -152,9 +156,8 @@ func call[R, P, Returned any](
 		if err != nil {
 			return err
 		}
-		var note string
-		if result, note = attempt.EncodeResult(returned, attempt.ResultBytesMax); result == nil {
-			fmt.Fprint(reports, note)
+		if result, outcome.Omission = attempt.EncodeResult(returned, attempt.ResultBytesMax); result == nil {
+			fmt.Fprint(reports, attempt.OmissionNote(outcome.Omission))
 			return nil
 		}
 		return json.Unmarshal(result, &outcome.Result)

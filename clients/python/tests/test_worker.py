@@ -189,6 +189,7 @@ class WorkerTest(ServerTest):
 
         self.assertEqual([len(ends[execution]["result"]) for execution in "ac"], [3000, 3000])
         self.assertRegex(ends["b"].pop("output"), r"^working\ncarillon: the result is left out: .*413.*\n$")
+        self.assertIn("413", ends["b"].pop("omission"))
         self.assertEqual(ends["b"], {"execution": "b", "ended": True, "result_omitted": True})
 
     def test_it_tries_the_next_server_after_a_404_from_a_proxy(self):

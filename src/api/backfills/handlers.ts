@@ -1,4 +1,5 @@
 /** Handlers that check, start, list, show, cancel and resume backfills. */
+import { type Warning, warningLists } from '../../jobs/warning.ts';
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { fullJob } from '../../jobs/job.ts';
@@ -53,7 +54,7 @@ async function checkBackfill(context: ApiContext, request: ApiRequest): Promise<
   const overlaps = await context.backend.backfills.overlaps(plan.wanted);
   const warnings = [...(await planWarnings(context, plan)), ...overlaps.map(overlapWarning)];
   const refusal = backfillRefusal(fullJob(plan.view.job), plan.wanted.change)?.message ?? null;
-  return { status: 200, headers: {}, body: { total: plan.wanted.times.length, warnings, refusal } };
+  return { status: 200, headers: {}, body: { total: plan.wanted.times.length, ...warningLists(warnings), refusal } };
 }
 
 async function startBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -95,7 +96,8 @@ async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise
   if (await isExpiredRepeat(context, request, 'resume-backfill')) throw expiredWrite(request.id);
   const { row } = await readBackfill(context, request.id);
   const { id, cancelled } = row;
-  const warnings = cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
+  const warnings: Warning[] =
+    cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
   if (cancelled !== undefined && warnings.length === 0) warnings.push(...(await rerunWarnings(context, row)));
   const { times } = expectResult(await submit(context, request, { type: 'resume-backfill', backfill: id }), 'backfill');
   if (times > 0 && warnings.length === 0) {
@@ -132,11 +134,11 @@ async function changed(
   context: ApiContext,
   id: string,
   status: number,
-  warnings: readonly string[] = [],
+  warnings: readonly Warning[] = [],
 ): Promise<ApiResponse> {
   const body = {
     ...writeBackfill(await readAfterWrite(readBackfill(context, id))),
-    ...(warnings.length > 0 && { warnings }),
+    ...(warnings.length > 0 && { warnings: warningLists(warnings).warnings }),
   };
   return withWarnings({ status, headers: {}, body: body as JsonOut }, warnings);
 }

@@ -1,3 +1,4 @@
+import { REASONS_OF_WARNINGS } from '../common-schemas.ts';
 import {
   as,
   bool,
@@ -82,6 +83,7 @@ export const BACKFILL_CHECK = object(
   {
     total: integer('the number of times'),
     warnings: listOf(text(), 'work that the backfill would omit or repeat'),
+    warning_reasons: REASONS_OF_WARNINGS,
     refusal: orNull(text("why the job's settings do not allow it")),
   },
   'BackfillCheck',

@@ -1,8 +1,9 @@
 /** Warns about work that a backfill would omit or repeat. */
+import type { Warning } from '../../jobs/warning.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { backfillWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob } from '../../jobs/job.ts';
-import { REPEATS_WARNING_START, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import { RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import { hasForgottenTimes } from '../jobs/deletion-gap.ts';
@@ -16,9 +17,9 @@ export async function planWarnings(
   context: ApiContext,
   { view, wanted, period, omissions }: BackfillPlan,
   reruns?: Reruns,
-): Promise<readonly string[]> {
+): Promise<readonly Warning[]> {
   const { name, times, parallel, waitsForWorkflows } = wanted;
-  const warnings = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
+  const warnings: Warning[] = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
   // Calendars do not apply to listed times.
   if (period !== undefined && times[0] !== undefined)
     warnings.push(...context.backend.schedules.calendarStartWarnings(fullJob(view.job), view.zone, times[0]));
@@ -39,7 +40,7 @@ export async function rerunWarnings(
   context: ApiContext,
   wanted: BackfillRequest | BackfillRow,
   reruns?: Reruns,
-): Promise<readonly string[]> {
+): Promise<readonly Warning[]> {
   const { count, unknown, doneTimes } = reruns ?? (await context.backend.backfills.reruns(wanted));
   if (wanted.isMissingOnly) {
     const isUnknown = unknown > 0 || ('name' in wanted && (await hasForgottenTimes(context, wanted, doneTimes)));
@@ -48,12 +49,15 @@ export async function rerunWarnings(
   return count === 0
     ? []
     : [
-        `${REPEATS_WARNING_START} ${pluralize(count, 'time')} that already ran or started: to skip those, use --missing (missing in the API)`,
+        {
+          reason: 'backfill-repeats',
+          message: `this backfill repeats ${pluralize(count, 'time')} that already ran or started: to skip those, use --missing (missing in the API)`,
+        },
       ];
 }
 
 /** After a plain backfill was stored without a warning of repeats: another repair may have come in between. */
-export async function raceWarnings({ backend }: ApiContext, id: string): Promise<readonly string[]> {
+export async function raceWarnings({ backend }: ApiContext, id: string): Promise<readonly Warning[]> {
   const row = (await backend.backfills.get(id))?.row;
   if (row === undefined || row.isMissingOnly) return [];
   const { count } = await backend.backfills.reruns(row);

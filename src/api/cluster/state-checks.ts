@@ -23,9 +23,9 @@ export interface Reachability {
 }
 
 export function leaderCheck(reader: DiskReader, leader: string | null, reachability: Reachability): Check {
-  if (leader === null)
-    return { name: 'leader', isOk: false, detail: `no leader is known: ${explainNoLeader(reader, reachability)}` };
-  return { name: 'leader', isOk: true, detail: nameOf(reader, leader) };
+  if (leader !== null) return { name: 'leader', isOk: true, detail: nameOf(reader, leader) };
+  const cause = explainNoLeader(reader, reachability);
+  return { name: 'leader', isOk: false, detail: `no leader is known: ${cause}`, cause };
 }
 
 /** Warns about unreachable servers, which would otherwise go unnoticed as long as there is a leader. */

@@ -1,5 +1,6 @@
 /** Handlers for compatibility with the Dkron scheduler: job import, history deletion, statistics and shutdown. */
 
+import type { WarningReason } from '../../jobs/warning.ts';
 import { CodedError, jobSubject, type ValidationError } from '../../base/errors.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
@@ -11,7 +12,6 @@ import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
 import type { Problem } from '../common-schemas.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';
 import { hasNumberOfTargets } from '../jobs/choose-defaults.ts';
-import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
 import type { SaveRequest } from '../jobs/mistakes.ts';
 import { putList } from '../jobs/put-list.ts';
 import { withFieldNames } from '../jobs/unknown-fields.ts';
@@ -57,10 +57,12 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
       const list = await putList(context, part);
       const outcomes = list.body as readonly {
         readonly problem?: Problem;
-        readonly warnings?: string[];
+        readonly warnings?: readonly string[];
+        readonly warning_reasons?: readonly (WarningReason | null)[];
       }[];
-      for (const warning of outcomes.flatMap(({ warnings = [] }) => warnings))
-        if (isDroppedFieldWarning(warning)) dropped.add(warning);
+      for (const { warnings = [], warning_reasons: reasons } of outcomes)
+        for (const [index, warning] of warnings.entries())
+          if (reasons?.[index] === 'field-not-stored') dropped.add(warning);
       const reasons = outcomes.map(
         ({ problem }) =>
           problem && (problem.subject && problem.errors ? describeFaults(problem.errors) : problem.detail),

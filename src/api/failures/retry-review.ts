@@ -1,5 +1,6 @@
 /** Predicts what retrying a request's runs does: which it skips, and which surprises it causes. All retry routes ask here. */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { cacheLast } from '../../base/cache-last.ts';
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -50,7 +51,7 @@ export class RetryReview {
     this.#nowMs = Math.max(nowMs, reader.get(keys.meta)?.loggedMs ?? 0);
   }
 
-  get warnings(): readonly string[] {
+  get warnings(): readonly Warning[] {
     return [...this.#surprises].flatMap(([surprise, jobs]) => surpriseWarnings(surprise, [...jobs]));
   }
 

@@ -1,5 +1,6 @@
 /** Reads the retry options of a request, and starts its review. */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { CHECK_RETRY_PARAMS, RETRY_PARAMS } from '../operation-definition.ts';
 import { readFields } from '../query.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
@@ -11,7 +12,7 @@ export function startReview(context: ApiContext, { query }: ApiRequest): RetryRe
 }
 
 interface CheckedRetries {
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   readonly obstacles?: ReadonlyMap<string, Obstacle>;
 }
 

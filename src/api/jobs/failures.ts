@@ -1,5 +1,6 @@
 /** Handlers that report recently failed jobs (`failures`) and scheduled times that did not run (`missed`). */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
@@ -150,7 +151,7 @@ async function missedTimesByJob(
   { query }: ApiRequest,
   jobs: readonly JobView[],
   zone?: string,
-): Promise<{ readonly body: JsonOut[]; readonly surprises: readonly string[] }> {
+): Promise<{ readonly body: JsonOut[]; readonly surprises: readonly Warning[] }> {
   const clock = wallClockIn(context, zone);
   const {
     from,

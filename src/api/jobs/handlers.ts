@@ -39,6 +39,7 @@ import {
   pageHeaders,
   wallClockIn,
   withWarnings,
+  hasFeatureLevel,
 } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeFire } from '../view-json.ts';
@@ -124,13 +125,15 @@ function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiRes
 
 async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { of, reason, until } = readPauseQuery(request);
-  const { hold, replace } = readFields(OPERATIONS.pause.query, request.query);
+  const { hold, replace, earlier_reason: earlierReason } = readFields(OPERATIONS.pause.query, request.query);
   if (hold === 'true' && of.type !== 'job') throw invalidField('hold', hold, 'false', 'requires the name of a job');
   const untilMs = until === '' ? null : readFutureTime('until', until, await jobWallClock(context, request.name));
   const holding = hold !== undefined && { isHolding: hold === 'true' };
+  const isRecorded = earlierReason !== undefined && (await hasFeatureLevel(context, levelOf('recorded-reasons')));
+  const restore = isRecorded && { restore: { earlierReason: earlierReason.slice(0, PAUSE_REASON_MAX).toWellFormed() } };
   const answer = await setPause(context, request, {
     of,
-    pause: { untilMs, reason, ...holding },
+    pause: { untilMs, reason, ...holding, ...restore },
     ...(replace === 'true' && { replaces: true }),
   });
   const isShared = of.type !== 'job' && untilMs !== null;

@@ -1,5 +1,7 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
+import type { JobCheckContext } from '../../jobs/job-check.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { type CodedError, jobSubject } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
@@ -48,19 +50,21 @@ export interface PreparedJob extends DesiredJob {
   readonly runsWhilePaused: boolean;
 }
 
+type PreparedRequest = ApiRequest & Pick<JobCheckContext, 'awaitsWorkers'>;
+
 export function desiredJob(prepared: PreparedJob): DesiredJob {
   const { job, runOnCreate, expectedIndex, assumesDefaults, assumesKept, anchorMs, remains } = prepared;
   return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults, assumesKept, anchorMs, remains }) };
 }
 
-export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
+export async function readPreparedJob(context: ApiContext, request: PreparedRequest): Promise<PreparedJob> {
   const document = withRawOptions(parseJson(request.body), () => decodeText(request.body, 'the body'));
   return new JoinChecker(context).check(await prepareJob(context, request, document));
 }
 
 export async function prepareJob(
   context: ApiContext,
-  request: ApiRequest,
+  request: PreparedRequest,
   document: Json,
   assumed?: { readonly limits: readonly SharedLimit[]; readonly schedules: Schedules },
 ): Promise<PreparedJob> {
@@ -69,7 +73,8 @@ export async function prepareJob(
   const executors = [...new Set([...own, ...others])];
   const known = programs === undefined ? {} : { programs };
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
-  const checking = { ...known, ...stored, zones, executors, defaultZone, nodes, nowMs: clock.now() };
+  const { awaitsWorkers = false } = request;
+  const checking = { ...known, ...stored, zones, executors, defaultZone, nodes, awaitsWorkers, nowMs: clock.now() };
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const resolved = await withJobDefaults(context, request, document);
   const { job: given, warnings } = readJobDocument(
@@ -183,7 +188,7 @@ export function warningsOf(
   context: ApiContext,
   { full, warnings, runsWhilePaused }: PreparedJob,
   { job, hasReleasedRuns, hold }: JobView,
-): readonly string[] {
+): readonly Warning[] {
   return [
     ...warnings,
     ...droppedFieldWarnings(context, full, job),

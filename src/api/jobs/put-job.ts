@@ -1,5 +1,6 @@
 /** Handlers that create or replace one job (`put`), or validate it without saving (`check`). */
 
+import { warningLists } from '../../jobs/warning.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
@@ -67,7 +68,10 @@ async function putPrepared(context: ApiContext, request: ApiRequest, read: Prepa
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.
-  const stored = { ...writeJob(job, clusterNow(context)), ...(warnings.length === 0 ? {} : { warnings }) };
+  const stored = {
+    ...writeJob(job, clusterNow(context)),
+    ...(warnings.length === 0 ? {} : { warnings: warningLists(warnings).warnings }),
+  };
   return { ...jobResponse(job, stored, headers), status: 201 };
 }
 

@@ -2,6 +2,7 @@
  * Handlers that save a list of jobs, with a separate outcome for each. Jobs are batched into Raft log entries. They are
  * saved one by one if they changed concurrently or if the batch is too large.
  */
+import { warningLists } from '../../jobs/warning.ts';
 import { CodedError, type ErrorCode, jobSubject } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
@@ -208,7 +209,7 @@ function writePut(
 ): JsonOut {
   const warnings = warningsOf(context, prepared, job);
   const stored = writeJob(job, clusterNow(context));
-  return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : { warnings }), job: stored };
+  return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : warningLists(warnings)), job: stored };
 }
 
 /** A rejected item, with the problem that a single put would return. */

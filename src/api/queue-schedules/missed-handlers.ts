@@ -1,5 +1,6 @@
 /** Handlers that list and backfill the missed times of a queue's schedules. */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -74,7 +75,7 @@ function readSelector(
   context: ApiContext,
   request: ApiRequest,
   reads: ScheduleReads,
-): MissedSelector & { warnings(): readonly string[] } {
+): MissedSelector & { warnings(): readonly Warning[] } {
   const { key, cursor, from, to, also = [], as_scheduled } = readFields(MISSED_SELECTOR, request.query);
   const clock = wallClockIn(context, (key === undefined ? reads.queue : requireSchedule(reads, request)).zone);
   const toMs = to?.(clock) ?? clock.nowMs;

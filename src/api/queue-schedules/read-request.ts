@@ -8,7 +8,6 @@ import { withDstRule } from '../../jobs/defaults.ts';
 import { queueScheduleWarnings } from '../../jobs/field-warnings.ts';
 import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import { fullJob, type Job, shortJob } from '../../jobs/job.ts';
-import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { INHERITED_FIELDS } from '../../jobs/schedule/inheritance.ts';
@@ -173,6 +172,7 @@ function readTiming(
       schedule ? 'has no scheduled times' : 'is required',
     );
   const checking = {
+    awaitsWorkers: true,
     ...backend.cluster.facts(),
     ...saving,
     zones,
@@ -191,10 +191,7 @@ function readTiming(
   const own = inherit ? { ...pick(job, TIMING_FIELDS.filter(isGiven)), inherit } : pick(shortJob(job), TIMING_FIELDS);
   return {
     timing: { schedule: job.schedule, ...own },
-    warnings: [
-      ...warnings.filter((warning) => !warning.startsWith(NO_WORKER_WARNING)),
-      ...backend.schedules.calendarWarnings(job, checking.nowMs),
-    ],
+    warnings: [...warnings, ...backend.schedules.calendarWarnings(job, checking.nowMs)],
     notes: wordsNotes(schedule, job.schedule),
   };
 }

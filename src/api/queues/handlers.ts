@@ -83,7 +83,11 @@ async function writeQueue(
   nowMs: number,
 ): Promise<Readonly<Record<string, JsonOut>>> {
   const { waiting, delayed, retrying, running, failed } = figures;
-  const { why, blocked_by: blocker } = oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) });
+  const {
+    why,
+    wait_phrase: phrase,
+    blocked_by: blocker,
+  } = oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) }, { omitsHolders: true });
   const pause = paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null;
   // Without a hold, manual runs pass a pause and need workers.
   const isHeld =
@@ -102,6 +106,7 @@ async function writeQueue(
     slots: workers.reduce((sum, { slots }) => sum + slots, 0),
     ...(untakenTypes.length > 0 && { types_without_worker: untakenTypes.slice(0, LISTED_TYPES_MAX) }),
     ...(why !== undefined && { why }),
+    ...(phrase !== undefined && { wait_phrase: phrase }),
     ...(blocker !== undefined && { blocked_by: blocker }),
     paused: pause,
     disabled: job.disabled,

@@ -3,12 +3,12 @@
  * so a request that changes nothing writes nothing, and needs no permission to edit jobs.
  */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { withoutImplied } from '../../jobs/defaults.ts';
 import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
-import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { insufficientRole } from '../access/authorize.ts';
@@ -68,15 +68,18 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
     name,
   });
   const mayEdit = rights === undefined || isAtLeast(rights.role, 'operator');
-  const prepared = await readPreparedJob(context, { ...request, query: {}, body: Buffer.from(body) }).catch(
-    (error: unknown) => {
-      // A validation error quotes values, which may be stored secrets.
-      const isInvalid = error instanceof CodedError && error.code === 'invalid';
-      throw isInvalid && !mayEdit && before !== undefined
-        ? denial(context, request, rights, `changing queue ${name}`)
-        : error;
-    },
-  );
+  const prepared = await readPreparedJob(context, {
+    ...request,
+    query: {},
+    body: Buffer.from(body),
+    awaitsWorkers: true,
+  }).catch((error: unknown) => {
+    // A validation error quotes values, which may be stored secrets.
+    const isInvalid = error instanceof CodedError && error.code === 'invalid';
+    throw isInvalid && !mayEdit && before !== undefined
+      ? denial(context, request, rights, `changing queue ${name}`)
+      : error;
+  });
   // As in `plan`, a caller who cannot see secrets must not be able to confirm a guess.
   const changes = plannedChanges(before, prepared.full).filter(({ secret }) => mayEdit || secret !== true);
   const changed = before === undefined ? [] : changes.map(({ field }) => field);
@@ -90,8 +93,7 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   // The expected version covers the kept values too, and its refusal makes `putQueue` start over.
   const { assumesDefaults: _set, assumesKept: _kept, ...wanted } = prepared;
   const { job } = await putSingle(context, own, { ...wanted, expectedIndex: stored?.modifiedIndex ?? null }, body);
-  // Workers connect only after this request.
-  const warnings = warningsOf(context, prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
+  const warnings = warningsOf(context, prepared, job);
   return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);
 }
 
@@ -112,6 +114,6 @@ function unchanged(job: Job): ApiResponse {
   return saved({ name, outcome: 'unchanged', changed: [] }, warnings);
 }
 
-function saved(body: SavedQueue, warnings: readonly string[]): ApiResponse {
+function saved(body: SavedQueue, warnings: readonly Warning[]): ApiResponse {
   return { status: 200, headers: warningHeader(warnings), body };
 }

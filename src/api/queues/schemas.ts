@@ -48,6 +48,7 @@ const QUEUE_FIELDS = {
   ),
   blocked_by: optional(word(BLOCKERS, 'what the oldest waiting run is waiting for')),
   why: optional(text('the same in words')),
+  wait_phrase: optional(text('the same as a phrase to follow "waiting", without the runs that hold a limit')),
   paused: orNull(PAUSE, 'the pause that applies to the job, if any'),
   disabled: bool('whether the job is disabled'),
 };

@@ -1,5 +1,6 @@
 /** Handlers that enqueue a list of runs. */
 
+import type { Warning } from '../../jobs/warning.ts';
 import type { Writable } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -71,7 +72,7 @@ interface SubmittedList {
   readonly retainedMax: number;
   /** False if a later part was refused. */
   readonly isWhole: boolean;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -129,7 +130,7 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
   };
 }
 
-function retryWarnings({ found, runs }: RunList): readonly string[] {
+function retryWarnings({ found, runs }: RunList): readonly Warning[] {
   const job = fullJobOf(found);
   for (const { terms } of runs.values()) if (hasUnusedRetry(job, terms)) return [UNUSED_RETRY_WARNING];
   return [];

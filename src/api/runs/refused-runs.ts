@@ -1,4 +1,5 @@
 /** Reports refused runs: in a metric and, for a batch, in the response. */
+import type { Warning } from '../../jobs/warning.ts';
 import type { Metrics } from '../../base/telemetry.ts';
 import { describeRefusals, type RunProblem } from '../../jobs/runs/describe-refusals.ts';
 import type { JsonOut } from '../json.ts';
@@ -22,7 +23,7 @@ export function listResponse(
   metrics: Metrics,
   runs: readonly JsonOut[],
   fields: { readonly batch?: string; readonly follow_up?: string },
-  otherWarnings: readonly string[] = [],
+  otherWarnings: readonly Warning[] = [],
 ): ApiResponse {
   const problems = runs
     .map((run) => (run as { readonly problem?: RunProblem }).problem)

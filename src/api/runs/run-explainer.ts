@@ -28,8 +28,8 @@ import { isOpen } from '../view-json.ts';
 import type { RunFilter } from './list-runs.ts';
 import type { AwaitedLimit } from './schemas.ts';
 
-const TURN = 'waits for its turn: earlier runs of its job, or with its concurrency key, are still active';
-const KEY_RATE = "waits because its concurrency key has reached the job's key_rate";
+const TURN = 'for its turn: earlier runs of its job, or with its concurrency key, are still active';
+const KEY_RATE = "because its concurrency key has reached the job's key_rate";
 
 type Waiting = Pick<RunView, 'job' | 'state' | 'reason' | 'lack' | 'change' | 'options' | 'needsSinceMs'> &
   Partial<Pick<RunView, 'id' | 'finishedMs'>>;
@@ -41,6 +41,7 @@ export interface ExplainerContext {
 
 type Explanation = {
   readonly why?: string;
+  readonly wait_phrase?: string;
   readonly blocked_by?: Blocker;
   readonly awaited_limits?: readonly AwaitedLimit[];
 };
@@ -62,9 +63,8 @@ export class RunExplainer {
   /** Returns '' if there is nothing to explain. `wait` is the result of `lacking`, if the caller has it. */
   async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>, wait?: WaitContext): Promise<string> {
     const { state, reason } = run;
-    if (this.#isAtKeyRate(run)) return KEY_RATE;
-    if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
-    if (state === 'pending') return `waits ${describeWait(reason, wait ?? (await this.lacking(run)))}`;
+    if (state === 'pending' || state === 'delayed' || this.#isAtKeyRate(run))
+      return `waits ${await this.#waitPhrase(run, wait)}`;
     if (state === 'missed') return describeMissedRun(reason, await this.lacking(run));
     if (state === 'succeeded' || state === 'running') return '';
     if (telling === undefined) return describeReason(reason);
@@ -73,15 +73,18 @@ export class RunExplainer {
     return `${endingOf(telling)}${lost === undefined ? '' : describeLostRetry(withRunOptions(lost.job, run.options), { ...telling, outcome: telling.state })}`;
   }
 
-  /** The fields of a run's response that explain it. */
-  async fields(listed: Pick<ListedRun, 'run' | 'telling'>): Promise<Explanation> {
+  /** The fields of a run's response that explain it. `omitsHolders` applies to `wait_phrase`. */
+  async fields(listed: Pick<ListedRun, 'run' | 'telling'>, { omitsHolders = false } = {}): Promise<Explanation> {
     const { run } = listed;
     // Read once, so that `why` and `awaited_limits` agree.
     const wait = run.state === 'pending' && !this.#isAtKeyRate(run) ? await this.lacking(run) : undefined;
     const why = await this.why(listed, wait);
     const [blocker, limits] = [this.#blocker(run), wait?.limits ?? []];
+    const isWaiting = run.state === 'pending' || run.state === 'delayed';
+    const shown = wait && omitsHolders ? { ...wait, limits: limits.map((limit) => ({ ...limit, holders: [] })) } : wait;
     return {
       ...(why !== '' && { why }),
+      ...(isWaiting && { wait_phrase: await this.#waitPhrase(run, shown) }),
       ...(blocker !== null && { blocked_by: blocker }),
       ...(limits.length > 0 && { awaited_limits: limits.map(writeAwaitedLimit) }),
     };
@@ -113,6 +116,12 @@ export class RunExplainer {
       parents: blocker === 'parents' || state !== 'pending' ? awaitedParents(run, view) : [],
       ...(blocker === null ? {} : { blocker }),
     };
+  }
+
+  async #waitPhrase(run: ListedRun['run'], wait: WaitContext | undefined): Promise<string> {
+    if (this.#isAtKeyRate(run)) return KEY_RATE;
+    if (run.state === 'pending') return describeWait(run.reason, wait ?? (await this.lacking(run)));
+    return run.beginsMs === undefined ? TURN : `until ${writeInstant(run.beginsMs)}`;
   }
 
   #isAtKeyRate(run: Waiting): boolean {

@@ -99,6 +99,7 @@ const AWAITED_LIMIT = object(
 export type AwaitedLimit = ValueOf<typeof AWAITED_LIMIT>;
 const AWAITED_LIMITS = optional(listOf(AWAITED_LIMIT, 'the shared limits that a pending run is waiting for'));
 const WHY = optional(text('a human-readable reason why the run is waiting, failed or never started'));
+const WAIT_PHRASE = optional(text('for a pending or delayed run: `why` as a phrase to follow "waiting"'));
 export const RUN = object(RUN_FIELDS, 'Run');
 export type Run = ValueOf<typeof RUN>;
 
@@ -131,6 +132,7 @@ export const EXECUTION = object(
     signal: orNull(text('the signal that terminated its process')),
     run: text('the run that it belongs to'),
     result: anything('the returned result, or null'),
+    result_omitted: optional(bool('`true`: `result` is null because it was too large, or not JSON; `reason` says why')),
     node: text('the id of the node'),
     output_bytes: integer('the total output size in bytes'),
     waits_for: optional(
@@ -151,6 +153,7 @@ export const WHOLE_RUN = object(
   {
     ...RUN_FIELDS,
     why: WHY,
+    wait_phrase: WAIT_PHRASE,
     blocked_by: BLOCKED_BY,
     awaited_limits: AWAITED_LIMITS,
     payload: optional(anything('the payload that it was enqueued with')),
@@ -179,6 +182,7 @@ export const LISTED_RUN = object(
   {
     ...RUN_FIELDS,
     why: WHY,
+    wait_phrase: WAIT_PHRASE,
     blocked_by: BLOCKED_BY,
     awaited_limits: AWAITED_LIMITS,
     nodes: listOf(text(), 'the names of the nodes that it was assigned to'),

@@ -1,5 +1,6 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
@@ -201,7 +202,7 @@ async function awaitRun(
   });
 }
 
-async function surprisesOf({ backend, clock }: ApiContext, job: string, failed: string): Promise<readonly string[]> {
+async function surprisesOf({ backend, clock }: ApiContext, job: string, failed: string): Promise<readonly Warning[]> {
   await backend.catchUp();
   // Unlike the review, this read waits until the state is on disk.
   await backend.jobs.get(job);
@@ -221,12 +222,12 @@ async function runResponse(
   context: ApiContext,
   intent: Intent,
   accepted: Extract<Submitted, { readonly type: 'run' }>,
-  surprises: readonly string[],
+  surprises: readonly Warning[],
 ): Promise<ApiResponse> {
   if (intent.type === 'stop-run') await requireCancelled(context, accepted.run);
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
-  const warnings: string[] =
+  const warnings: Warning[] =
     intent.type === 'run-job' && accepted.run.isRerun && !isRepeated
       ? [intent.isMissingOnly || intent.scheduledAtMs === undefined ? UNKNOWN_RESULT_WARNING : RERUN_WARNING]
       : [];

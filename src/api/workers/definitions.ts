@@ -37,6 +37,7 @@ const RUN_OF_WORKER = object(
     ended: optional(bool('`true`: the attempt has finished, successfully unless `error` is set')),
     result: optional(anything('its result')),
     result_omitted: optional(bool('`true`: the handler returned a result that the worker cannot send')),
+    omission: optional(text("with `result_omitted`: why; it becomes part of the attempt's `reason`")),
     error: optional(text('a short failure reason')),
     retry: optional(anything('`false`: do not retry; a duration such as `5m`: the minimum delay before the retry')),
     exact: optional(bool('`true`: the duration in `retry` is the delay, whatever the backoff and jitter')),

@@ -41,8 +41,6 @@ const HAND_BACKS: Readonly<Record<HandBack, WorkerEnd>> = {
 const HEARTBEAT = /^\{"seq":([1-9][0-9]*)\}$/;
 const HEARTBEAT_BYTES_MAX = 20;
 const NO_RESULT: WorkerEnd = { result: null, error: null };
-/** The worker's output says why. */
-const OMITTED_RESULT: WorkerEnd = { ...NO_RESULT, omitted: { result: null, reason: 'result omitted', note: '' } };
 
 type Document = Readonly<Record<string, Json>>;
 
@@ -260,7 +258,8 @@ function isUnknownInProgress(field: string): boolean {
 
 function readEnd(run: Document, written: () => string, field: string, wrong: Wrong): WorkerEnd {
   const { result, error = null, retry, snooze = null, hand_back: handBack = null, result_omitted: isOmitted } = run;
-  if ((result ?? error ?? retry ?? snooze ?? handBack) === null) return isOmitted === true ? OMITTED_RESULT : NO_RESULT;
+  if ((result ?? error ?? retry ?? snooze ?? handBack) === null)
+    return isOmitted === true ? omittedEnd(run['omission']) : NO_RESULT;
   if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
   if (snooze !== null) {
     const delayMs = readRetryHint(snooze);
@@ -283,6 +282,11 @@ function readEnd(run: Document, written: () => string, field: string, wrong: Wro
     ...(retryInMs === undefined ? {} : { retryInMs }),
     ...(exact === true && { isExact: true }),
   };
+}
+
+function omittedEnd(why: Json | undefined): WorkerEnd {
+  const reason = `result omitted${typeof why === 'string' ? `: ${why}` : ''}`.slice(0, REASON_CHARACTERS_MAX);
+  return { ...NO_RESULT, omitted: { result: null, reason, note: '' } };
 }
 
 function readResult(result: Json | undefined, written: () => string): Pick<WorkerEnd, 'result' | 'omitted'> {

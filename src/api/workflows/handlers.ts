@@ -1,5 +1,6 @@
 /** Handlers that list, show, cancel and retry workflow runs, and mark their steps. */
 
+import type { Warning } from '../../jobs/warning.ts';
 import { pauseOn } from '../../base/clock.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -120,7 +121,7 @@ async function markStep(context: ApiContext, request: ApiRequest): Promise<ApiRe
     throw invalidField('step', step, 'the name of a job', step ? 'is not a job name' : 'is required');
   if (as === undefined) throw invalidField('as', '', query.as.allowed, 'is required');
   const mark = { step, as, reason };
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   const intentFor = (workflow: string): Intent => ({ type: 'mark-step', workflow, ...mark });
   const response = await changeWorkflow(context, request, intentFor, JSON.stringify(mark), async (workflow) => {
     if (as === 'approved') warnings.push(...(await approvalWarnings(context, workflow, step)));

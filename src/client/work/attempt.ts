@@ -35,7 +35,7 @@ const DROPPED: Warning = {
 };
 const SUCCEEDED = '"ended":true';
 const WITH_RESULT = `${SUCCEEDED},"result":`;
-const RESULT_OMITTED = `${SUCCEEDED},"result_omitted":true`;
+const RESULT_OMITTED = `${SUCCEEDED},"result_omitted":true,"omission":`;
 /** How long an unsuccessful attempt waits for its last save. A closing worker has five seconds to hand it back. */
 const LAST_SAVE_MS = 10_000;
 const HAND_BACK_SAVE_MS = 3_000;
@@ -93,10 +93,10 @@ export class Attempt {
     let end: string;
     try {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
-      const { result, note } =
+      const { result, note, why } =
         returned === undefined ? NO_RESULT : keepResult(() => losslessJson(returned, 'result'), task.max_result_bytes);
       this.#print(note);
-      end = result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
+      end = result !== null ? WITH_RESULT + result : why === undefined ? SUCCEEDED : omittedEnd(why);
     } catch (error) {
       // After a hand-back, the error is no news.
       if (this.#isOver) return;
@@ -174,7 +174,7 @@ export class Attempt {
   omitResult(why: string): void {
     if (this.end?.startsWith(WITH_RESULT) !== true) return;
     this.#print(omittedResult('result refused', why).note);
-    this.end = RESULT_OMITTED;
+    this.end = omittedEnd(why);
     this.#onChange(this);
   }
 
@@ -288,8 +288,12 @@ export class Attempt {
   }
 }
 
+function omittedEnd(why: string): string {
+  return RESULT_OMITTED + JSON.stringify(why.slice(0, REASON_CHARACTERS_MAX));
+}
+
 function isSuccess(end: string): boolean {
-  return end === SUCCEEDED || end === RESULT_OMITTED || end.startsWith(WITH_RESULT);
+  return end === SUCCEEDED || end.startsWith(RESULT_OMITTED) || end.startsWith(WITH_RESULT);
 }
 
 function deliberateFailure({ reason, how, retryInMs, isExact }: AttemptFailure): string {

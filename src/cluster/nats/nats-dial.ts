@@ -291,13 +291,16 @@ const IDENTITY_REASONS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+/** OpenSSL's messages. */
+export const UNTRUSTED_CA = /unable to verify the first|unable to get local issuer|self.signed certificate/;
+
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/ENOTFOUND|EAI_AGAIN|DNS lookup of/, 'the host name cannot be resolved'],
   [/ECONNREFUSED/, 'nothing listens there: no server runs on that machine'],
   [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to that machine'],
   [/authorization/i, 'it refuses the credentials of this node: do all nodes have the same key?'],
   [
-    /unable to verify the first|unable to get local issuer|self.signed certificate/,
+    UNTRUSTED_CA,
     'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca. On the built-in NATS, check that all nodes have the same key, and set --nats-tls-ca if the servers have their own certificates',
   ],
   [/does not support 'tls'/, 'it offers no TLS, which this node requires'],

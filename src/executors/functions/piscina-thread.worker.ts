@@ -195,7 +195,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });
-    const { note, ...kept } = keptOf(value);
+    const { note, why: _why, ...kept } = keptOf(value);
     callSink.write(note);
     return { isSuccess: true, ...kept };
   } catch (error) {

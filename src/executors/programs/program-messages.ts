@@ -73,7 +73,7 @@ export class ProgramMessages {
     const retry = retryInMs === undefined ? {} : { retryInMs };
     if (this.#error !== '') return { outcome: 'failed', reason: this.#error, ...retry };
     if (!hasSucceeded) return {};
-    const { note, ...kept } = this.#result;
+    const { note, why: _why, ...kept } = this.#result;
     if (note !== '') this.#writeLine(this.#isMidLine ? `\n${note}` : note);
     return kept;
   }

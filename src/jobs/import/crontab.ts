@@ -27,7 +27,11 @@ export interface CrontabOptions {
   readonly host?: string | undefined;
   /** Identifies the crontab in the jobs' `crontab` label. */
   readonly source?: string | undefined;
+  /** Where the user sets these options, for advice. Default: the CLI's flags. */
+  readonly where?: typeof FLAGS;
 }
+
+const FLAGS = { user: 'with --user', home: 'with --home', tags: 'with --tag name=value' };
 
 export function importCrontab(text: string, options: CrontabOptions): Imported {
   const { entries, unread, variables } = readCrontabLines(text);
@@ -71,7 +75,8 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   const { command: own, input } = splitCommand(line.slice(flags.length));
   if (own === '') return options.hasUsers ? 'a user and a command are missing' : 'a command is missing';
   const read = user === undefined ? userVariableIn(own) : undefined;
-  if (read !== undefined) return `the command reads ${read}: specify the owner of the crontab with --user`;
+  const { where = FLAGS } = options;
+  if (read !== undefined) return `the command reads ${read}: specify the owner of the crontab ${where.user}`;
   const value = (name: string): string => entry.variables.get(name)?.value ?? '';
   const zone = value('CRON_TZ') || options.zone;
   const { schedule, notes } = readCrontabSchedule(entry.schedule);
@@ -106,11 +111,11 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   });
   const needsDirectory = isRelative || (!/\bcd\s+["']?[/$]/.test(own) && USES_DIRECTORY.some((use) => use.test(own)));
   const warnings = [
-    ...(directory === undefined && user === undefined && needsDirectory ? [HOME_NEEDED] : []),
+    ...(directory === undefined && user === undefined && needsDirectory ? [`${HOME_NEEDED} ${where.home}`] : []),
     ...(mayBeWeekday(entry.command) ? [WEEKDAY] : []),
     ...(input === undefined ? [] : [INPUT]),
     ...(own.includes('\\\\') ? [BACKSLASHES] : []),
-    ...(isTimeless && options.tags === undefined ? [EVERY_NODE] : []),
+    ...(isTimeless && options.tags === undefined ? [`${EVERY_NODE} ${where.tags}`] : []),
   ];
   const isMailed = 'notify' in document && !flags.includes('n') && !redirectsOutput(own, value('SHELL'));
   return {
@@ -134,13 +139,12 @@ function changeHome(isRelative: boolean): string {
   return isRelative ? 'cd || exit' : 'cd || cd /';
 }
 
-const HOME_NEEDED =
-  'cron starts the command in the home directory of the user, but a node does not: set it with --home';
+const HOME_NEEDED = 'cron starts the command in the home directory of the user, but a node does not: set it';
 const MAILS_OUTPUT =
   'MAILTO: cron mails any output, but Carillon does not mail that of a successful run: a command that reports a problem must exit with a non-zero status';
 const WEEKDAY =
   'the word after the schedule looks like a weekday: if the line starts with seconds, add * for the year after that word';
-const EVERY_NODE = '@reboot runs on every node whose machine boots: select the nodes with --tag name=value';
+const EVERY_NODE = '@reboot runs on every node whose machine boots: select the nodes';
 const BACKSLASHES = 'the command keeps \\\\, as cron does on Red Hat: if it comes from Debian, write one backslash';
 const INPUT =
   'the command ends at its first % and reads the rest as input, as in cron; for a percent sign, the crontab needs \\%';

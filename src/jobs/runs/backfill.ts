@@ -39,11 +39,14 @@ export function describeProgress(
 }
 
 /** Omits the job and the time, so that a command prints it once. */
-export const RERUN_WARNING = 'a time that has already run or is in progress is run again';
+export const RERUN_WARNING = {
+  reason: 'rerun',
+  message: 'a time that has already run or is in progress is run again',
+} as const;
 
-/** `job backfill --all` omits the warnings that start with this text, and prints only `RERUN_WARNING`. */
-export const REPEATS_WARNING_START = 'this backfill repeats';
-
-/** `job backfill --refuse-unknown` looks for this exact text in a server's warnings. */
-export const UNKNOWN_RESULT_WARNING =
-  'work whose earlier run is no longer kept, or cannot be found, is run again, although it may already be done';
+/** Keep this text while the CLI of 0.17 is supported: `job backfill --refuse-unknown` matches it. */
+export const UNKNOWN_RESULT_WARNING = {
+  reason: 'unknown-result',
+  message:
+    'work whose earlier run is no longer kept, or cannot be found, is run again, although it may already be done',
+} as const;

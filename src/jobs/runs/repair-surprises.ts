@@ -1,4 +1,5 @@
 /** What a repair does by default, although its user may not expect it. Each causes a warning with a remedy. */
+import type { Warning } from '../warning.ts';
 
 const AS_SCHEDULED = 'use --as-scheduled (as_scheduled in the API) to';
 
@@ -36,18 +37,17 @@ const SURPRISES = {
 
 export type Surprise = keyof typeof SURPRISES;
 
-const REMEDY = `: ${AS_SCHEDULED} `;
+const AVOIDED_AS_SCHEDULED: ReadonlySet<Surprise> = new Set(['early', 'overlap', 'excluded']);
 const NAMES_MAX = 3;
 
 /** The warning has no count, so that a command prints it once however many requests it takes. */
-export function surpriseWarnings(surprise: Surprise, jobs: readonly string[]): readonly string[] {
+export function surpriseWarnings(surprise: Surprise, jobs: readonly string[]): readonly Warning[] {
   if (jobs.length === 0) return [];
   const [effect, remedy] = SURPRISES[surprise];
   const names = `${jobs.slice(0, NAMES_MAX).join(', ')}${jobs.length > NAMES_MAX ? ' and others' : ''}`;
-  return [`${effect.replace('#', () => names)}: ${remedy}`];
-}
-
-/** Returns the effects in a `Carillon-Warning` header that `as_scheduled` avoids, without their remedies. */
-export function surprisesIn(header: string): readonly string[] {
-  return header.split('; ').flatMap((part) => (part.includes(REMEDY) ? part.slice(0, part.indexOf(REMEDY)) : []));
+  const text = effect.replace('#', () => names);
+  const message = `${text}: ${remedy}`;
+  return [
+    AVOIDED_AS_SCHEDULED.has(surprise) ? { reason: 'not-as-scheduled', message, effectLength: text.length } : message,
+  ];
 }

@@ -45,7 +45,10 @@ export function isRetriedAfterStop(job: RetryFields, attempt: number): boolean {
   return isRetriedWhenLost(job, attempt) || decideRetry({ ...job, outcome: 'failed', attempt }).type === 'retry';
 }
 
-export const UNUSED_RETRY_WARNING = 'retry has no effect without retries: set retries to 1 or more';
+export const UNUSED_RETRY_WARNING = {
+  reason: 'unused-retry',
+  message: 'retry has no effect without retries: set retries to 1 or more',
+} as const;
 
 /** Whether no retry follows if the attempt fails. */
 export function isLastAttempt({ retries, retry }: RetryFields, attempt: number): boolean {

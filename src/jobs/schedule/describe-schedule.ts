@@ -10,13 +10,14 @@ import { writeCycle } from './cron/day-cycle.ts';
 import type { Schedule } from './schedule.ts';
 import { writeInstant } from './time/instant.ts';
 
-export function describeSchedule(schedule: Schedule): string {
+export function describeSchedule(schedule: Schedule, { isBrief = false } = {}): string {
   switch (schedule.type) {
     case 'manual':
       return schedule.isOnBoot === true ? 'on each node whose machine has started' : 'only on demand';
     case 'at':
       return `once, at ${writeInstant(schedule.atMs)}`;
     case 'every':
+      if (isBrief && schedule.firstMs === undefined) return every(schedule.intervalMs / 1_000);
       return `${every(schedule.intervalMs / 1_000)}, counted from ${schedule.firstMs === undefined ? 'when the job was first stored' : writeInstant(schedule.firstMs)}`;
     case 'cron':
       return schedule.lines.map(describeCron).join('; ');

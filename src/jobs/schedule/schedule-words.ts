@@ -83,7 +83,7 @@ export function scheduleInWords(job: {
   const parsed = parseSchedule(job.schedule, job.name);
   if (parsed.type === 'fault') return '';
   const { schedule } = parsed;
-  const words = descriptions.get(schedule) ?? describeSchedule(schedule).replace(/, counted from when .*/, '');
+  const words = descriptions.get(schedule) ?? describeSchedule(schedule, { isBrief: true });
   descriptions.set(schedule, words);
   return schedule.type === 'cron' && job.zone ? `${words} (${job.zone})` : words;
 }

@@ -2,6 +2,7 @@
  * A new node requires TLS by default, so it would wait forever for a cluster that has none. It is refused instead. Falling
  * back to plain text would hand the NATS password to anyone who poses as a server.
  */
+import { UNTRUSTED_CA } from '../../cluster/nats/nats-dial.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import type { NodeSettings } from '../settings/table.ts';
@@ -22,7 +23,6 @@ export interface MismatchWatch {
 }
 
 const NO_TLS = /does not support 'tls'/;
-const UNTRUSTED = /signed by an untrusted CA/;
 
 /** For a node that has the cluster key and no cluster yet. Returns undefined if its operator has configured TLS. */
 export function watchMismatch({
@@ -42,7 +42,7 @@ export function watchMismatch({
   const servers = new JoinedServers({ ...settings, join: natsPeers }, endpoint, (address, why) => {
     if (NO_TLS.test(why)) refusePlain(`the server at ${address}`);
     // Among new servers, the other one may have the wrong key.
-    else if (!isServer && UNTRUSTED.test(why)) refuse(`${address}: ${why}`);
+    else if (!isServer && UNTRUSTED_CA.test(why)) refuse(`${address}: ${why}`);
   });
   void plainRoutes?.then(() => refusePlain('a server that connects to this one'));
   return { signal: refusal.signal, close: () => servers.close() };

@@ -20,6 +20,8 @@ export class JoinedServers {
   readonly #names = new Map<string, string>();
   readonly #errors = new Map<string, string>();
   readonly #onError: (address: string, why: string) => void;
+  /** The addresses whose last answer came from another cluster. */
+  readonly #foreign = new Set<string>();
 
   constructor(
     settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>,
@@ -36,7 +38,11 @@ export class JoinedServers {
     const trouble = [...this.#errors].map(([address, why]) => `${address}: ${why}`).join('; ');
     const { join: addresses } = this.#settings;
     const names = new Set(this.#names.values());
-    return { addresses, names, trouble: names.size === 0 ? withJoinAdvice(trouble, addresses) : trouble };
+    return {
+      addresses,
+      names,
+      trouble: names.size + this.#foreign.size === 0 ? withJoinAdvice(trouble, addresses) : trouble,
+    };
   };
 
   close(): void {
@@ -54,6 +60,7 @@ export class JoinedServers {
   #fail(address: string, error: unknown): void {
     const why = describeDialError(error);
     this.#errors.set(address, why);
+    this.#foreign.delete(address);
     this.#onError(address, why);
   }
 
@@ -65,6 +72,7 @@ export class JoinedServers {
     const { server_name: name = '', cluster: theirs = cluster } = client.info ?? {};
     await client.close();
     if (theirs !== cluster) {
+      this.#foreign.add(address);
       this.#errors.set(address, `it belongs to cluster ${theirs}, and this server to ${cluster}`);
       return;
     }
@@ -78,8 +86,7 @@ export class JoinedServers {
  * forever for a server that was retired. A server that answered, if only with a refusal, needs no such advice.
  */
 export function withJoinAdvice(problem: string, join: readonly string[]): string {
-  if (problem === '' || join.length === 0 || /authorization|certificate|belongs to cluster/i.test(problem))
-    return problem;
+  if (problem === '' || join.length === 0 || /authorization|certificate/i.test(problem)) return problem;
   const hosts = [...new Set(join.map((address) => splitHostPort(address)[0]))];
   const gone = `${hosts.join(' and ')} ${hosts.length === 1 ? 'is' : 'are'} gone for good`;
   return `${problem}. If ${gone}, restart this node with --join set to any running server of the cluster; \`carillon cluster members\` lists them`;

@@ -29,7 +29,13 @@ test('the wait for a retry starts when the previous attempt ends', () => {
 
 test("a delayed run shows its start time in the viewer's time zone", () => {
   const times = { scheduled_at: null, created_at: time(0), begins_at: time(30), finished_at: null };
-  const run = { ...times, why: `waits until ${time(30)}`, executions: [] } as unknown as WholeRun;
+  const run = {
+    ...times,
+    state: 'delayed',
+    begins_at: time(30),
+    wait_phrase: `until ${time(30)}`,
+    executions: [],
+  } as unknown as WholeRun;
 
   const wait = stepsOf(run, [], Date.parse(time(12)), 'Asia/Tokyo').at(-1);
 

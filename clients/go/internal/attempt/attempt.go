@@ -78,9 +78,9 @@ func EncodeCheckpoint(value any) (json.RawMessage, error) {
 	return encoded, nil
 }
 
-// EncodeResult returns a result as JSON. If servers cannot keep it, it returns a line for the output instead: the
+// EncodeResult returns a result as JSON. If servers cannot keep it, it returns the reason instead: the
 // attempt still succeeds, because a retry would repeat the work.
-func EncodeResult(result any, bytesMax int) (encoded json.RawMessage, note string) {
+func EncodeResult(result any, bytesMax int) (encoded json.RawMessage, why string) {
 	err := Guard(func() (err error) {
 		if encoded, err = MarshalLossless(result); err != nil {
 			return err
@@ -88,9 +88,14 @@ func EncodeResult(result any, bytesMax int) (encoded json.RawMessage, note strin
 		return checkResult(encoded, bytesMax)
 	})
 	if err != nil {
-		return nil, fmt.Sprintf("carillon: the result is left out: %v\n", err)
+		return nil, err.Error()
 	}
 	return encoded, ""
+}
+
+// OmissionNote returns the line for the output of an attempt whose result is omitted.
+func OmissionNote(why string) string {
+	return "carillon: the result is left out: " + why + "\n"
 }
 
 func checkResult(encoded []byte, bytesMax int) error {

@@ -46,7 +46,9 @@ class Outcome[R]:
     checkpoint: Any = None
     """What the next attempt would get. After a success, it is the last value that was saved."""
     result_omitted: bool = False
-    """Whether `result` is None because it could not be stored; `output` then says why."""
+    """Whether `result` is None because it could not be stored."""
+    omission: str | None = None
+    """Why the result could not be stored."""
 
 
 class _RecordingSaver:
@@ -92,7 +94,8 @@ class Recorder(Context):
             progress=self.reported,
             exact=end.is_exact,
             checkpoint=loads(self.saver.data),
-            result_omitted=end.is_result_omitted,
+            result_omitted=end.omission is not None,
+            omission=end.omission,
         )
 
 
@@ -367,5 +370,5 @@ def _result(run: EnqueuedRun) -> Any:
     if run.outcome.error is not None:
         raise run_failed(run.id, run.state, run.outcome.error) from run.outcome.exception
     if run.outcome.result_omitted:
-        raise result_omitted(run.id, "result omitted", run.outcome.output)
+        raise result_omitted(run.id, f"result omitted: {run.outcome.omission}")
     return run.outcome.result

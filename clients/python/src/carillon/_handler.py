@@ -36,7 +36,8 @@ class End:
     snooze: str | None = None
     hand_back: str | None = None
     exception: BaseException | None = None
-    is_result_omitted: bool = False
+    omission: str | None = None
+    """Why the result was omitted."""
     is_unstarted: bool = False
 
 
@@ -116,7 +117,7 @@ def _success(result: object, result_type: Any, context: Context) -> End:
     except Exception as error:
         context.log(f"carillon: the result is left out: {error}")
         _log(logging.WARNING, "the result of run %s of %s is left out: %s", context.run_id, context.queue, error)
-        return End(is_result_omitted=True)
+        return End(omission=str(error)[:200])
     try:
         check_result_type(result, data, result_type)
     except Exception as error:

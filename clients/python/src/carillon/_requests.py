@@ -1,7 +1,6 @@
 """Plain requests and waits for results, with a bounded number of each in flight."""
 
 import math
-import re
 import time
 from collections.abc import Mapping
 from typing import Any
@@ -84,12 +83,10 @@ def run_failed(run_id: str, state: str, reason: str) -> RunFailedError:
 def result_of(run: Mapping[str, Any]) -> Any:
     """Returns the result of a run's successful attempt, if there is one. Raises `ResultOmittedError`."""
     attempt: Mapping[str, Any] = next((one for one in reversed(run["executions"]) if one["success"]), {})
-    if attempt.get("result") is None and attempt.get("reason", "").startswith("result "):
-        raise result_omitted(run["id"], attempt["reason"], attempt.get("output", ""))
+    if attempt.get("result_omitted"):
+        raise result_omitted(run["id"], attempt["reason"])
     return attempt.get("result")
 
 
-def result_omitted(run_id: str, summary: str, output: str) -> ResultOmittedError:
-    # The details are only in the output, which a job may not keep.
-    reason = [summary, *re.findall(r"carillon: the result is left out: (.+)", output)][-1]
+def result_omitted(run_id: str, reason: str) -> ResultOmittedError:
     return ResultOmittedError(f"run {run_id} succeeded, but its result was not stored: {reason}", run_id, reason)

@@ -25,7 +25,6 @@ _ESCAPED_CHARACTER_BYTES = 6
 _REMEMBERED_MAX = 10_000
 # A smaller result is not what exceeds a proxy's body limit.
 _OMITTED_BYTES_MIN = 1_000
-_RESULT_OMITTED = b'"ended":true,"result_omitted":true'
 
 
 @dataclass(eq=False)
@@ -135,7 +134,8 @@ class WorkerState:
             "exact": end.is_exact or None,
             "snooze": end.snooze,
             "hand_back": end.hand_back,
-            "result_omitted": end.is_result_omitted or None,
+            "result_omitted": end.omission is not None or None,
+            "omission": end.omission,
         }
         attempt.end = dumps({name: value for name, value in fields.items() if value is not None})[1:-1]
         if end.result is not None:
@@ -153,7 +153,8 @@ class WorkerState:
             return False
         attempt = ended[0]
         attempt.output = append_output(attempt.output, f"carillon: the result is left out: {why}\n")
-        attempt.end, attempt.result_bytes = _RESULT_OMITTED, 0
+        attempt.end = dumps({"ended": True, "result_omitted": True, "omission": why})[1:-1]
+        attempt.result_bytes = 0
         self._pending[attempt.execution] = attempt
         return True
 

@@ -5,7 +5,6 @@ import type { MissedLine } from '../../../api/job-schemas.ts';
 import { aboutJob, CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { isRequestError } from '../../../client/client.ts';
-import { REPEATS_WARNING_START } from '../../../jobs/runs/backfill.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
 import { relativeTime, table } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
@@ -89,8 +88,9 @@ export async function backfillWaves<Line extends { readonly job: string }>(
         times.length > 1
           ? await checkBackfill(session, name, { times, missing: isMissingOnly, wait_workflow: waitWorkflow })
           : undefined;
-      for (const warning of check?.warnings ?? [])
-        if (!warning.startsWith(REPEATS_WARNING_START)) session.warn(`job ${name}: ${warning}`);
+      // Each repeated time gets a shorter warning, which is printed once.
+      for (const [index, warning] of (check?.warnings ?? []).entries())
+        if (check?.warning_reasons?.[index] !== 'backfill-repeats') session.warn(`job ${name}: ${warning}`);
       const outcome = await backfillTimes(session, name, times, {
         parallel: 1,
         waitWorkflow,

@@ -1,7 +1,6 @@
 /** Finds the warnings for a backfill before it starts. */
 import type { BackfillCheck } from '../../../api/backfills/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { UNKNOWN_RESULT_WARNING } from '../../../jobs/runs/backfill.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { answerOf, type Document, type Session, withoutWarnings } from '../common/session.ts';
@@ -23,7 +22,7 @@ export async function checkBackfill(
 
 /** Throws unless the server knows, for every time, whether it has already run. */
 export function refuseUnknown(name: string, check: BackfillCheck | undefined): void {
-  if (check?.warnings.includes(UNKNOWN_RESULT_WARNING) === false) return;
+  if (check !== undefined && !check.warning_reasons?.includes('unknown-result')) return;
   const why = check === undefined ? 'the server could not check them' : 'its older runs are no longer retained';
   throw new CodedError(
     'conflict',

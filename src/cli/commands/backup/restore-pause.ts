@@ -1,12 +1,13 @@
 /** `carillon restore --job` pauses the job. This carries an operator's pause over into that one, so that it is not lost. */
 
+import { restoreOfPause } from '../../../jobs/stored-wording.ts';
 import type { Pause as PauseJson } from '../../../api/common-schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { hasPauseEnded, PAUSE_REASON_MAX, type Pause, pausesOf, reasonSuffix } from '../../../jobs/pause.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
-import { KEPT_PAUSE_PREFIX, RESTORE_PAUSE } from '../../../scheduler/state/model/job-restore.ts';
+import { RESTORE_PAUSE } from '../../../scheduler/state/model/job-restore.ts';
 import { longestPause } from '../../../scheduler/state/model/reader.ts';
 import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
@@ -28,26 +29,35 @@ export function findPause(
       : [...ownPause(deletion?.paused), ...pausesOf(row.job, statusRow(state, row.uid).paused, shared)];
   const pause = longestPause(
     [...ownPause(live?.paused), ...lost].filter(
-      (one) => one.reason !== RESTORE_PAUSE.reason && !hasPauseEnded(one, Date.now()),
+      (one) => restoreOfPause(one)?.earlierReason !== null && !hasPauseEnded(one, Date.now()),
     ),
   );
   if (pause === null) return undefined;
-  return { ...pause, reason: pause.reason.replace(KEPT_PAUSE_PREFIX, '') };
+  return { ...pause, reason: restoreOfPause(pause)?.earlierReason ?? pause.reason };
 }
 
 function ownPause(paused: PauseJson | null | undefined): readonly Pause[] {
   if (!paused || paused.label !== undefined) return [];
-  const { reason, since, until } = paused;
-  return [{ reason, sinceMs: Date.parse(since), untilMs: until === null ? null : Date.parse(until) }];
+  const { reason, since, until, restore } = paused;
+  const fact = restore && { restore: { earlierReason: restore.earlier_reason } };
+  return [{ reason, sinceMs: Date.parse(since), untilMs: until === null ? null : Date.parse(until), ...fact }];
 }
 
 /** Call it right after the first step, so that an interruption does not lose the pause. The hold stays. */
 export async function keepPauseReason({ ask }: Session, name: string, pause: Pause | undefined): Promise<void> {
-  if (pause !== undefined) await ask({ operation: 'pause', name, query: { reason: keptReason(pause) } });
+  if (pause === undefined) return;
+  await ask({
+    operation: 'pause',
+    name,
+    query: { reason: keptReason(pause), earlier_reason: pause.reason || NO_REASON },
+  });
 }
 
+const NO_REASON = 'no reason given';
+
+/** Servers below level 18 recognise the pause by this wording. */
 function keptReason({ reason }: Pause): string {
-  const text = `${KEPT_PAUSE_PREFIX}${reason || 'no reason given'}`;
+  const text = `${RESTORE_PAUSE.reason}, and paused before: ${reason || NO_REASON}`;
   // The cut must not leave half of a surrogate pair.
   return text.slice(0, PAUSE_REASON_MAX).replace(/[\ud800-\udbff]$/, '');
 }

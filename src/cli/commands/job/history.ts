@@ -73,7 +73,7 @@ function addExecutions(job: Command): void {
         // It may have started, or even been removed, in the meantime.
         const reply = await ask({ operation: 'run-get', id }).catch(() => undefined);
         const oldest = reply && answerOf(reply);
-        print(waitingText(pending.length, oldest?.state === 'pending' ? oldest.why : undefined));
+        print(waitingText(pending.length, oldest?.state === 'pending' ? oldest.wait_phrase : undefined));
       }
     }
     return 0;
@@ -88,9 +88,9 @@ interface ExecutionsFlags extends ClientFlags {
 }
 
 /** Reports the number of pending runs, which the table omits because they have no executions yet. */
-function waitingText(runs: number, why = 'waits'): string {
-  if (runs === 1) return `1 run ${why}\n`;
-  return `${runs} runs${runs === RUNS_MAX ? ' or more' : ''} ${why.replace(/^waits/, 'wait')}\n`;
+function waitingText(runs: number, phrase?: string): string {
+  const subject = runs === 1 ? '1 run waits' : `${runs} runs${runs === RUNS_MAX ? ' or more' : ''} wait`;
+  return phrase === undefined ? `${subject}\n` : `${subject} ${phrase}\n`;
 }
 
 function executionTable(rows: readonly Execution[], zone: string | undefined): string {

@@ -121,7 +121,9 @@ function updatedPause(applying: ApplyContext, before: Pause | null, command: Pau
     const { isHolding: _previous, ...kept } = longerPause;
     return { ...kept, ...hold };
   }
-  return { ...terms, ...hold, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };
+  // A new end leaves it the pause of a restore.
+  const restore = isOn && before.restore && before.reason === terms.reason && { restore: before.restore };
+  return { ...restore, ...terms, ...hold, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };
 }
 
 function isSameLabel(left: Label | null, right: Label | null): boolean {

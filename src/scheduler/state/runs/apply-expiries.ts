@@ -3,6 +3,7 @@
  * run is missed, and a target (one node's share of the run) fails or is skipped.
  */
 
+import { restoreOfPause } from '../../../jobs/stored-wording.ts';
 import type { RefusalReason } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
@@ -14,7 +15,6 @@ import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
-import { KEPT_PAUSE_PREFIX, RESTORE_PAUSE } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
@@ -51,8 +51,7 @@ export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pic
 /** A restore forces its pause, so a run whose `start_within` passes meanwhile is kept, whatever the job's limits. */
 function isHeldByJobRestore({ state, loggedMs }: ApplyContext, { row, wait }: FoundWait): boolean {
   const { restores, paused } = statusRow(state, row.uid);
-  const { reason = '' } = paused ?? {};
-  const isForced = reason === RESTORE_PAUSE.reason || reason.startsWith(KEPT_PAUSE_PREFIX);
+  const isForced = paused !== null && restoreOfPause(paused) !== undefined;
   return restores !== null && wait.ordinal === null && isHoldingAt(paused, loggedMs) && isForced;
 }
 

@@ -75,7 +75,8 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   if (noRoom) return { result: noRoom, answer: noRoom };
 
   if (known === undefined) {
-    setPause(applying, { of: { type: 'job', name }, pause: RESTORE_PAUSE });
+    const fact = hasFeature(state, 'recorded-reasons') && { restore: { earlierReason: null } };
+    setPause(applying, { of: { type: 'job', name }, pause: { ...RESTORE_PAUSE, ...fact } });
     restoreStream(applying, row, step);
     restoreStatistics(applying, row, step);
     if (step.startedRuns) countRun(applying, row, step.startedRuns);
