@@ -5,7 +5,7 @@ const load = (path) => import(new URL(`../dist/src/${path}.js`, import.meta.url)
 const { READ_ONLY_FIELDS } = await load('api/job-json');
 const { ENQUEUE_PARAMS } = await load('api/operation-definition');
 const { SCHEDULE_FIELDS } = await load('api/queue-schedules/schemas');
-const { RUN_TERMS } = await load('api/runs/run-terms');
+const { INHERITED_OPTIONS } = await load('api/runs/inherited-options');
 const { ENTRY_NAME } = await load('api/runs/check-options');
 const { EQUIVALENTS } = await load('base/text/foreign-names');
 const { JOB_NAME_BYTES_MAX } = await load('jobs/ids');
@@ -60,7 +60,9 @@ function limits() {
   };
   const scheduleFields = [...Object.keys(SCHEDULE_FIELDS), 'next', 'zone'];
   const schedule = {
-    ...Object.fromEntries(scheduleFields.map((field) => [field, (field in RUN_TERMS ? run : job)[field] ?? {}])),
+    ...Object.fromEntries(
+      scheduleFields.map((field) => [field, (field in INHERITED_OPTIONS ? run : job)[field] ?? {}]),
+    ),
     key: { ...run.key, missing: 'is required' },
     schedule: { ...scheduleRule([]), missing: 'is required' },
     payload: sizeRule(RUN_OVERRIDES_BYTES_MAX),

@@ -1,7 +1,7 @@
 /** Assembles a trace for each run from the events that `trace-hook.ts` records in the nodes. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseExecutionId } from '../../src/jobs/ids.ts';
+import { parseAttemptId } from '../../src/jobs/ids.ts';
 
 /** The load balancer sets this header to the request's arrival time, in Unix milliseconds. */
 export const BALANCER_HEADER = 'x-balanced';
@@ -146,7 +146,7 @@ export class TraceReader {
   #add(point: string, text: string, event: { readonly pid: number; readonly atUs: number }): void {
     const [id = '', run] = text.split('=');
     if (run !== undefined) this.#runs.set(id, run);
-    const key = `${point} ${parseExecutionId(id)?.run ?? id}`;
+    const key = `${point} ${parseAttemptId(id)?.run ?? id}`;
     const existingEvents = this.#events.get(key);
     if (existingEvents === undefined) this.#events.set(key, [event]);
     else existingEvents.push(event);

@@ -60,7 +60,7 @@ import {
   withWarnings,
 } from './request.ts';
 import { BATCH_HANDLERS } from './runs/batch-handlers.ts';
-import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
+import { ENQUEUE_HANDLERS } from './runs/enqueue-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
 import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
 import { countRefusedRun } from './runs/refused-runs.ts';
@@ -115,7 +115,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...JOB_HANDLERS,
   ...STATISTICS_HANDLERS,
   ...RUN_START_HANDLERS,
-  ...BULK_RUN_HANDLERS,
+  ...ENQUEUE_HANDLERS,
   ...BATCH_HANDLERS,
   ...SEARCH_HANDLERS,
   ...SELECTION_HANDLERS,

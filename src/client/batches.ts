@@ -3,10 +3,10 @@
 import type { BATCH_RUN_PARAMS } from '../api/operation-definition.ts';
 import { CodedError } from '../base/errors.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
+import type { INHERITED_OPTIONS } from './inherited-options.ts';
 import { type CallOptions, type RunOptions, serializeRun } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { checkedParts, REQUEST_BYTES_MAX, requestParts } from './request-parts.ts';
-import type { RUN_TERMS } from './run-terms.ts';
 import type { AnswerOf, BodyOf, OperationCaller } from './typed-call.ts';
 
 export type BatchRun = Pick<BodyOf<'run'>, keyof typeof BATCH_RUN_PARAMS>;
@@ -16,7 +16,7 @@ export interface BatchOptions extends CallOptions {
   readonly then?: string | FollowUp | undefined;
 }
 
-export interface FollowUp extends Pick<RunOptions, (typeof RUN_TERMS)[number]> {
+export interface FollowUp extends Pick<RunOptions, (typeof INHERITED_OPTIONS)[number]> {
   readonly job: string;
   /** The type of the follow-up run. */
   readonly type?: string | undefined;

@@ -7,7 +7,7 @@ import { checkDelays, retryParts } from '../jobs/runs/retry.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { validationErrorText } from './client.ts';
 import { LIMITS } from './fake-limits.ts';
-import { RUN_TERMS } from './run-terms.ts';
+import { INHERITED_OPTIONS } from './inherited-options.ts';
 
 export type RequestKind = 'run' | 'job' | 'queue' | 'schedule' | 'follow-up';
 
@@ -32,7 +32,7 @@ interface Rule {
 }
 
 const { payload, inputs, type } = LIMITS.run;
-const OPTION_LIMITS = Object.fromEntries(RUN_TERMS.map((name) => [name, LIMITS.run[name]]));
+const OPTION_LIMITS = Object.fromEntries(INHERITED_OPTIONS.map((name) => [name, LIMITS.run[name]]));
 const RUN = { ...Object.fromEntries(Object.keys(OPERATIONS.run.fields).map((name) => [name, {}])), ...LIMITS.run };
 const FOLLOW_UP = {
   job: {},

@@ -6,7 +6,7 @@ import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
 import { Attempt } from './work/attempt.ts';
 import { CheckpointWriter, type OpenCheckpoints } from './work/checkpoints.ts';
 import type { Handler, WorkContext } from './work/handler.ts';
-import type { Task } from './work/port.ts';
+import type { AttemptSpec } from './work/port.ts';
 
 /** Overrides members of the handler's context, such as `attempt` or `signal`. */
 export type AttemptOptions = Partial<Omit<WorkContext, 'log' | 'progress' | 'save' | 'fail' | 'snooze'>>;
@@ -46,7 +46,7 @@ export async function runHandler<Payload, Result>(
   const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...others } = options;
   const { retriesUsed, enqueuedAt, checkpoint = null, ...facts } = others;
   let saved: unknown = JSON.parse(losslessJson(checkpoint, 'checkpoint'));
-  const task: Task = {
+  const task: AttemptSpec = {
     job: 'test',
     run,
     execution: `${run}-${number}`,

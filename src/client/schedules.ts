@@ -7,13 +7,13 @@ import {
   SCHEDULES_MAX,
   type ScheduleDocument,
 } from '../api/queue-schedules/schemas.ts';
+import type { INHERITED_OPTIONS } from './inherited-options.ts';
 import { type CallOptions, type Duration, type RunOptions, serializeRun, withUnits } from './options.ts';
 import { checkedParts } from './request-parts.ts';
-import type { RUN_TERMS } from './run-terms.ts';
 import type { OperationCaller } from './typed-call.ts';
 
 export interface ScheduleOptions<Payload = unknown>
-  extends Pick<RunOptions, (typeof RUN_TERMS)[number] | 'type'>,
+  extends Pick<RunOptions, (typeof INHERITED_OPTIONS)[number] | 'type'>,
     Partial<Pick<JobDocument, 'calendars' | 'on_closed' | 'clock_change' | 'catch_up'>> {
   /** Words such as `daily at 8am`, a cron expression such as `0 8 * * *`, or `@every 1h`, or `@at` and a time. */
   readonly schedule: string;

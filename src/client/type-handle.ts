@@ -1,8 +1,8 @@
 /** The handle of one named type of work, which adds the type and its default options to each call. */
 import type { BatchOptions, FollowUp } from './batches.ts';
 import { checkOptions } from './check-options.ts';
+import { INHERITED_OPTIONS } from './inherited-options.ts';
 import type { CallOptions, Duration, EnqueueOptions, QueueRun, RunOptions } from './options.ts';
-import { RUN_TERMS } from './run-terms.ts';
 import type { ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 import type { Warn } from './warnings.ts';
 import type { Handler } from './work/handler.ts';
@@ -71,7 +71,7 @@ export class TypeHandle<Payload = unknown, Result = unknown> {
 
   /** The key identifies the schedule among all those of the queue, whatever their types. */
   async schedule(key: string, options: Omit<ScheduleOptions<Payload>, 'type'> & CallOptions): Promise<ScheduleOutcome> {
-    const defaults = this.#defaultsFor('a schedule', RUN_TERMS);
+    const defaults = this.#defaultsFor('a schedule', INHERITED_OPTIONS);
     return this.#queue.schedule(
       key,
       typeof options === 'object' ? withDefaults(defaults, options, this.name) : options,
@@ -82,7 +82,7 @@ export class TypeHandle<Payload = unknown, Result = unknown> {
   followUp(payload: Payload, options: Pick<FollowUp, 'only_if'> = {}): FollowUp {
     checkOptions('followUp(payload, options)', options, ['only_if']);
     return {
-      ...this.#defaultsFor('a follow-up', [...RUN_TERMS, 'inputs']),
+      ...this.#defaultsFor('a follow-up', [...INHERITED_OPTIONS, 'inputs']),
       ...options,
       job: this.#queue.name,
       type: this.name,

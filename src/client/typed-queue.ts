@@ -3,8 +3,8 @@ import { withNearestName } from '../base/text/nearest-name.ts';
 import { isRunType, RUN_TYPE_SYNTAX } from '../jobs/runs/run-type.ts';
 import type { BatchOptions } from './batches.ts';
 import { checkOptions } from './check-options.ts';
+import { INHERITED_OPTIONS } from './inherited-options.ts';
 import type { QueueRun, RunOptions } from './options.ts';
-import { RUN_TERMS } from './run-terms.ts';
 import { type QueueParts, TypeHandle, withDefaults } from './type-handle.ts';
 import type { Handler } from './work/handler.ts';
 import type { QueueHandler } from './work/pool.ts';
@@ -62,7 +62,7 @@ export interface TypeHandlers<Types extends RunTypes> {
   readonly untyped?: Handler<never> | undefined;
 }
 
-const TYPE_OPTIONS = ['handler', ...RUN_TERMS, 'delay', 'key', 'on_same_key', 'key_for', 'inputs'];
+const TYPE_OPTIONS = ['handler', ...INHERITED_OPTIONS, 'delay', 'key', 'on_same_key', 'key_for', 'inputs'];
 const HANDLER_OPTIONS = ['types', 'handlers', 'untyped'];
 
 /** Throws a `TypeError` if a declaration is invalid. */

@@ -5,7 +5,7 @@
 
 import type { Writable } from '../base/defined-fields.ts';
 import { type AlikeOrder, appendAttributes, textLengthOf } from '../executors/alike-order.ts';
-import type { ExecuteItem } from '../executors/protocol.ts';
+import type { AttemptOrder } from '../executors/protocol.ts';
 import { RUN_ATTRIBUTES } from '../jobs/runs/run-attributes.ts';
 import { overridesMentionSecrets } from '../jobs/secrets/payload-references.ts';
 import type { State } from '../scheduler/state/core/state.ts';
@@ -19,9 +19,9 @@ const CHARACTERS_PER_ORDER = 250;
 export function alikeOrders(
   state: State,
   executions: readonly string[],
-  build: (execution: string) => ExecuteItem | undefined,
-): readonly ExecuteItem[] {
-  const items: ExecuteItem[] = [];
+  build: (execution: string) => AttemptOrder | undefined,
+): readonly AttemptOrder[] {
+  const items: AttemptOrder[] = [];
   let model: { readonly rows: AttemptRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
   for (const execution of executions) {
     const rows = rowsOf(state, execution);

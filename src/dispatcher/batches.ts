@@ -1,10 +1,10 @@
 /** Splits attempts to start, and their results (`Finish`), into bounded batches. Buffers results for the log. */
 
 import { textLengthOf } from '../executors/alike-order.ts';
-import type { ExecuteItem } from '../executors/protocol.ts';
+import type { AttemptOrder } from '../executors/protocol.ts';
 import { contextOf } from '../executors/run-context.ts';
 import type { Finish } from '../jobs/execution.ts';
-import { uidOfExecution } from '../jobs/ids.ts';
+import { uidOfAttempt } from '../jobs/ids.ts';
 import { withError } from '../jobs/runs/fingerprint.ts';
 import { withReasonCode } from '../jobs/runs/reason-code.ts';
 import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
@@ -27,8 +27,8 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
   return parts;
 }
 
-export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
-  const size = (item: ExecuteItem) => {
+export function executeBatches(items: readonly AttemptOrder[]): readonly (readonly AttemptOrder[])[] {
+  const size = (item: AttemptOrder) => {
     const { config, secrets, input = '', checkpoint = '', alike = [] } = item;
     const ownBytes = 600 + 3 * (input.length + checkpoint.length);
     const alikeBytes = alike.reduce((bytes, order) => bytes + 70 + 3 * textLengthOf(order), 0);
@@ -112,7 +112,7 @@ export class PendingFinishes {
   take(node: string | null, finish: Finish, heldSinceMs?: number): void {
     if (this.has(finish.execution) || this.waiting + this.held >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);
-    const uid = uidOfExecution(finish.execution);
+    const uid = uidOfAttempt(finish.execution);
     if (uid !== undefined && heldSinceMs !== undefined) {
       const held = this.#held.get(uid) ?? { sinceMs: heldSinceMs, finishes: [] };
       held.finishes.push(finish);

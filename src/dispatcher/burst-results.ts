@@ -8,7 +8,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Finish } from '../jobs/execution.ts';
-import { causeOfRun, parseExecutionId, partsOfRun } from '../jobs/ids.ts';
+import { causeOfRun, parseAttemptId, partsOfRun } from '../jobs/ids.ts';
 import { CAUSE } from '../jobs/run.ts';
 import { isRetriedWhenLost } from '../jobs/runs/retry.ts';
 import type { Leader } from '../scheduler/leader/leader.ts';
@@ -136,7 +136,7 @@ export class BurstResults {
  * would not run again if its result were lost.
  */
 function isRoutine(state: State, { execution, outcome }: Finish): boolean {
-  const run = outcome === 'succeeded' ? parseExecutionId(execution)?.run : undefined;
+  const run = outcome === 'succeeded' ? parseAttemptId(execution)?.run : undefined;
   const row = run !== undefined && causeOfRun(run) === CAUSE.schedule ? jobRow(state, partsOfRun(run)[0]) : undefined;
   if (row === undefined) return false;
   const { concurrency, ephemeral, limits, notify, mustStartWithinMs, mustSucceedBy } = row.job;

@@ -2,12 +2,12 @@
 
 import { peerHas } from '../base/peer-features.ts';
 import { orderedPayload, passesAsText } from '../executors/ordered-payload.ts';
-import type { ExecuteItem } from '../executors/protocol.ts';
+import type { AttemptOrder } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { isHarmlessExecutor } from '../jobs/exposure.ts';
-import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../jobs/ids.ts';
 import type { Job } from '../jobs/job.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
@@ -33,7 +33,7 @@ import { withoutIgnoredLists } from './ignored-exit-codes.ts';
 const START_WINDOW_MS_MIN = 1_000;
 
 /** Builds an execution's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
-export function attemptOrder(state: State, execution: string): ExecuteItem | undefined {
+export function attemptOrder(state: State, execution: string): AttemptOrder | undefined {
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
@@ -81,13 +81,13 @@ export function attemptOrder(state: State, execution: string): ExecuteItem | und
   };
 }
 
-function workerContext(job: Job, { run, row: { tries } }: AttemptRows): Partial<ExecuteItem> {
+function workerContext(job: Job, { run, row: { tries } }: AttemptRows): Partial<AttemptOrder> {
   const limits = { retries: job.retries, isLastAttempt: isLastAttempt(job, tries + 1) };
   return Object.assign(limits, { enqueuedMs: run.createdMs }, tries > 0 ? { retriesUsed: tries } : null);
 }
 
 function checkpointFor(state: State, run: RunRow, execution: string): string | undefined {
-  return run.checkpoints ? checkpointOf(state, run, parseExecutionId(execution)?.ordinal ?? 0)?.data : undefined;
+  return run.checkpoints ? checkpointOf(state, run, parseAttemptId(execution)?.ordinal ?? 0)?.data : undefined;
 }
 
 /** Returns the run's payload if no input or secret has to be put into it. */
@@ -111,7 +111,7 @@ export function startByMsOf({ startByMs, assignedMs }: ExecutionRow, expiryMs = 
   return Math.max(Math.min(startByMs, expiryMs), assignedMs + START_WINDOW_MS_MIN);
 }
 
-export function orderWithPayload(state: State, execution: string): ExecuteItem | undefined {
+export function orderWithPayload(state: State, execution: string): AttemptOrder | undefined {
   const item = attemptOrder(state, execution);
   if (item?.payload === undefined) return undefined;
   const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);

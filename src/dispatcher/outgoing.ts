@@ -1,6 +1,6 @@
 /** Buffers the leader's messages to nodes, and sends them in batches. */
-import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
-import { uidOfExecution } from '../jobs/ids.ts';
+import type { AttemptOrder, ToNode } from '../executors/protocol.ts';
+import { uidOfAttempt } from '../jobs/ids.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
@@ -96,9 +96,9 @@ export class Outgoing {
     this.#acknowledges.clear();
   }
 
-  #buildAll(node: string, executions: readonly string[]): readonly ExecuteItem[] {
+  #buildAll(node: string, executions: readonly string[]): readonly AttemptOrder[] {
     const { state } = this.#options;
-    const build = (execution: string): ExecuteItem | undefined => this.#build(node, execution, attemptOrder);
+    const build = (execution: string): AttemptOrder | undefined => this.#build(node, execution, attemptOrder);
     if (executions.length > 1 && state.get(keys.node(node))?.via !== undefined)
       return alikeOrders(state, executions, build);
     return executions.flatMap((execution) => build(execution) ?? []);
@@ -108,9 +108,9 @@ export class Outgoing {
    * If building the order throws, sends `reconcile` instead. A node that has an earlier copy of the order continues.
    * Otherwise it refuses the attempt, which frees the slot and returns the run to its queue.
    */
-  #build(node: string, execution: string, itemOf: typeof attemptOrder): ExecuteItem | undefined {
+  #build(node: string, execution: string, itemOf: typeof attemptOrder): AttemptOrder | undefined {
     const { state, quarantine, toNode } = this.#options;
-    const item = quarantine.contain(uidOfExecution(execution), 'dispatch', () => itemOf(state, execution) ?? null);
+    const item = quarantine.contain(uidOfAttempt(execution), 'dispatch', () => itemOf(state, execution) ?? null);
     const session = item === undefined ? rowsOf(state, execution)?.row.session : undefined;
     if (session !== undefined) toNode(node, { type: 'reconcile', executions: [{ execution, session }] });
     return item ?? undefined;

@@ -3,7 +3,7 @@
  * resend them. Their slots stay taken meanwhile, so no further work starts in them.
  */
 import type { Finish, ResultPart } from '../jobs/execution.ts';
-import { uidOfExecution } from '../jobs/ids.ts';
+import { uidOfAttempt } from '../jobs/ids.ts';
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { UNBUDGETED_BYTES_MAX } from '../store/write-budget.ts';
@@ -34,7 +34,7 @@ export class ResultAdmission {
       if (result === null || result.length <= UNBUDGETED_BYTES_MAX || this.#disks.takeSpace(Buffer.byteLength(result)))
         admitted.push(finish);
       // Deleting a job must also free the outboxes.
-      else if (jobRow(this.#state, uidOfExecution(execution) ?? '') === undefined)
+      else if (jobRow(this.#state, uidOfAttempt(execution) ?? '') === undefined)
         admitted.push({ ...finish, result: null });
     }
     return admitted;

@@ -17,7 +17,7 @@ import { NODE_STALLED_STOP } from './endings.ts';
 import type { Ending, Executor, OutputPart } from './executor.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import type { Membership } from './membership.ts';
-import { type ExecuteItem, type Finish, type PartRequest, partResponse } from './protocol.ts';
+import { type AttemptOrder, type Finish, type PartRequest, partResponse } from './protocol.ts';
 import {
   cancelledFinish,
   finishOfEnding,
@@ -29,7 +29,7 @@ import {
 import { finishKey, putStartRecord, startRecordKey } from './results/node-store.ts';
 import type { Outbox } from './results/outbox.ts';
 import type { WriteBehind } from './results/write-behind.ts';
-import { specOfOrder } from './task-of-item.ts';
+import { specOfOrder } from './spec-of-order.ts';
 
 export interface AttemptsOptions extends ExecutorActorOptions {
   readonly context: ActorContext<ExecutorMessage, ExecutorReply>;
@@ -39,14 +39,14 @@ export interface AttemptsOptions extends ExecutorActorOptions {
 }
 
 interface Waiting {
-  readonly item: ExecuteItem;
+  readonly item: AttemptOrder;
   readonly executor: Executor;
   /** Monotonic time at which `execute` arrived. */
   readonly sinceMs: number;
 }
 
 interface Running extends Pick<Waiting, 'executor'> {
-  readonly item: Pick<ExecuteItem, 'job' | 'run' | 'graceMs' | 'isTriedAgain'>;
+  readonly item: Pick<AttemptOrder, 'job' | 'run' | 'graceMs' | 'isTriedAgain'>;
   readonly startedAtMs: number;
 }
 
@@ -117,7 +117,7 @@ export class Attempts {
   }
 
   /** Queues an attempt. It starts no earlier than the next `startDue`. */
-  execute(item: ExecuteItem): void {
+  execute(item: AttemptOrder): void {
     const { outbox, executors } = this.#options;
     const { execution, session } = item;
     if (this.#isAlreadyHandled(execution, session, () => this.execute(item))) return;
@@ -191,7 +191,7 @@ export class Attempts {
     }
   }
 
-  refuseWaiting(reason: RefusalReason, matches: (item: ExecuteItem) => boolean): void {
+  refuseWaiting(reason: RefusalReason, matches: (item: AttemptOrder) => boolean): void {
     for (const [execution, { item }] of this.#waiting) if (matches(item)) this.#refuse(execution, reason);
   }
 
@@ -278,7 +278,7 @@ export class Attempts {
   }
 
   /** Returns the reason to refuse the attempt outright, or null to queue it. */
-  #refusal(item: ExecuteItem): RefusalReason | null {
+  #refusal(item: AttemptOrder): RefusalReason | null {
     const { membership, outbox, slots, queueMax = QUEUE_MAX } = this.#options;
     if (item.session !== membership.session) return 'session';
     if (this.#isTooLate(item)) return 'start-by';
@@ -288,11 +288,11 @@ export class Attempts {
     return this.size < slots + queueMax ? null : 'no-slot';
   }
 
-  #isTooLate({ startByMs }: ExecuteItem): boolean {
+  #isTooLate({ startByMs }: AttemptOrder): boolean {
     return this.#options.membership.clusterMs > startByMs;
   }
 
-  #preparePayload({ payload }: ExecuteItem): boolean {
+  #preparePayload({ payload }: AttemptOrder): boolean {
     if (payload === undefined) return true;
     return this.#options.unpacker?.prepare(payload, () => this.#context.self.send({ type: 'unpacked' })) ?? true;
   }
@@ -310,7 +310,7 @@ export class Attempts {
   }
 
   /** Fails an attempt that cannot run on this node at all. */
-  #fail({ execution, job, run }: ExecuteItem, reason: string): void {
+  #fail({ execution, job, run }: AttemptOrder, reason: string): void {
     const finish = unrunnableFinish(execution, reason, this.#context.clock.now());
     logEnd(this.#context.log, finish, job, run);
     this.#options.outbox.owe(finish);

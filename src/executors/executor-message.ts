@@ -16,7 +16,7 @@ import type {
   ToWorkerHost,
 } from './protocol.ts';
 import type { NodeStoreState } from './results/node-store.ts';
-import type { SpecOptions } from './task-of-item.ts';
+import type { SpecOptions } from './spec-of-order.ts';
 
 export type ExecutorMessage =
   | ToNode

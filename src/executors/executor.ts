@@ -13,7 +13,7 @@ import type { AttemptContext } from './run-context.ts';
 import type { StreamChange } from './streams.ts';
 
 /** One attempt to start. Plain data, because it crosses threads and processes. */
-export interface Task extends AttemptContext {
+export interface AttemptSpec extends AttemptContext {
   readonly executor: string;
   readonly config: Readonly<Record<string, Json>>;
   /** The payload in `config` was stored separately, and may exceed the limit for a job's options. */
@@ -123,7 +123,7 @@ export interface Executor {
   /** True if the work is remote: after a restart, the node resumes an attempt by passing its task with `begunAtMs`. */
   readonly livesElsewhere?: boolean;
   /** Starts immediately and calls `ended` exactly once, never synchronously. Never throws for invalid config. */
-  start(task: Task, ended: (ending: Ending) => void): void;
+  start(task: AttemptSpec, ended: (ending: Ending) => void): void;
   /** Sends TERM to the process group (or aborts a function), then KILL after `graceMs`. Ignores unknown executions. */
   cancel(execution: string, graceMs: number): void;
   /** Calls `answer` exactly once; with null if the execution is not running here and has no output from that offset. */

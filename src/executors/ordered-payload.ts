@@ -9,7 +9,7 @@ import { payloadOptions, typedInputs } from '../jobs/runs/payload-options.ts';
 import { unpackPayload } from '../jobs/runs/stored-payload.ts';
 import { type InputValues, withInputFields } from '../jobs/values/inputs.ts';
 import { WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
-import type { Task } from './executor.ts';
+import type { AttemptSpec } from './executor.ts';
 
 export interface OrderedPayload {
   readonly id: string;
@@ -37,7 +37,7 @@ export function orderedPayload(
 /** Parsing a shorter payload costs next to nothing. */
 const TEXT_LENGTH_MIN = 256;
 
-/** Whether the executor can get the payload unparsed, as `Task.input`. */
+/** Whether the executor can get the payload unparsed, as `AttemptSpec.input`. */
 export function passesAsText(executor: string, payload: string): boolean {
   return (
     (executor === 'worker' || executor === 'function') && payload.length >= TEXT_LENGTH_MIN && /^[[{]/.test(payload)
@@ -50,7 +50,7 @@ export function withPayload(
   config: ExecutorConfig,
   { parts, isList, inputs }: OrderedPayload,
   unpacked: Buffer | undefined,
-): Pick<Task, 'config' | 'input'> | string {
+): Pick<AttemptSpec, 'config' | 'input'> | string {
   const target = payloadOptionOf(executor);
   if (target === null) return { config };
   if (parts.length === 0) return 'the payload of the run is no longer kept';

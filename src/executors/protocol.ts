@@ -12,14 +12,14 @@ import type { Sharing } from '../jobs/placement/queue-shares.ts';
 import type { WorkerTypes } from '../jobs/placement/worker-types.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { AlikeOrder } from './alike-order.ts';
-import type { OutputPart, OutputRange, Task } from './executor.ts';
+import type { AttemptSpec, OutputPart, OutputRange } from './executor.ts';
 import type { OrderedPayload } from './ordered-payload.ts';
 
 export type { Finish, ResultPart };
 
 /** An attempt that a committed entry has assigned to this node. */
-export interface ExecuteItem
-  extends Omit<Task, 'outputBytesMax' | 'masked' | 'begunAtMs' | 'livesElsewhere' | 'hasStoredPayload'> {
+export interface AttemptOrder
+  extends Omit<AttemptSpec, 'outputBytesMax' | 'masked' | 'begunAtMs' | 'livesElsewhere' | 'hasStoredPayload'> {
   /** The secrets that `config` refers to, by name, sealed by `SecretBox`. If absent, `config` is taken literally. */
   readonly secrets?: Readonly<Record<string, string>>;
   /** Such an order may need several frames. */
@@ -53,7 +53,7 @@ export type ToNode =
       readonly keptMs: number;
     }
   | LeasesRenewed
-  | { readonly type: 'execute'; readonly leader: string; readonly items: readonly ExecuteItem[] }
+  | { readonly type: 'execute'; readonly leader: string; readonly items: readonly AttemptOrder[] }
   | {
       readonly type: 'cancel';
       readonly executions: readonly string[];

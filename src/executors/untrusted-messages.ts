@@ -7,7 +7,7 @@
 import { DAY_MS } from '../base/time-units.ts';
 import type { AgentIdentity } from '../cluster/agents/agent-registry.ts';
 import { EXECUTION_OUTCOMES, type Finish, REASON_CODES } from '../jobs/execution.ts';
-import { parseExecutionId } from '../jobs/ids.ts';
+import { parseAttemptId } from '../jobs/ids.ts';
 import { selectableExecutors } from '../jobs/placement/node-executors.ts';
 import { ERROR_LENGTH_MAX } from '../jobs/runs/failure-cause.ts';
 import { FINGERPRINT_LENGTH_MAX, hasError } from '../jobs/runs/fingerprint.ts';
@@ -24,8 +24,8 @@ import {
 import { INLINE_RESULT_BYTES_MAX, keepRawResult, NO_RESULT } from './result-limits.ts';
 import { FINISH_TAIL_BYTES } from './results/finishes.ts';
 import { RESULT_PART_LENGTH, RESULT_PARTS_MAX } from './results/result-parts.ts';
+import { OUTPUT_BYTES_MAX } from './spec-of-order.ts';
 import type { StreamChange } from './streams.ts';
-import { OUTPUT_BYTES_MAX } from './task-of-item.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 type Agent = Pick<AgentIdentity, 'node' | 'name' | 'tags'>;
@@ -56,7 +56,7 @@ export function readAgentReport(message: Fields, agent: Agent, boot: number): Fr
       return { type: 'leave', node, boot, session };
     case 'result-part': {
       const { execution, index, text: json }: Fields = Object(message['part']);
-      if (!isExecutionId(execution)) return undefined;
+      if (!isAttemptId(execution)) return undefined;
       const part = { execution, index: count(index, RESULT_PARTS_MAX - 1), text: text(json, RESULT_PART_LENGTH) };
       return { type: 'result-part', node, boot, part };
     }
@@ -77,7 +77,7 @@ export function readAgentOutput(message: Fields): OutputChunk | PartResponse | u
   const { type, execution, bytes } = message;
   if (!(bytes instanceof Uint8Array)) return undefined;
   if (type === 'part') return readPart(message, bytes);
-  if (type !== 'output' || !isExecutionId(execution) || bytes.length > OUTPUT_BYTES_MAX) return undefined;
+  if (type !== 'output' || !isAttemptId(execution) || bytes.length > OUTPUT_BYTES_MAX) return undefined;
   return { type, execution, totalBytes: count(message['totalBytes']), crc: count(message['crc']), bytes };
 }
 
@@ -122,7 +122,7 @@ function readFinish(value: unknown, reporter: string): readonly Finish[] {
   const fields: Fields = Object(value);
   const { execution, startedAtMs, exitCode, signal, result, retryInMs, excuse } = fields;
   const outcome = EXECUTION_OUTCOMES.find((known) => known === fields['outcome']);
-  if (!isExecutionId(execution) || outcome === undefined) return [];
+  if (!isAttemptId(execution) || outcome === undefined) return [];
   const kept = typeof result === 'string' ? keepRawResult(result, INLINE_RESULT_BYTES_MAX) : NO_RESULT;
   const reasonCode = REASON_CODES.find((known) => known === fields['reasonCode']);
   const error = text(fields['error'], ERROR_LENGTH_MAX);
@@ -171,8 +171,8 @@ function readStreamChange(value: unknown): StreamChange {
   return [count(from), stream === 'out' || stream === 'err' ? stream : 'both'];
 }
 
-function isExecutionId(value: unknown): value is string {
-  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX && parseExecutionId(value) !== undefined;
+function isAttemptId(value: unknown): value is string {
+  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX && parseAttemptId(value) !== undefined;
 }
 
 function count(value: unknown, max = Number.MAX_SAFE_INTEGER): number {

@@ -180,13 +180,13 @@ function endOfUid(run: string): number {
     : run.lastIndexOf('-');
 }
 
-export function executionIdOf(run: string, ordinal: number, attempt: number): string {
+export function attemptIdOf(run: string, ordinal: number, attempt: number): string {
   if (!isIndex(ordinal, ORDINAL_MAX)) assert.fail(`not an ordinal: ${ordinal}`);
   if (!isIndex(attempt, ORDINAL_MAX) || attempt < 1) assert.fail(`not an attempt: ${attempt}`);
   return [run, ordinal, attempt].join('-');
 }
 
-export const parseExecutionId = cacheLast(readAttemptId);
+export const parseAttemptId = cacheLast(readAttemptId);
 
 function readAttemptId(text: string): AttemptIdParts | undefined {
   const match = ATTEMPT_ID.exec(text);
@@ -197,8 +197,8 @@ function readAttemptId(text: string): AttemptIdParts | undefined {
   return uid === memo.uid || parseUid(uid) !== undefined ? { run, ordinal, attempt } : undefined;
 }
 
-export function uidOfExecution(text: string): string | undefined {
-  const run = parseExecutionId(text)?.run;
+export function uidOfAttempt(text: string): string | undefined {
+  const run = parseAttemptId(text)?.run;
   return run === undefined ? undefined : partsOfRun(run)[0];
 }
 
@@ -272,7 +272,7 @@ export function spanIdOf(id: string): string {
 
 /** Returns the W3C `traceparent` that makes the spans of user code children of the attempt's span. */
 export function traceparentOf(execution: string): string {
-  const run = parseExecutionId(execution)?.run;
+  const run = parseAttemptId(execution)?.run;
   assert(run !== undefined, `not an execution: ${execution}`);
   return `00-${traceIdOf(run)}-${spanIdOf(execution)}-01`;
 }

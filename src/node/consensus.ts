@@ -16,7 +16,7 @@ import type { Transport } from '../cluster/transport/transport.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import type { ExecutorMessage, ExecutorReply } from '../executors/executor-message.ts';
 import { addressed, type FromNode, type ToNode } from '../executors/protocol.ts';
-import { type SecretOpener, withUnsealedSecrets } from '../executors/task-of-item.ts';
+import { type SecretOpener, withUnsealedSecrets } from '../executors/spec-of-order.ts';
 import type { Zones } from '../jobs/schedule/time/zone.ts';
 import type { NotifierRef } from '../messages/notifier-actor.ts';
 import type { RaftActorOptions, RaftMessage } from '../raft/actor/driver.ts';

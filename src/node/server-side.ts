@@ -33,9 +33,9 @@ import { DiskReader } from '../api/state/disk-reader.ts';
 import type { StartedAttempt } from '../api/workers/worker-orders.ts';
 import { CodedError } from '../base/errors.ts';
 import { readOutput } from '../executors/results/output-store.ts';
-import { OUTPUT_BYTES_MAX } from '../executors/task-of-item.ts';
+import { OUTPUT_BYTES_MAX } from '../executors/spec-of-order.ts';
 import { timeLimitMs } from '../jobs/executor-kinds/job-limits.ts';
-import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../jobs/ids.ts';
 import { fullJob } from '../jobs/job.ts';
 import { isSuspect } from '../jobs/runs/retry.ts';
 import { withRunOptions } from '../jobs/runs/run-options.ts';
@@ -117,7 +117,7 @@ export class ServerSide {
 
   /** Whether the execution was assigned to `node`. Asks the leader only if this server does not know the execution. */
   async isAssignee(execution: string, node: string): Promise<boolean> {
-    if (parseExecutionId(execution) === undefined) return false;
+    if (parseAttemptId(execution) === undefined) return false;
     const assignee = (): string | undefined => (this.#reader && findAttempt(this.#reader, execution))?.row.node;
     if (this.backend === null) throw new CodedError('stopped', 'the state is not open yet');
     if (assignee() === undefined) await this.backend.catchUp();
@@ -139,7 +139,7 @@ export class ServerSide {
     // Catching up forces a flush, which thousands of idle workers must not cause. A job read confirms the leader too.
     await (executions.length > 0 ? backend.catchUp() : backend.jobs.toRun('', true));
     return executions.flatMap((id) => {
-      const parts = parseExecutionId(id);
+      const parts = parseAttemptId(id);
       if (parts === undefined) return [];
       const [uid] = partsOfRun(parts.run);
       const { row, run } = findAttempt(reader, id) ?? {};

@@ -15,7 +15,7 @@ import type { PayloadUnpacker } from '../executors/payload-unpacker.ts';
 import { addressed, type FromNode, type OutputChunk, type PartResponse } from '../executors/protocol.ts';
 import { type NodeStoreState, openNodeStore, type StartRecord } from '../executors/results/node-store.ts';
 import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
-import { specOfOrder } from '../executors/task-of-item.ts';
+import { specOfOrder } from '../executors/spec-of-order.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { DamageStatus } from '../store/damage-status.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';

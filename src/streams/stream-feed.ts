@@ -7,7 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiContext } from '../api/request.ts';
 import { messageOverrides } from '../api/runs/event-overrides.ts';
-import { changeField } from '../api/runs/prepare-run.ts';
+import { overridesField } from '../api/runs/prepare-run.ts';
 import { BATCH_BYTES_MAX } from '../api/runs/start-by-event.ts';
 import { discardUpload, isUploadLost } from '../api/runs/unused-uploads.ts';
 import { expectResult, submit } from '../api/submit.ts';
@@ -182,7 +182,7 @@ export class StreamFeed {
           storedMs,
           headers,
           by: { door: 'nats', name: subject.slice(0, 100) },
-          ...changeField(overrides),
+          ...overridesField(overrides),
         };
         bytes += Buffer.byteLength(JSON.stringify(run));
         if (runs.length > 0 && bytes > BATCH_BYTES_MAX) break;

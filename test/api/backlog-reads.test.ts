@@ -9,7 +9,7 @@ import { oldestWaitMs, WaitingRuns } from '../../src/api/runs/waiting-runs.ts';
 import { readRunsQuery } from '../../src/api/selection/list-by-time.ts';
 import { DiskReader } from '../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../src/api/state/job-entry.ts';
-import { executionIdOf } from '../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { UTC } from '../../src/jobs/schedule/time/zone.ts';
 import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
@@ -47,7 +47,7 @@ function setupBacklog(waiting: number, retries = 1) {
   const targets = [machine.node('n1')];
   for (const run of [running, ready, ...backoff]) {
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets }] });
-    if (run !== running) machine.finish(executionIdOf(run, 0, 1), 'failed');
+    if (run !== running) machine.finish(attemptIdOf(run, 0, 1), 'failed');
   }
   machine.nowMs += MINUTE_MS;
   machine.endBackoffs([{ run: ready, ordinal: 0 }]);

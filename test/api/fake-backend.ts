@@ -31,9 +31,9 @@ import { ALL_CHANGED, NOTHING_CHANGED } from '../../src/scheduler/storage/change
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { schedules } from '../scheduler/machine.ts';
 import { node } from './node-view.ts';
-import { executionView, GROUP, jobView, NOW_MS, runView } from './views.ts';
+import { attemptView, GROUP, jobView, NOW_MS, runView } from './views.ts';
 
-export { executionView, GROUP, jobView, NOW_MS, node, runView };
+export { attemptView, GROUP, jobView, NOW_MS, node, runView };
 
 export class FakeBackend implements Backend {
   readonly schedules = schedules;
@@ -448,7 +448,7 @@ export class FakeBackend implements Backend {
     const ordinal = this.finished.size;
     const id = `${job.uid}-hrun${ordinal}`;
     const executions = Array.from({ length: this.targets }, (_, target) =>
-      executionView(`${id}-${target}-1`, { run: id, job: job.job.name, nodeName: `node${target}`, ...this.shape }),
+      attemptView(`${id}-${target}-1`, { run: id, job: job.job.name, nodeName: `node${target}`, ...this.shape }),
     );
     const state = executions.every((view) => view.state === 'succeeded') ? 'succeeded' : 'failed';
     const run = runView(id, { job: job.job.name, state });

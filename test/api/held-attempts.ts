@@ -1,5 +1,5 @@
 /** A virtual cluster of three nodes, or three workers, in which each attempt of the job `mail` lasts until the test ends it. */
-import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, Executor } from '../../src/executors/executor.ts';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../src/scheduler/state/model/run-lookup.ts';
@@ -20,7 +20,7 @@ export interface Attempt {
   end(outcome: Outcome): void;
 }
 
-const PAYLOAD_OF: Readonly<Record<string, (task: Task) => string>> = {
+const PAYLOAD_OF: Readonly<Record<string, (task: AttemptSpec) => string>> = {
   shell: ({ config }) => Buffer.from(String(config['payload'] ?? ''), 'base64').toString(),
   function: (task) => inputOf(task).replace(/^null$/, ''),
   http: ({ config }) => String(config['body'] ?? ''),
@@ -35,7 +35,7 @@ export class HeldAttempts {
   /** The attempts of `mail`, in start order. */
   readonly attempts: Attempt[] = [];
   /** The attempts of other jobs, which succeed at once. */
-  readonly otherTasks: Task[] = [];
+  readonly otherTasks: AttemptSpec[] = [];
   readonly fixture = new WorkerCluster({
     moreAgents: NODES - 2,
     executors: { executorKinds: Object.keys(PAYLOAD_OF), executor: ({ id }) => this.#executor(id) },

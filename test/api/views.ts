@@ -46,7 +46,7 @@ export function runView(id: string, changes: Partial<RunView> = {}): RunView {
   };
 }
 
-export function executionView(id: string, changes: Partial<ExecutionView> = {}): ExecutionView {
+export function attemptView(id: string, changes: Partial<ExecutionView> = {}): ExecutionView {
   const outputTail = changes.outputTail ?? 'hello\n';
   const sizeBytes = Buffer.byteLength(outputTail);
   return {

@@ -5,7 +5,7 @@ import { TokenCache } from '../../src/api/access/token-cache.ts';
 import type { ApiContext } from '../../src/api/request.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
-import type { Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../src/executors/executor.ts';
 import type { Notifier } from '../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import { recoverServer } from '../../src/node/recover-server.ts';
@@ -61,7 +61,7 @@ export class VirtualCluster {
   server: SimNode;
   readonly agent: SimNode;
   /** Replaces the random duration and outcome of attempts. */
-  fateOf: ((task: Task) => AttemptBehaviour) | undefined;
+  fateOf: ((task: AttemptSpec) => AttemptBehaviour) | undefined;
   readonly #clock = new VirtualClock(NOON_MS);
   readonly #turns = new VirtualTurns();
   readonly #random: Random;
@@ -263,7 +263,7 @@ export class VirtualCluster {
 
   #environment(notifier: Notifier): NodeEnvironment {
     const [clock, random] = [this.#clock, this.#random];
-    const onStart = (task: Task): AttemptBehaviour =>
+    const onStart = (task: AttemptSpec): AttemptBehaviour =>
       this.fateOf?.(task) ?? {
         runMs: pick(random, RUN_MS),
         outcome: pick(random, ['succeeded', 'succeeded', 'failed'] as const),

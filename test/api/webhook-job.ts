@@ -4,10 +4,10 @@ import { createHash, createHmac } from 'node:crypto';
 import { DeliveryRecorder, RECORD_EVERY_MS } from '../../src/api/webhooks/delivery-recorder.ts';
 import { Orders } from '../../src/dispatcher/orders.ts';
 import { Outgoing } from '../../src/dispatcher/outgoing.ts';
-import type { Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../src/executors/executor.ts';
 import { functionCallOf } from '../../src/executors/functions/function-executor.ts';
-import type { ExecuteItem } from '../../src/executors/protocol.ts';
-import { specOfOrder } from '../../src/executors/task-of-item.ts';
+import type { AttemptOrder } from '../../src/executors/protocol.ts';
+import { specOfOrder } from '../../src/executors/spec-of-order.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { complete } from '../../src/scheduler/leader/complete.ts';
 import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
@@ -49,7 +49,7 @@ export function webhookFixture(fields: Partial<Job> = {}) {
     assert.ok(resultEvent !== undefined);
     return resultEvent.result;
   };
-  const items: ExecuteItem[] = [];
+  const items: AttemptOrder[] = [];
   const outgoing = new Outgoing({
     node: 'leader',
     state: machine.state,
@@ -65,10 +65,10 @@ export function webhookFixture(fields: Partial<Job> = {}) {
     outgoing.execute(to.node, `${run}-0-1`);
     outgoing.send(() => () => {});
   };
-  const start = (run: string): Task => {
+  const start = (run: string): AttemptSpec => {
     outgoing.beat();
     order(run);
-    const task = specOfOrder(items.at(-1) as ExecuteItem, {});
+    const task = specOfOrder(items.at(-1) as AttemptOrder, {});
     assert.ok(typeof task !== 'string', String(task));
     return task;
   };
@@ -119,7 +119,7 @@ export function noise(length: number, seed = ''): string {
   return createHash('shake256', { outputLength: length }).update(seed).digest('base64').slice(0, length);
 }
 
-export function inputOf(task: Task): string {
+export function inputOf(task: AttemptSpec): string {
   const call = functionCallOf(task);
   assert.ok(typeof call !== 'string', String(call));
   return call.input;

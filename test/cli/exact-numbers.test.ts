@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionView, jobView, runView } from '../api/views.ts';
+import { attemptView, jobView, runView } from '../api/views.ts';
 import { serve } from './cli.ts';
 
 const INPUT = '{"id":12345678901234567890,"10":1.0,"2":0}';
@@ -28,7 +28,7 @@ test("the CLI sends the numbers in a function's input unchanged, whether they co
 test("every command shows large numbers in a run's result without losing precision", async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  const execution = executionView('0-2a-h1-0-1', { result: INPUT });
+  const execution = attemptView('0-2a-h1-0-1', { result: INPUT });
   backend.finished.set('0-2a-h1', { run: runView('0-2a-h1'), executions: [execution], job: null });
 
   for (const command of [

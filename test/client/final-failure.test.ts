@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type Handler, isFinalFailure, NonRetryableError } from '../../src/client/connect.ts';
 import { runHandler } from '../../src/client/testing.ts';
 import { Attempt } from '../../src/client/work/attempt.ts';
-import type { Task } from '../../src/client/work/port.ts';
+import type { AttemptSpec } from '../../src/client/work/port.ts';
 import { TASK } from './work/task.ts';
 
 test('a failure is final if it rules out a retry or the attempt is the last, and a snooze never is', async () => {
@@ -37,7 +37,7 @@ test('a failure is final if it rules out a retry or the attempt is the last, and
 });
 
 test('the error of a last attempt is final after a timeout, but not after a hand-back', async () => {
-  const task: Task = {
+  const task: AttemptSpec = {
     ...TASK,
     again: true,
     last_attempt: true,

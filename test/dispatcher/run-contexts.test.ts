@@ -8,9 +8,9 @@ import { runHandler } from '../../src/client/testing.ts';
 import { executeBatches } from '../../src/dispatcher/batches.ts';
 import { attemptOrder } from '../../src/dispatcher/orders.ts';
 import { attemptEnvironment } from '../../src/executors/hosts/system-environment.ts';
-import type { ExecuteItem } from '../../src/executors/protocol.ts';
+import type { AttemptOrder } from '../../src/executors/protocol.ts';
 import { contextOf } from '../../src/executors/run-context.ts';
-import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
+import { attemptIdOf, partsOfRun } from '../../src/jobs/ids.ts';
 import { patchRun } from '../../src/scheduler/state/core/run-store.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
@@ -29,10 +29,10 @@ function dispatchedItem(fields: Partial<RunRow>, prepare = (_machine: Machine) =
   assert.ok(result.type === 'run');
   patchRun(machine.state, ...partsOfRun(result.run.id), fields);
   prepare(machine);
-  return attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1)) as ExecuteItem;
+  return attemptOrder(machine.state, attemptIdOf(result.run.id, 0, 1)) as AttemptOrder;
 }
 
-function environmentOf(item: ExecuteItem, pattern: RegExp) {
+function environmentOf(item: AttemptOrder, pattern: RegExp) {
   return Object.fromEntries(Object.entries(attemptEnvironment(item)).filter(([name]) => pattern.test(name)));
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attemptOrder } from '../../src/dispatcher/orders.ts';
-import { executionIdOf } from '../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../src/jobs/ids.ts';
 import { Machine } from '../scheduler/machine.ts';
 
 function orderedCodes(knownLevel: number, expectCode: string): unknown {
@@ -10,7 +10,7 @@ function orderedCodes(knownLevel: number, expectCode: string): unknown {
   machine.put({ targets: 1, executor: 'http', executorConfig: { method: 'GET', url: 'http://shop/', expectCode } });
   const result = machine.submit({ type: 'run-job', name: 'job' });
   assert.ok(result.type === 'run');
-  return attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1))?.config['expectCode'];
+  return attemptOrder(machine.state, attemptIdOf(result.run.id, 0, 1))?.config['expectCode'];
 }
 
 test('a 0.17 node, which would accept any status, is sent the default expectCode', () => {

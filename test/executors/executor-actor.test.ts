@@ -1,7 +1,7 @@
 /** Runs attempts on a node, whose session opens with the handshake `beacon` (leader), `hello` (node), `welcome`. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ExecuteItem } from '../../src/executors/protocol.ts';
+import type { AttemptOrder } from '../../src/executors/protocol.ts';
 import type { Shortage } from '../../src/store/disk-space.ts';
 import { ExecutorWorld } from './executor-world.ts';
 
@@ -144,7 +144,7 @@ test('an `execute` message that arrives after the result was acknowledged does n
   assert.deepEqual(world.finishes(), []);
 });
 
-const refusals: readonly { why: string; change: (world: ExecutorWorld) => Partial<ExecuteItem>; reason: string }[] = [
+const refusals: readonly { why: string; change: (world: ExecutorWorld) => Partial<AttemptOrder>; reason: string }[] = [
   { why: 'an unknown session', change: () => ({ session: 11 }), reason: 'session' },
   { why: 'a startBy in the past', change: (world) => ({ startByMs: world.clock.now() - 1 }), reason: 'start-by' },
 ];

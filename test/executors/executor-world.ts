@@ -2,11 +2,11 @@ import type { ActorRef } from '../../src/actors/actor.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
-import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, Executor } from '../../src/executors/executor.ts';
 import { createExecutorActor } from '../../src/executors/executor-actor.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../../src/executors/executor-message.ts';
 import { PayloadUnpacker } from '../../src/executors/payload-unpacker.ts';
-import type { ExecuteItem, Finish, FromNode, OutputChunk, PartResponse } from '../../src/executors/protocol.ts';
+import type { AttemptOrder, Finish, FromNode, OutputChunk, PartResponse } from '../../src/executors/protocol.ts';
 import { openNodeStore } from '../../src/executors/results/node-store.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -15,13 +15,13 @@ import { virtualGunzip } from './virtual-gunzip.ts';
 
 /** A fake executor whose attempts finish when the test calls `end`. */
 export class FakeExecutor implements Executor {
-  readonly started: Task[] = [];
+  readonly started: AttemptSpec[] = [];
   readonly cancelled: string[] = [];
   readonly storedIds: string[] = [];
   keptUntilMs = 0;
   readonly #running = new Map<string, (result: Ending) => void>();
 
-  start(task: Task, onFinish: (result: Ending) => void): void {
+  start(task: AttemptSpec, onFinish: (result: Ending) => void): void {
     this.started.push(task);
     this.#running.set(task.execution, onFinish);
   }
@@ -185,11 +185,11 @@ export class ExecutorWorld {
     this.send({ type: 'welcome', leader, boot: this.#boot, session, echoMs, nowMs, keptMs: 5_000 });
   }
 
-  execute(...items: readonly ExecuteItem[]): void {
+  execute(...items: readonly AttemptOrder[]): void {
     this.send({ type: 'execute', leader: 'n1', items });
   }
 
-  item(execution: string, overrides: Partial<ExecuteItem> = {}): ExecuteItem {
+  item(execution: string, overrides: Partial<AttemptOrder> = {}): AttemptOrder {
     return {
       execution,
       run: 'run',

@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { createClientExecutor } from '../../src/executors/clients/client-executor.ts';
-import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, Executor } from '../../src/executors/executor.ts';
 import type { FunctionExecutorOptions } from '../../src/executors/functions/function-executor.ts';
 import { FunctionExecutor } from '../../src/executors/functions/function-executor.ts';
 import { type LauncherName, ShellExecutor } from '../../src/executors/shell/shell-executor.ts';
@@ -10,7 +10,7 @@ import type { Json } from '../../src/jobs/job.ts';
 
 let executions = 0;
 
-export function taskOf(config: Readonly<Record<string, Json>>, overrides: Partial<Task> = {}): Task {
+export function taskOf(config: Readonly<Record<string, Json>>, overrides: Partial<AttemptSpec> = {}): AttemptSpec {
   executions += 1;
   return {
     execution: `0-1-s${executions}-0-1`,
@@ -28,7 +28,7 @@ export function taskOf(config: Readonly<Record<string, Json>>, overrides: Partia
 }
 
 /** Starts a task and waits until it ends. */
-export function run(executor: Executor, task: Task): Promise<Ending> {
+export function run(executor: Executor, task: AttemptSpec): Promise<Ending> {
   return new Promise((resolve) => executor.start(task, resolve));
 }
 
@@ -70,7 +70,7 @@ export function newFunctions(overrides: Partial<FunctionExecutorOptions> = {}): 
   });
 }
 
-export function callOf(exportName: string, config: Readonly<Record<string, Json>> = {}): Task {
+export function callOf(exportName: string, config: Readonly<Record<string, Json>> = {}): AttemptSpec {
   return taskOf({ module: 'sample.js', export: exportName, ...config }, { executor: 'function', graceMs: 200 });
 }
 

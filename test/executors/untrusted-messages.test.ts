@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { outputMessage } from '../../src/executors/protocol.ts';
 import { readAgentOutput, readAgentReport } from '../../src/executors/untrusted-messages.ts';
-import { executionIdOf, runIdOf } from '../../src/jobs/ids.ts';
+import { attemptIdOf, runIdOf } from '../../src/jobs/ids.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 
 const node = 'a'.repeat(32);
 const agent = { node, name: 'web', tags: null };
-const execution = executionIdOf(runIdOf('0-7', CAUSE.schedule, 1_000), 0, 1);
+const execution = attemptIdOf(runIdOf('0-7', CAUSE.schedule, 1_000), 0, 1);
 const state = {
   isDraining: true,
   sentAtMs: 1.5,

@@ -1,11 +1,11 @@
 /** A uid identifies a job. In a run ID, the letter after the uid is the trigger: `s` for scheduled, `h` for manual. */
 import assert from 'node:assert/strict';
 import {
-  executionIdOf,
+  attemptIdOf,
   hashKey,
   isJobName,
   isNodeName,
-  parseExecutionId,
+  parseAttemptId,
   parseRunId,
   parseUid,
   runIdOf,
@@ -83,8 +83,8 @@ test('a run ID encodes what triggered the run and the key that identifies it', (
   assert.deepEqual(parseRunId(manualRun), { uid, cause: 'h', key: hashKey('request-1'), nominalMs: null });
   assert.throws(() => runIdOf(uid, 's', BEFORE_EPOCH_MS));
   assert.throws(() => runIdOf(uid, 's', 0.5));
-  assert.throws(() => executionIdOf(manualRun, 0, 0));
-  assert.throws(() => executionIdOf(manualRun, -1, 1));
+  assert.throws(() => attemptIdOf(manualRun, 0, 0));
+  assert.throws(() => attemptIdOf(manualRun, -1, 1));
 });
 
 test('run and execution IDs round-trip', async () => {
@@ -99,13 +99,13 @@ test('run and execution IDs round-trip', async () => {
       ([position, index], cause, key, scheduledMs, ordinal, attempt) => {
         const uid = uidOf(position, index);
         for (const run of [runIdOf(uid, 's', scheduledMs), hashedRunId(uid, cause, key)]) {
-          const execution = executionIdOf(run, ordinal, attempt);
+          const execution = attemptIdOf(run, ordinal, attempt);
 
           assert.equal(parseRunId(run)?.uid, uid);
           assert.match(execution, /^[a-z0-9-]+$/);
-          assert.deepEqual(parseExecutionId(execution), { run, ordinal, attempt });
+          assert.deepEqual(parseAttemptId(execution), { run, ordinal, attempt });
           assert.equal(parseRunId(execution), undefined);
-          assert.equal(parseExecutionId(run), undefined);
+          assert.equal(parseAttemptId(run), undefined);
         }
       },
     ),
@@ -145,7 +145,7 @@ test('malformed run and execution IDs are rejected', () => {
     '0-1-s5--1-1',
     '0-1-x5-0-1',
   ]) {
-    assert.equal(parseExecutionId(text), undefined, JSON.stringify(text));
+    assert.equal(parseAttemptId(text), undefined, JSON.stringify(text));
   }
 });
 
@@ -160,7 +160,7 @@ test('ID parsers never throw, and accept only the canonical form', { slow: true 
       if (uid !== undefined) assert.equal(uidOf(uid.place, uid.index), text);
       const run = parseRunId(text);
       if (run !== undefined) assert.equal(`${run.uid}-${run.cause}${run.key}`, text);
-      const execution = parseExecutionId(text);
+      const execution = parseAttemptId(text);
       if (execution !== undefined) assert.equal(`${execution.run}-${execution.ordinal}-${execution.attempt}`, text);
     }),
     { numRuns: 1_000 },

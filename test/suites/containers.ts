@@ -5,7 +5,7 @@ import { createClientExecutor } from '../../src/executors/clients/client-executo
 import { RemoteWorkExecutor } from '../../src/executors/clients/common/remote-work-executor.ts';
 import { BOOT_VARIABLE, OWNER_VARIABLE } from '../../src/executors/clients/container/container-labels.ts';
 import { ContainerEngine, containerRemoval } from '../../src/executors/clients/container/system-container-engine.ts';
-import type { Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../src/executors/executor.ts';
 import type { Json } from '../../src/jobs/job.ts';
 import { run, taskOf, textOf } from '../executors/running.ts';
 import { executorSuite, LARGE_OUTPUT_BYTES } from './executor.ts';
@@ -28,8 +28,8 @@ export function containerSuite(name: string, socket: () => string): void {
   const shellTask = (
     script: string,
     config: Readonly<Record<string, Json>> = {},
-    overrides: Partial<Task> = {},
-  ): Task =>
+    overrides: Partial<AttemptSpec> = {},
+  ): AttemptSpec =>
     taskOf(
       { image: IMAGE, command: JSON.stringify(['sh', '-c', script]), ...config },
       { executor: 'container', ...overrides },

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, Executor } from '../../src/executors/executor.ts';
 
 /** An executor and tasks with known outcomes. Each function returns a new task. */
 export interface ExecutorSubject {
   readonly create: () => Executor;
-  readonly succeeds: () => Task;
-  readonly fails: () => Task;
+  readonly succeeds: () => AttemptSpec;
+  readonly fails: () => AttemptSpec;
   /** An option is missing or wrong. */
-  readonly isInvalid: () => Task;
+  readonly isInvalid: () => AttemptSpec;
   /** Runs until it is cancelled. */
-  readonly hangs: () => Task;
+  readonly hangs: () => AttemptSpec;
   /** Hangs, but has a short timeout. */
-  readonly timesOut: () => Task;
+  readonly timesOut: () => AttemptSpec;
   /** Writes `LARGE_OUTPUT_BYTES`. Omit it if the executor's tasks produce no output. */
-  readonly writesLargeOutput?: () => Task;
+  readonly writesLargeOutput?: () => AttemptSpec;
 }
 
 export const LARGE_OUTPUT_BYTES = 1_000_000;
@@ -102,6 +102,6 @@ export function executorSuite(name: string, subject: ExecutorSubject): void {
 }
 
 /** Starts a task and waits for its result. */
-function runTask(executor: Executor, task: Task): Promise<Ending> {
+function runTask(executor: Executor, task: AttemptSpec): Promise<Ending> {
   return new Promise((resolve) => executor.start(task, resolve));
 }

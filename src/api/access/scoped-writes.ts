@@ -5,7 +5,7 @@
 import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
-import { parseExecutionId } from '../../jobs/ids.ts';
+import { parseAttemptId } from '../../jobs/ids.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
 import { envOfRun, withRunOverrides } from '../../jobs/runs/payload-options.ts';
@@ -92,7 +92,7 @@ export async function authorizeIntent(
       await check.backend.runs.get(intent.run);
       return intent;
     case 'save-checkpoint': {
-      const run = parseExecutionId(intent.execution)?.run ?? '';
+      const run = parseAttemptId(intent.execution)?.run ?? '';
       // Throws if the run is out of scope. This server may not have seen it yet.
       if ((await backend.runs.get(run)) === undefined) await backend.catchUp().then(() => backend.runs.get(run));
       return intent;

@@ -10,7 +10,7 @@ import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { writeResolvedEnd } from '../resolved-ends.ts';
-import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
+import { refusal, writeOutcome } from '../runs/enqueue-handlers.ts';
 import { writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
 import { readRunsQuery } from '../selection/list-by-time.ts';

@@ -1,6 +1,6 @@
 /** Reads whether a job's runs only snooze. A snooze is no failure and leaves no run waiting, so no counter shows it. */
 import { SNOOZED } from '../../jobs/execution.ts';
-import { parseExecutionId } from '../../jobs/ids.ts';
+import { parseAttemptId } from '../../jobs/ids.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, findRun } from '../../scheduler/state/model/run-lookup.ts';
@@ -41,7 +41,7 @@ function firstSnoozing(reader: DiskReader, uid: string, section: string, afterMs
 /** A single snooze, however long, is only a delay. */
 function hasSnoozedAgain(reader: DiskReader, run: RunRow, afterMs: number): boolean {
   if (run.attempt === undefined || run.attempts < 2) return false;
-  const ended = (parseExecutionId(run.attempt.id)?.attempt ?? 1) - (run.attempt.state === 'assigned' ? 1 : 0);
+  const ended = (parseAttemptId(run.attempt.id)?.attempt ?? 1) - (run.attempt.state === 'assigned' ? 1 : 0);
   const last = attemptOf(reader, run, 0, ended);
   if (last?.reasonCode !== SNOOZED || last.assignedMs <= afterMs) return false;
   return attemptOf(reader, run, 0, ended - 1)?.reasonCode === SNOOZED;

@@ -30,9 +30,9 @@ import { readBody, shorten } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
 import { invalidField, listProblem, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type Query, wallClockIn } from '../request.ts';
+import { INHERITED_OPTIONS } from '../runs/inherited-options.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from '../runs/overrides.ts';
-import { changeField } from '../runs/prepare-run.ts';
-import { RUN_TERMS } from '../runs/run-terms.ts';
+import { overridesField } from '../runs/prepare-run.ts';
 import { inlinePayload } from '../runs/store-payload.ts';
 import { SCHEDULE_KEY } from './definitions.ts';
 import { SCHEDULE_FIELDS, SCHEDULES_MAX, TIMING } from './schemas.ts';
@@ -90,7 +90,7 @@ export function readSchedules(
       const timing = timingOf(key, pick(withInherit(queue, item), [...Object.keys(TIMING), 'inherit']));
       const change = readPayload(queue.job, item, texts[at] ?? '{}');
       const terms = readEnqueueOptions(
-        rawEnqueueOptions(pick(item, Object.keys(RUN_TERMS))),
+        rawEnqueueOptions(pick(item, Object.keys(INHERITED_OPTIONS))),
         clock,
         queue.job,
         request.rights,
@@ -98,7 +98,7 @@ export function readSchedules(
       return {
         key,
         timing,
-        ...changeField(change),
+        ...overridesField(change),
         ...(Object.keys(terms).length > 0 && { terms }),
       };
     } catch (error) {

@@ -14,7 +14,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { JOB_DOCUMENT, type JobDocument } from '../job-schemas.ts';
-import { RUN_TERMS } from '../runs/run-terms.ts';
+import { INHERITED_OPTIONS } from '../runs/inherited-options.ts';
 
 /** In one request or page. */
 export const SCHEDULES_MAX = 1_000;
@@ -45,7 +45,7 @@ export const SCHEDULE_FIELDS = {
   key: KEY,
   ...TIMING,
   payload: optional(anything('the payload of each run, at most 64 KiB; it never refers to secrets')),
-  ...RUN_TERMS,
+  ...INHERITED_OPTIONS,
   inherit: optional(bool(INHERIT_MEANING)),
 };
 

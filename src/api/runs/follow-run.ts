@@ -2,7 +2,7 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { parseExecutionId } from '../../jobs/ids.ts';
+import { parseAttemptId } from '../../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isFinished } from '../../jobs/run.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
@@ -126,7 +126,7 @@ function matchesNode({ node, nodeName }: ExecutionView, query: LogsQuery): boole
 
 /** `target-attempt`, kept short because it appears in every event ID. */
 function offsetKey({ id }: ExecutionView): string {
-  const { ordinal = 0, attempt = 1 } = parseExecutionId(id) ?? {};
+  const { ordinal = 0, attempt = 1 } = parseAttemptId(id) ?? {};
   return `${ordinal}-${attempt}`;
 }
 

@@ -10,9 +10,9 @@ import { checkJson } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
 import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
+import { INHERITED_OPTIONS } from './inherited-options.ts';
 import { type RequestFields, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
-import { changeField, prepareNestedRun } from './prepare-run.ts';
-import { RUN_TERMS } from './run-terms.ts';
+import { overridesField, prepareNestedRun } from './prepare-run.ts';
 import { storePayload } from './store-payload.ts';
 
 export interface WrittenFollowUp {
@@ -22,7 +22,7 @@ export interface WrittenFollowUp {
   readonly text: string;
 }
 
-const FIELDS = ['job', 'payload', 'inputs', 'only_if', ...Object.keys(RUN_TERMS)];
+const FIELDS = ['job', 'payload', 'inputs', 'only_if', ...Object.keys(INHERITED_OPTIONS)];
 const ALLOWED = `the name of a job, or an object with ${FIELDS.join(', ')}`;
 
 /** `text` is the original JSON text of `given`, since parsing may round numbers. */
@@ -53,7 +53,7 @@ export async function readFollowUp(
   const wanted: WrittenFollowUp['wanted'] = {
     name,
     offsetMs: offsetAt(clock.zone, clock.nowMs),
-    ...changeField(overrides),
+    ...overridesField(overrides),
     ...(Object.keys(enqueueOptions).length > 0 && { terms: enqueueOptions }),
     ...(onlyIf !== null && { needsSuccess: true }),
   };

@@ -3,7 +3,7 @@
 import { pause } from '../../base/system-clock.ts';
 import { executorsOf } from '../../jobs/placement/node-executors.ts';
 import { lastOfTarget } from '../../scheduler/state/history/large-run.ts';
-import { executionView, type RowSource } from '../../scheduler/state/model/reader.ts';
+import { attemptView, type RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
@@ -52,7 +52,7 @@ export async function listExecutions(
   for (const { run, ordinal, attempt } of pageOf(refs, order, ({ sortKey }) => sortKey)) {
     const row = attemptOf(source, run, ordinal, attempt);
     // The run may have been pruned meanwhile.
-    if (row !== undefined) items.push(executionView(run, row));
+    if (row !== undefined) items.push(attemptView(run, row));
     if (++rows % ROWS_PER_TURN === 0) await pause();
   }
   return { items, total: refs.length, ...(isCut ? { isCut } : {}) };
@@ -104,7 +104,7 @@ function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): E
 /** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
 export function readAttempt(reader: DiskReader, id: string): ExecutionView | undefined {
   const found = findAttempt(reader, id);
-  return found && withStoredResult(reader, found.run, executionView(found.run, found.row));
+  return found && withStoredResult(reader, found.run, attemptView(found.run, found.row));
 }
 
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {
@@ -152,7 +152,7 @@ function credentialOf(reader: DiskReader, { node, via, revokedMs, isRetired }: N
 /** Active executions, in order of assignment. */
 export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   const attempts: ExecutionView[] = [];
-  await eachAssigned(reader, (run, row) => attempts.push(executionView(run, row)));
+  await eachAssigned(reader, (run, row) => attempts.push(attemptView(run, row)));
   return attempts.sort((left, right) => left.assignedMs - right.assignedMs);
 }
 

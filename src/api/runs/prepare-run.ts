@@ -51,7 +51,7 @@ export function bodySource({ body }: ApiRequest): () => string {
 }
 
 /** Commands omit empty overrides. */
-export function changeField(overrides: RunOverrides): WithOverrides {
+export function overridesField(overrides: RunOverrides): WithOverrides {
   return Object.keys(overrides).length === 0 ? {} : { change: overrides };
 }
 

@@ -1,4 +1,4 @@
-import type { SecretOpener } from '../../executors/task-of-item.ts';
+import type { SecretOpener } from '../../executors/spec-of-order.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { withRunOverrides } from '../../jobs/runs/payload-options.ts';

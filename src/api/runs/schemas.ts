@@ -21,7 +21,7 @@ import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 import { RESOLVED_UNTIL } from '../resolved-ends.ts';
-import { keptOptionFields } from './run-terms.ts';
+import { keptOptionFields } from './inherited-options.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
 

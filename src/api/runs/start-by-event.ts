@@ -14,7 +14,7 @@ import type { ApiContext, ApiResponse } from '../request.ts';
 import { errorOf, expectResult, submit } from '../submit.ts';
 import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
-import { changeField } from './prepare-run.ts';
+import { overridesField } from './prepare-run.ts';
 import { storeOneInOrder } from './store-payload.ts';
 import { discardUpload, isUploadLost } from './unused-uploads.ts';
 
@@ -66,7 +66,7 @@ export async function startByWebhook(context: ApiContext, job: Job, delivery: We
     by,
     isCallerKey: true,
   };
-  return startByEvent(context, call, { ...changeField(named), ...options, ...(headers && { headers }) });
+  return startByEvent(context, call, { ...overridesField(named), ...options, ...(headers && { headers }) });
 }
 
 interface EventCall {
@@ -118,7 +118,7 @@ export async function startByEvents(
   events: readonly JobEvent[],
 ): Promise<readonly EventOutcome[]> {
   const overridesOf = async ({ body, headers }: JobEvent) => ({
-    ...changeField(await messageOverrides(context, job, body)),
+    ...overridesField(await messageOverrides(context, job, body)),
     ...(headers && { headers }),
   });
   const startAlone = async (event: JobEvent): Promise<EventOutcome> => {

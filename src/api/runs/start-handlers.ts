@@ -1,6 +1,5 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 
-import type { Warning } from '../../jobs/warning.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
@@ -11,6 +10,7 @@ import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { UNUSED_RETRY_WARNING } from '../../jobs/runs/retry.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
@@ -42,7 +42,7 @@ import {
   readRequestedOverrides,
 } from './overrides.ts';
 import { admitOwnCommand } from './own-command.ts';
-import { bodySource, changeField, prepareRun } from './prepare-run.ts';
+import { bodySource, overridesField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
@@ -127,7 +127,7 @@ async function runWithOverrides(
     {
       type: 'run-job',
       name,
-      ...changeField(stored.change),
+      ...overridesField(stored.change),
       ...time,
       ...terms,
       ...version,

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { decodeOutput } from '../../base/text/decode.ts';
 import { type Excerpt, type TextMatcher, textMatcher } from '../../base/text/text-matcher.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
-import { executionView } from '../../scheduler/state/model/reader.ts';
+import { attemptView } from '../../scheduler/state/model/reader.ts';
 import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
@@ -78,7 +78,7 @@ export class TextSearch {
   }
 
   #inResult(row: RunRow, attempt: ExecutionRow): TextHit | undefined {
-    const { result } = withStoredResult(this.#sources.reader, row, executionView(row, attempt));
+    const { result } = withStoredResult(this.#sources.reader, row, attemptView(row, attempt));
     return result === null ? undefined : this.#find('result', this.#visible.result(result));
   }
 

@@ -13,7 +13,7 @@ import { lruSet } from '../../base/lru-map.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { warningLines } from '../../executors/attempt-failure.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../../executors/endings.ts';
-import type { Ending, OutputPart, OutputRange, Task } from '../../executors/executor.ts';
+import type { AttemptSpec, Ending, OutputPart, OutputRange } from '../../executors/executor.ts';
 import { NO_RESULT } from '../../executors/result-limits.ts';
 import { contextOf, type RunContext } from '../../executors/run-context.ts';
 import { TailReaders } from '../../executors/system-tail-readers.ts';
@@ -50,7 +50,7 @@ interface RemoteAttempt {
 }
 
 export interface Resuming
-  extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked' | 'leaseMs' | 'isSuspect'> {
+  extends Pick<AttemptSpec, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked' | 'leaseMs' | 'isSuspect'> {
   readonly startedAtMs: number;
   /** Null for no timeout. */
   readonly timeoutMs: number | null;
@@ -61,7 +61,7 @@ export interface Resuming
 type AttemptSettings = Omit<Resuming, 'execution' | 'startedAtMs'>;
 
 /** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
-export interface SpecVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
+export interface SpecVariant extends Pick<AttemptSpec, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
   /** The whole context of an attempt other than the task's own. It inherits none of the task's. */
   readonly context?: RunContext | undefined;
@@ -162,7 +162,7 @@ export class RemoteAttempts {
   }
 
   /** Reads a task's options once, for all attempts that are like it. */
-  prepare(task: Task): StartAttempt {
+  prepare(task: AttemptSpec): StartAttempt {
     const read = readWorkerOptions(task.config, attemptInputBytesMax(task));
     if (read.type === 'faults') {
       const text = formatOptionErrors('worker', read.faults, task.masked);

@@ -3,7 +3,7 @@
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 
-import type { Task } from '../../executors/executor.ts';
+import type { AttemptSpec } from '../../executors/executor.ts';
 import type { KeptResult } from '../../executors/result-limits.ts';
 import type { AttemptContext, ParentRun } from '../../executors/run-context.ts';
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
@@ -97,7 +97,7 @@ export interface WorkerAnswer {
 
 export interface WorkerAttemptSpec
   extends AttemptContext,
-    Pick<Task, 'retries' | 'isLastAttempt' | 'enqueuedMs' | 'retriesUsed'> {
+    Pick<AttemptSpec, 'retries' | 'isLastAttempt' | 'enqueuedMs' | 'retriesUsed'> {
   /** JSON text, or empty. */
   readonly input: string;
   /** JSON text. */

@@ -13,7 +13,7 @@ import type { Log } from '../../base/telemetry.ts';
 import type { ExecutorActorOptions } from '../../executors/executor-message.ts';
 import { type ForWorker, type FromNode, type LeaseStatus, partResponse } from '../../executors/protocol.ts';
 import { SessionLease } from '../../executors/session-lease.ts';
-import type { SpecOptions } from '../../executors/task-of-item.ts';
+import type { SpecOptions } from '../../executors/spec-of-order.ts';
 import { type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { workerExecutorName } from '../../jobs/placement/node-executors.ts';
 import { takesType } from '../../jobs/placement/worker-types.ts';

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { contextOfAlike } from '../../executors/alike-order.ts';
 import type { Ending } from '../../executors/executor.ts';
-import type { ExecuteItem } from '../../executors/protocol.ts';
+import type { AttemptOrder } from '../../executors/protocol.ts';
 import {
   cancelledFinish,
   finishOfEnding,
@@ -17,7 +17,7 @@ import {
   unrunnableFinish,
 } from '../../executors/results/finishes.ts';
 import type { SessionLease } from '../../executors/session-lease.ts';
-import { type SpecOptions, specOfOrder } from '../../executors/task-of-item.ts';
+import { type SpecOptions, specOfOrder } from '../../executors/spec-of-order.ts';
 import { type Finish, mayHaveStarted, type RefusalReason } from '../../jobs/execution.ts';
 import { silentSuccess } from '../../jobs/packed-finish.ts';
 import type { RemoteAttempts, Resuming, SpecVariant, StartAttempt } from './remote-attempts.ts';
@@ -44,8 +44,8 @@ export interface OrderHolder extends ResultOwner {
 }
 
 /** One attempt. `item` is its own order, or the one that it is like. */
-interface Order extends Pick<ExecuteItem, 'session' | 'startByMs' | 'job'>, SpecVariant {
-  readonly item: ExecuteItem;
+interface Order extends Pick<AttemptOrder, 'session' | 'startByMs' | 'job'>, SpecVariant {
+  readonly item: AttemptOrder;
   readonly type: string | undefined;
   readonly sinceMs: number;
   /** The fence, for detecting duplicates. Null with a stored payload: such orders are paced, so others overtake them. */
@@ -93,7 +93,7 @@ export class WorkerOrders {
     this.#decide();
   }
 
-  execute(item: ExecuteItem, sinceMs: number): void {
+  execute(item: AttemptOrder, sinceMs: number): void {
     const { session, job, alike = [] } = item;
     const sequence = item.payload === undefined ? item.fence : null;
     const { execution, run, fence, startByMs, type } = item;
@@ -120,7 +120,7 @@ export class WorkerOrders {
   }
 
   /** Handles an execution that the leader believes the worker has. */
-  reconcile(order: Pick<ExecuteItem, 'execution' | 'session'>): void {
+  reconcile(order: Pick<AttemptOrder, 'execution' | 'session'>): void {
     if (!this.#isUnstarted(order, () => this.reconcile(order))) return;
     this.#report(refusedFinish(order.execution, 'never-started', this.#wallMs), null);
   }
@@ -139,7 +139,7 @@ export class WorkerOrders {
     const { session, runs, slots } = this.#holder;
     const wallMs = this.#wallMs;
     const clusterMs = session.clusterMs(nowMs) ?? wallMs;
-    const prepared = new Map<ExecuteItem, StartAttempt | string>();
+    const prepared = new Map<AttemptOrder, StartAttempt | string>();
     // Slots are reserved for an attempt whose payload is being unpacked, and for those behind it.
     let reserved = 0;
     for (const order of this.#waiting.values()) {
@@ -167,7 +167,7 @@ export class WorkerOrders {
   }
 
   /** Whether the attempt is certainly not running. If that is not known yet, `again` is called later. */
-  #isUnstarted({ execution, session }: Pick<ExecuteItem, 'execution' | 'session'>, again: () => void): boolean {
+  #isUnstarted({ execution, session }: Pick<AttemptOrder, 'execution' | 'session'>, again: () => void): boolean {
     const isKnown = this.#holder.runs.has(execution) || this.#waiting.has(execution);
     if (isKnown || this.#services.results.ownerOf(execution) !== undefined) return false;
     if (this.#firstSession !== null && (session >= this.#firstSession || this.isFullyResumed)) return true;
@@ -181,14 +181,14 @@ export class WorkerOrders {
     for (const again of undecided) again();
   }
 
-  #preparePayload({ payload }: ExecuteItem): boolean {
+  #preparePayload({ payload }: AttemptOrder): boolean {
     if (payload === undefined) return true;
     return this.#services.options.unpacker?.prepare(payload, () => this.#holder.onChange()) ?? true;
   }
 
   #start(
     order: Order,
-    prepared: Map<ExecuteItem, StartAttempt | string>,
+    prepared: Map<AttemptOrder, StartAttempt | string>,
     startedAtMs: number,
     clusterMs: number,
   ): void {
@@ -201,7 +201,7 @@ export class WorkerOrders {
     if (item.expires === true) this.#holder.runs.offerWithin(execution, order.startByMs - clusterMs);
   }
 
-  #prepare(item: ExecuteItem): StartAttempt | string {
+  #prepare(item: AttemptOrder): StartAttempt | string {
     const task = specOfOrder(item, this.#services.options);
     return typeof task === 'string' ? task : this.#holder.runs.prepare(task);
   }

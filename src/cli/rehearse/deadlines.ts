@@ -3,7 +3,7 @@
  * because it tracks deadlines only for jobs whose notifications have a receiver.
  */
 import { dailyCronAt } from '../../jobs/fields/run-fields.ts';
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../jobs/ids.ts';
 import { nextInstant } from '../../jobs/schedule/next.ts';
 import { parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { shortDuration } from '../../jobs/values/field-types.ts';
@@ -50,7 +50,7 @@ export class Deadlines {
   onEvents(events: readonly StateEvent[]): void {
     for (const event of events) if (event.type === 'fired') this.#fired(event);
     for (const event of events) {
-      if (event.type === 'assigned') this.#started(parseExecutionId(event.execution)?.run ?? '');
+      if (event.type === 'assigned') this.#started(parseAttemptId(event.execution)?.run ?? '');
       if (event.type !== 'run-ended') continue;
       if (event.state === 'succeeded') this.#meet(event.run, 'success');
       this.#createdMs.delete(event.run);

@@ -4,7 +4,7 @@
  */
 import { BLACKOUT, type ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../jobs/ids.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
@@ -111,7 +111,7 @@ export class Findings {
   }
 
   #assigned(execution: string): void {
-    const parts = parseExecutionId(execution);
+    const parts = parseAttemptId(execution);
     if (parts === undefined || parts.attempt > 1 || parts.ordinal > 0) return;
     const { run } = parts;
     this.runs += 1;
@@ -143,7 +143,7 @@ export class Findings {
   /** Records a run that a blackout terminated, once, and even if a retry succeeds afterwards. */
   #finished({ execution, outcome, reason }: Extract<StateEvent, { type: 'finished' }>): void {
     if (reason !== BLACKOUT) return;
-    const run = parseExecutionId(execution)?.run ?? '';
+    const run = parseAttemptId(execution)?.run ?? '';
     const atMs = this.#running.get(run);
     if (atMs === undefined) return;
     this.#running.delete(run);

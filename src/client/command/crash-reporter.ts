@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { describeError } from '../work/describe-error.ts';
-import type { Task } from '../work/port.ts';
+import type { AttemptSpec } from '../work/port.ts';
 import type { CrashError, CrashHook } from './definition.ts';
 import { findLoader, LOADER_ADVICE, mayNeedLoader } from './development.ts';
 
@@ -32,7 +32,7 @@ export class CrashReporter {
       throw new Error(`--on-crash: the default export of ${path} must be a function`);
   }
 
-  readonly report = (error: CrashError, spec: Task): void => {
+  readonly report = (error: CrashError, spec: AttemptSpec): void => {
     const { run, job, execution, attempt, headers = {} } = spec;
     const hook = this.#hook;
     this.#note(`attempt ${attempt} of run ${run} of ${job}: ${error.message}`);

@@ -6,7 +6,7 @@ import type { CodedError } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { type Attempt, endWith, handBack, type StopReason } from '../work/attempt.ts';
 import { attemptEnded } from '../work/checkpoints.ts';
-import type { Task } from '../work/port.ts';
+import type { AttemptSpec } from '../work/port.ts';
 import type { CrashError, WorkerSettings } from './definition.ts';
 import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
 import { forwardToWatcher, inspectorFlags } from './development.ts';
@@ -20,7 +20,7 @@ export interface ProcessOptions {
   readonly loader: string | undefined;
   /** Counts from 1, and is unique among live processes. It selects the debugger's port. */
   readonly number: number;
-  readonly onCrash: (error: CrashError, spec: Task) => void;
+  readonly onCrash: (error: CrashError, spec: AttemptSpec) => void;
   readonly note: (text: string) => void;
   /** It has become ready or responsive, or an attempt has ended. */
   readonly onChange: () => void;
@@ -29,7 +29,7 @@ export interface ProcessOptions {
 
 interface Running {
   readonly attempt: Attempt;
-  readonly task: Task;
+  readonly task: AttemptSpec;
   readonly killTimers: Timer[];
   stop?: StopReason;
 }
@@ -103,7 +103,7 @@ export class HandlerProcess {
     return this.state === 'ready' && this.#child.connected && this.#silentMs < BLOCKED_MS;
   }
 
-  start(attempt: Attempt, spec: Task): void {
+  start(attempt: Attempt, spec: AttemptSpec): void {
     const running: Running = { attempt, task: spec, killTimers: [] };
     this.startedRuns += 1;
     this.#running.set(spec.execution, running);
@@ -129,7 +129,7 @@ export class HandlerProcess {
     this.#killGroup();
   }
 
-  #stop(running: Running, { execution, grace_ms: graceMs = SHORT_GRACE_MS }: Task, why: StopReason): void {
+  #stop(running: Running, { execution, grace_ms: graceMs = SHORT_GRACE_MS }: AttemptSpec, why: StopReason): void {
     // Each poll repeats a stop.
     if (running.stop === why || (running.stop !== undefined && why === 'stop')) return;
     running.stop = why;

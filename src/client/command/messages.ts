@@ -1,7 +1,7 @@
 /** What the supervisor and its children exchange. The tag is not `type`, since applications may call `process.send`. */
 import type { CodedError } from '../../base/errors.ts';
 import type { AttemptUpdate } from '../work/attempt.ts';
-import type { Task } from '../work/port.ts';
+import type { AttemptSpec } from '../work/port.ts';
 import type { WorkerSettings } from './definition.ts';
 
 /** Followed by the supervisor's process ID and the module's path. */
@@ -9,7 +9,7 @@ export const CHILD_FLAG = '--child-of';
 export const PULSE_MS = 500;
 
 export type ToChild =
-  | { readonly carillon: 'start'; readonly task: Task }
+  | { readonly carillon: 'start'; readonly task: AttemptSpec }
   | { readonly carillon: 'abort'; readonly execution: string; readonly isHandedBack: boolean }
   /** The response to `flush`. */
   | {

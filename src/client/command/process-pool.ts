@@ -1,6 +1,6 @@
 /** Keeps a number of child processes running, distributes attempts among them, and recycles them. */
 import { type Attempt, endWith, handBack, type Launcher } from '../work/attempt.ts';
-import type { Task } from '../work/port.ts';
+import type { AttemptSpec } from '../work/port.ts';
 import type { WorkerSettings } from './definition.ts';
 import { HandlerProcess, type ProcessOptions } from './handler-process.ts';
 
@@ -19,7 +19,7 @@ export class ProcessPool implements Launcher {
   /** Beyond the wanted number, these include at most one spent process per slot, and those that are exiting. */
   readonly #processes = new Set<HandlerProcess>();
   /** Attempts for which no process is available yet: at most one per slot. */
-  readonly #waiting = new Map<Attempt, Task>();
+  readonly #waiting = new Map<Attempt, AttemptSpec>();
   #wanted = 0;
   #loader: string | undefined;
   #slotsPerProcess = 1;
@@ -41,7 +41,7 @@ export class ProcessPool implements Launcher {
     return this.#isDraining ? undefined : loaded()[0];
   }
 
-  launch(attempt: Attempt, spec: Task): void {
+  launch(attempt: Attempt, spec: AttemptSpec): void {
     attempt.onStop = (why) => {
       this.#waiting.delete(attempt);
       attempt.update({ end: why === 'stop' ? endWith({ error: 'stopped before it started' }) : handBack(why) });

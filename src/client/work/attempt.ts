@@ -14,11 +14,11 @@ import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkp
 import { describeError } from './describe-error.ts';
 import { HANDED_BACK } from './final-failure.ts';
 import type { Handler, HandlerContext } from './handler.ts';
-import type { Task } from './port.ts';
+import type { AttemptSpec } from './port.ts';
 
 /** Runs attempts in other processes. It sets their `onStop`, and calls their `update`. */
 export interface Launcher {
-  launch(attempt: Attempt, task: Task): void;
+  launch(attempt: Attempt, task: AttemptSpec): void;
 }
 
 export type StopReason = HandBack | 'stop';
@@ -73,7 +73,7 @@ export class Attempt {
   #controller: AbortController | undefined;
 
   constructor(
-    { execution, job, fence, again, lease_ms: leaseMs }: Task,
+    { execution, job, fence, again, lease_ms: leaseMs }: AttemptSpec,
     onChange: (attempt: Attempt) => void,
     onWarning?: Warn,
     openCheckpoints?: OpenCheckpoints,
@@ -89,7 +89,7 @@ export class Attempt {
   }
 
   /** Never rejects. `onException` gets a report of what the handler throws, unless it was deliberate or follows an abort. */
-  async run(work: Handler, task: Task, onException?: (text: string) => void): Promise<void> {
+  async run(work: Handler, task: AttemptSpec, onException?: (text: string) => void): Promise<void> {
     let end: string;
     try {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
@@ -205,7 +205,7 @@ export class Attempt {
     },
   };
 
-  #contextOf(task: Task): HandlerContext {
+  #contextOf(task: AttemptSpec): HandlerContext {
     const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = task;
     const context: { -readonly [Name in keyof HandlerContext]?: HandlerContext[Name] } = {
       execution,

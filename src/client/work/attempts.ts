@@ -6,7 +6,7 @@ import type { Warn } from '../warnings.ts';
 import { Attempt, type Launcher } from './attempt.ts';
 import type { OpenCheckpoints } from './checkpoints.ts';
 import type { Handler } from './handler.ts';
-import type { Heartbeat, Identity, Task } from './port.ts';
+import type { AttemptSpec, Heartbeat, Identity } from './port.ts';
 import { Reports } from './reports.ts';
 
 /** `report` should be sent at once. `output` can wait for more. `end`: the worker has ended. */
@@ -149,13 +149,13 @@ export class Attempts {
     return reports;
   }
 
-  #add(spec: Task): Attempt {
+  #add(spec: AttemptSpec): Attempt {
     const attempt = new Attempt(spec, this.#onAttemptChange, this.onWarning, this.openCheckpoints);
     this.#active.set(spec.execution, attempt);
     return attempt;
   }
 
-  #start(spec: Task): void {
+  #start(spec: AttemptSpec): void {
     const attempt = this.#add(spec);
     if (attempt.isRetriedIfLost) this.#watchLease(attempt);
     if (typeof this.#work === 'function') void attempt.run(this.#work, spec, this.onException);

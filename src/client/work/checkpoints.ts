@@ -13,7 +13,7 @@ import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
 import { isPermanent, RETRY_MS } from '../retry.ts';
 import type { Warn } from '../warnings.ts';
 import type { PendingSave } from './handler.ts';
-import type { SendCheckpoint, Task } from './port.ts';
+import type { AttemptSpec, SendCheckpoint } from './port.ts';
 
 export interface Checkpoints {
   stage(json: string): void;
@@ -28,7 +28,7 @@ export interface Checkpoints {
   drop(): void;
 }
 
-export type OpenCheckpoints = (spec: Pick<Task, 'execution' | 'fence'>, warn: Warn) => Checkpoints;
+export type OpenCheckpoints = (spec: Pick<AttemptSpec, 'execution' | 'fence'>, warn: Warn) => Checkpoints;
 
 const COALESCE_MS = 5_000;
 const REQUEST_MS = 5_000;
@@ -36,7 +36,7 @@ const REQUEST_MS = 5_000;
 const OUTAGE_MS = 300_000;
 
 export class CheckpointWriter implements Checkpoints {
-  readonly #task: Pick<Task, 'execution' | 'fence'>;
+  readonly #task: Pick<AttemptSpec, 'execution' | 'fence'>;
   readonly #send: SendCheckpoint;
   readonly #clock: Clock;
   readonly #warn: Warn;
@@ -54,7 +54,7 @@ export class CheckpointWriter implements Checkpoints {
   #ending: Error | undefined;
   #hasIgnoredSave = false;
 
-  constructor(spec: Pick<Task, 'execution' | 'fence'>, send: SendCheckpoint, clock: Clock, warn: Warn) {
+  constructor(spec: Pick<AttemptSpec, 'execution' | 'fence'>, send: SendCheckpoint, clock: Clock, warn: Warn) {
     this.#task = spec;
     this.#send = send;
     this.#clock = clock;

@@ -1,7 +1,7 @@
 /** The types of a worker's handler. */
 
 import type { FailOptions } from '../../executors/attempt-failure.ts';
-import type { Task } from './port.ts';
+import type { AttemptSpec } from './port.ts';
 
 /** A worker's handler. Its return value becomes the run's result; if it throws, the attempt fails with that error. */
 export type Work<Payload = unknown, Result = unknown> = (
@@ -32,7 +32,7 @@ export type PendingSave = Pick<Promise<void>, 'then' | 'catch' | 'finally'>;
 /** The second argument of a worker's handler. */
 export interface WorkContext
   extends Omit<
-    Task,
+    AttemptSpec,
     | 'input'
     | 'again'
     | 'timeout_ms'

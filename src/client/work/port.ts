@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { ConnectLimit } from './connect-limit.ts';
 
-export type Task = WrittenWorkerAnswer['start'][number];
+export type AttemptSpec = WrittenWorkerAnswer['start'][number];
 export type Identity = Pick<
   WrittenWorkerCall,
   'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills' | 'partial' | 'types'

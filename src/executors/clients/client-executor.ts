@@ -6,7 +6,7 @@
 import { fileURLToPath } from 'node:url';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
-import type { Task } from '../executor.ts';
+import type { AttemptSpec } from '../executor.ts';
 import { callContextOf, FunctionExecutor } from '../functions/function-executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import type { UserWorkOptions } from '../hosts/system-run-host.ts';
@@ -28,7 +28,7 @@ export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvi
 /** The Kubernetes library uses 60 MB per thread. */
 const THREAD_BYTES = 64 * 1024 * 1024;
 
-function callOf(task: Task): FunctionCall | string {
+function callOf(task: AttemptSpec): FunctionCall | string {
   const { executor, config } = task;
   const read = readOptions(executor, config);
   if (read.type === 'faults') return formatOptionErrors(executor, read.faults, task.masked);

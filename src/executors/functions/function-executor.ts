@@ -2,22 +2,22 @@
 
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
+import { definedFields } from '../../base/defined-fields.ts';
 import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/net/system-outgoing.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attemptInputBytesMax, readFunctionOptions } from '../../jobs/options/function-options.ts';
-import type { Task } from '../executor.ts';
+import type { AttemptSpec } from '../executor.ts';
 import type { CallContext, FunctionCall } from '../hosts/host-protocol.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
 import { contextOf } from '../run-context.ts';
-import { definedFields } from '../../base/defined-fields.ts';
 
 export interface FunctionExecutorOptions extends UserWorkOptions {
   /** Name for log messages. Default: `function host`. */
   readonly name?: string;
   /** Converts a task to a call, or returns an error message. Default: read the options of a `function` job. */
-  readonly callOf?: (task: Task) => FunctionCall | string;
+  readonly callOf?: (task: AttemptSpec) => FunctionCall | string;
   /** The directory that contains the modules. If empty, every call fails with an explanation. */
   readonly directory: string;
   /** Maximum concurrent calls. Default: 16 per core, like slots, capped by the host's memory limit. */
@@ -80,13 +80,13 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 }
 
 /** Returns an error message if the job's options are invalid. */
-export function functionCallOf(task: Task): FunctionCall | string {
+export function functionCallOf(task: AttemptSpec): FunctionCall | string {
   const read = readFunctionOptions(task.config, attemptInputBytesMax(task));
   if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
   return { ...callContextOf(task), ...read.options, input: task.input ?? read.options.input };
 }
 
-export function callContextOf(task: Task): CallContext {
+export function callContextOf(task: AttemptSpec): CallContext {
   const { execution, run, job, attempt, fence, scheduledAtMs, graceMs, outputBytesMax } = task;
   const { isTriedAgain, masked, begunAtMs, livesElsewhere } = task;
   return {

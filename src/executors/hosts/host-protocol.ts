@@ -9,7 +9,7 @@ import type { ReasonCode, RetryHint } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
 import type { ShellOptions } from '../../jobs/options/shell-options.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
-import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
+import type { AttemptSpec, Ending, OutputPart, OutputRange } from '../executor.ts';
 import type { AttemptContext } from '../run-context.ts';
 
 export interface ChildWork {
@@ -35,7 +35,7 @@ export interface KeptOutput {
 
 export interface CallContext
   extends AttemptContext,
-    Pick<Task, 'graceMs' | 'isTriedAgain' | 'outputBytesMax' | 'masked' | 'begunAtMs' | 'livesElsewhere'> {}
+    Pick<AttemptSpec, 'graceMs' | 'isTriedAgain' | 'outputBytesMax' | 'masked' | 'begunAtMs' | 'livesElsewhere'> {}
 
 export type FunctionCall = FunctionOptions & CallContext;
 

@@ -9,7 +9,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { statSync, writeSync } from 'node:fs';
 import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
-import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
+import type { AttemptSpec, Ending, Executor, OutputPart, OutputRange } from '../executor.ts';
 import type { FromHost, KeptUntil, ToDetachableHost, ToHost } from './host-protocol.ts';
 import { replacementDirectory } from './system-directory.ts';
 import { toMachineMs } from './system-host-channel.ts';
@@ -38,7 +38,7 @@ export interface RunHostOptions<Work> {
   /** The host runs as the job user, so it shares no descriptor with the node and cannot have processes killed. */
   readonly isUnprivileged?: boolean;
   /** Converts a task to the host's work item, or returns an error message. */
-  readonly workOf: (task: Task) => Work | string;
+  readonly workOf: (task: AttemptSpec) => Work | string;
   readonly log: Log;
 }
 
@@ -94,7 +94,7 @@ export class RunHost<Work extends object> implements Executor {
     return [...this.#groups.keys()];
   }
 
-  start(task: Task, ended: (ending: Ending) => void): void {
+  start(task: AttemptSpec, ended: (ending: Ending) => void): void {
     const work = this.#options.workOf(task);
     if (typeof work === 'string') return this.#refuse(ended, 'bad configuration', work);
     if (this.#isClosed) return this.#refuse(ended, 'run host closed');

@@ -10,7 +10,7 @@ import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-optio
 import { includesStatus } from '../../jobs/options/status-codes.ts';
 import { outgoingTrace, withOutgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { endingOf, failedEnding } from '../endings.ts';
-import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
+import type { AttemptSpec, Ending, Executor, OutputPart, OutputRange } from '../executor.ts';
 import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
@@ -42,7 +42,7 @@ export class HttpExecutor implements Executor {
     this.#agents = new HttpAgents(options);
   }
 
-  start(task: Task, ended: (ending: Ending) => void): void {
+  start(task: AttemptSpec, ended: (ending: Ending) => void): void {
     const read = readHttpOptions(task.config);
     if (read.type === 'faults') {
       return queueMicrotask(() =>

@@ -13,7 +13,7 @@ import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import type { Task } from '../executor.ts';
+import type { AttemptSpec } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { attemptEnvironment, findProgram, withoutUser } from '../hosts/system-environment.ts';
 
@@ -76,7 +76,7 @@ export interface Program extends ProgramManifest {
 
 /** Builds the child process, which gets one line of JSON on stdin. Returns an error message for invalid options. */
 export function programWorkOf(
-  task: Task,
+  task: AttemptSpec,
   { words, user, kind, directory }: Program,
   nodeEnvironment: Readonly<Record<string, string>>,
   kept: KeptOutput | null,

@@ -10,7 +10,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { failsCrc, withCrc } from '../../base/json/checked-json.ts';
 import { endOfPrefix, type PutWrite, type Row, type Storage } from '../../store/storage.ts';
-import type { ExecuteItem, Finish } from '../protocol.ts';
+import type { AttemptOrder, Finish } from '../protocol.ts';
 
 export interface StartRecord {
   readonly execution: string;
@@ -20,7 +20,7 @@ export interface StartRecord {
   readonly job: string;
   readonly run: string;
   /** Set for remote work, so that the node can resume it after a restart. Its secrets are encrypted. */
-  readonly item?: ExecuteItem;
+  readonly item?: AttemptOrder;
 }
 
 export interface NodeStoreState {

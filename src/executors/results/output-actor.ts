@@ -32,7 +32,7 @@ import {
   putJobOutputBytes,
   putOutput,
   readOutput,
-  uidOfExecution,
+  uidOfAttempt,
 } from './output-store.ts';
 
 export type OutputMessage =
@@ -177,7 +177,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
     }
     if (this.#options.takeSpace?.(bytes.length) === false) {
       // The node keeps the tail and resends it, unless its job was deleted.
-      if (this.#options.isGone(uidOfExecution(execution))) this.#acknowledge(execution, node);
+      if (this.#options.isGone(uidOfAttempt(execution))) this.#acknowledge(execution, node);
       return;
     }
     this.#pending.set(execution, { node, bytes });
@@ -219,7 +219,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       bytes += pending.bytes.length;
       batch.push([execution, pending.node]);
       writes.push(...putOutput(execution, pending.bytes, nowMs));
-      const uid = uidOfExecution(execution);
+      const uid = uidOfAttempt(execution);
       jobBytes.set(uid, (jobBytes.get(uid) ?? jobOutputBytes(storage, uid)) + pending.bytes.length);
     }
     for (const [uid, total] of jobBytes) {

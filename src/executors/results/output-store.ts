@@ -33,7 +33,7 @@ export function hasOutput(storage: Storage, execution: string): boolean {
 }
 
 /** Extracts the job's uid from an execution ID: `<uid>-<cause and key>-<target ordinal>-<attempt>`. */
-export function uidOfExecution(execution: string): string {
+export function uidOfAttempt(execution: string): string {
   return execution.split('-').slice(0, -3).join('-');
 }
 
@@ -46,7 +46,7 @@ export function putJobOutputBytes(uid: string, bytes: number): Write {
 }
 
 export function putOutput(execution: string, bytes: Uint8Array, storedAtMs: number): readonly Write[] {
-  const uid = uidOfExecution(execution);
+  const uid = uidOfAttempt(execution);
   const meta = { uid, storedAtMs, totalBytes: bytes.length, crc: crc32Of(bytes), chunks: 1 };
   const orderKey = `${orderPrefix(uid)}${String(storedAtMs).padStart(15, '0')}/${execution}`;
   return [

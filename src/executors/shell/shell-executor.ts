@@ -6,7 +6,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { KEEP_OUTPUT_MAX } from '../../jobs/fields/run-fields.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readShellOptions } from '../../jobs/options/shell-options.ts';
-import type { Ending, OutputPart, OutputRange, ResumedRun, Task } from '../executor.ts';
+import type { AttemptSpec, Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { replacementDirectory } from '../hosts/system-directory.ts';
 import { attemptEnvironment, environmentForChildren, withoutUser } from '../hosts/system-environment.ts';
@@ -83,7 +83,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
     this.#kept = kept;
   }
 
-  override start(task: Task, ended: (ending: Ending) => void): void {
+  override start(task: AttemptSpec, ended: (ending: Ending) => void): void {
     const bytesMax = keptBytesOf(task);
     if (task.isTriedAgain === true) this.#leased.add(task.execution);
     super.start(task, (ending) => {
@@ -160,18 +160,18 @@ export class ShellExecutor extends RunHost<ChildWork> {
 }
 
 /** Bytes of output to keep in files, in addition to the tail sent to the servers. 0 means no files. */
-function keptBytesOf({ outputBytesMax, keepOutputBytes = outputBytesMax, isSplit = false }: Task): number {
+function keptBytesOf({ outputBytesMax, keepOutputBytes = outputBytesMax, isSplit = false }: AttemptSpec): number {
   return isSplit || keepOutputBytes > outputBytesMax ? keepOutputBytes : 0;
 }
 
-function keptOutputOf(task: Task, directory: string | undefined): KeptOutput | null {
+function keptOutputOf(task: AttemptSpec, directory: string | undefined): KeptOutput | null {
   const bytesMax = keptBytesOf(task);
   return bytesMax === 0 || directory === undefined ? null : { directory, bytesMax };
 }
 
 /** Returns an error message if the job's options are invalid. */
 export function childWorkOf(
-  task: Task,
+  task: AttemptSpec,
   nodeEnvironment: Readonly<Record<string, string>>,
   outputDirectory?: string,
   jobDirectory?: string,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { uidOfExecution } from '../../jobs/ids.ts';
+import { uidOfAttempt } from '../../jobs/ids.ts';
 import type { OutputPart, OutputRange } from '../executor.ts';
 import { changesWithin } from '../streams.ts';
 import { type OutputEnd, readEnd, readPiece } from './system-output-files.ts';
@@ -45,7 +45,7 @@ export class KeptOutputs {
   /** Registers a finished run. Does nothing if it has no files. */
   ended(execution: string, bytes: number): void {
     if (!existsSync(this.directoryOf(execution))) return;
-    this.#kept.set(execution, { uid: uidOfExecution(execution), bytes, endedMs: Date.now() });
+    this.#kept.set(execution, { uid: uidOfAttempt(execution), bytes, endedMs: Date.now() });
     this.#prune();
   }
 
@@ -86,7 +86,7 @@ export class KeptOutputs {
       const facts = await Promise.all(files.map((file) => stat(join(directory, file)).catch(() => null)));
       const bytes = facts.reduce((sum, fact) => sum + (fact?.size ?? 0), 0);
       const endedMs = Math.max(0, ...facts.map((fact) => fact?.mtimeMs ?? 0));
-      found.push([execution, { uid: uidOfExecution(execution), bytes, endedMs }]);
+      found.push([execution, { uid: uidOfAttempt(execution), bytes, endedMs }]);
     }
     const newer = [...this.#kept];
     this.#kept.clear();

@@ -4,13 +4,14 @@
  * A job's rows of one kind are adjacent, and LevelDB knows the size of a key range from its file indexes. The search
  * keeps splitting the largest range until it belongs to one job, and then measures that job's ranges of all kinds.
  */
+
+import type { JobDiskUsage } from '../../api/disk/schemas.ts';
+import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { OUTPUT_PREFIX } from '../../executors/results/output-store.ts';
-import { parseUid, uidFromKey, uidKey, uidOfExecution } from '../../jobs/ids.ts';
+import { parseUid, uidFromKey, uidKey, uidOfAttempt } from '../../jobs/ids.ts';
 import { keys, prefixOf } from '../../scheduler/state/model/row-keys.ts';
 import { KIND_NAMES, type KindName, ROW_KINDS } from '../../scheduler/state/model/row-kinds.ts';
 import { endOfPrefix } from '../../store/storage.ts';
-import type { DiskReader } from '../../api/state/disk-reader.ts';
-import type { JobDiskUsage } from '../../api/disk/schemas.ts';
 
 const JOBS_MAX = 20;
 /** A job's rank within one kind is not its overall rank, so more are measured than listed. */
@@ -75,7 +76,7 @@ export async function largestJobs(
 function sumByJob(outputs: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
   const sums = new Map<string, number>();
   for (const [execution, bytes] of outputs) {
-    const uid = uidOfExecution(execution);
+    const uid = uidOfAttempt(execution);
     if (uid !== undefined) sums.set(uid, (sums.get(uid) ?? 0) + bytes);
   }
   return new Map([...sums].sort(([, left], [, right]) => right - left));

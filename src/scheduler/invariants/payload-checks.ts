@@ -1,5 +1,5 @@
 /** Invariants of the payloads and results that are stored in parts. */
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../jobs/ids.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
 import { hashRow } from '../state/core/row-hash.ts';
 import { isPurgeUndoable } from '../state/events/payload-quota.ts';
@@ -73,6 +73,6 @@ function checkEntry(inspection: Inspection, { id, parts, storedBytes, runs, hash
 /** The parts of a result may have gaps until its attempt has finished. */
 function checkPart(inspection: Inspection, { execution }: PayloadPartRow): void {
   if (execution === undefined) return inspection.expectOwner();
-  const run = inspection.need(keys.runById(parseExecutionId(execution)?.run ?? ''));
+  const run = inspection.need(keys.runById(parseAttemptId(execution)?.run ?? ''));
   if (run !== undefined) inspection.expect(Number(inspection.suffix) < (run.resultRows ?? 0), 'is unknown to its run');
 }

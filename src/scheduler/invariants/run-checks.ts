@@ -1,5 +1,5 @@
 /** Invariants of runs: their index entries, counters, attempts, keys and concurrency limits. */
-import { hashKey, parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { hashKey, parseAttemptId, partsOfRun } from '../../jobs/ids.ts';
 import type { Units } from '../../jobs/placement/concurrency-limit.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { attemptsOfTarget, lastOfTarget } from '../state/history/large-run.ts';
@@ -28,7 +28,7 @@ export const RUN_CHECKS = {
   line: checkConcurrencyKey,
   key: checkDeduplicationKey,
   held: checkHeld,
-  open: (inspection) => inspection.count(keys.held(parseExecutionId(inspection.suffix)?.run ?? ''), 'attempts'),
+  open: (inspection) => inspection.count(keys.held(parseAttemptId(inspection.suffix)?.run ?? ''), 'attempts'),
 } satisfies Checks;
 
 export function claimRuns(inspection: Inspection, status: StatusRow): void {

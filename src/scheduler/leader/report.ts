@@ -5,7 +5,7 @@ import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
-import { causeOfRun, parseExecutionId, parseRunId } from '../../jobs/ids.ts';
+import { causeOfRun, parseAttemptId, parseRunId } from '../../jobs/ids.ts';
 import { isFinished, isRequestedCause, RUN_STATE_NAMES } from '../../jobs/run.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { StateEvent } from '../state/model/event.ts';
@@ -96,7 +96,7 @@ export class Report {
   }
 
   #logLoss({ execution, node, reason }: Extract<StateEvent, { type: 'finished' }>): void {
-    const uid = parseRunId(parseExecutionId(execution)?.run ?? '')?.uid;
+    const uid = parseRunId(parseAttemptId(execution)?.run ?? '')?.uid;
     const job = uid === undefined ? null : this.#options.jobName(uid);
     this.#losses.warn(`lost: ${reason}`, { job, execution, peer: this.#options.nodeName(node) });
   }

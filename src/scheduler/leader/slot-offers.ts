@@ -4,7 +4,7 @@
  */
 
 import type { Finish } from '../../jobs/execution.ts';
-import { uidOfExecution } from '../../jobs/ids.ts';
+import { uidOfAttempt } from '../../jobs/ids.ts';
 import { hasOneTarget } from '../../jobs/placement/placement.ts';
 import { jobRow, statusRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
@@ -50,7 +50,7 @@ export class SlotOffers {
   refill(finishes: readonly Finish[], nowMs: number, monotonicMs: number): readonly SlotOffer[] {
     const ending = new Map<string, number>();
     for (const { execution } of finishes) {
-      const uid = uidOfExecution(execution);
+      const uid = uidOfAttempt(execution);
       if (uid !== undefined) ending.set(uid, (ending.get(uid) ?? 0) + 1);
     }
     const round: OfferRound = { nowMs, monotonicMs, offers: [], slots: 0 };

@@ -1,6 +1,6 @@
 /** Finds the runs for which a `slow` notification is due: they exceed `notify.slower_than`, or take much longer than usual. */
 
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../jobs/ids.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { keys } from '../state/model/row-keys.ts';
@@ -42,7 +42,7 @@ export class SlowRuns {
     let reads = 0;
     for (const [execution, { assignedMs, node }] of open) {
       if (nowMs - assignedMs < MIN_AGE_MS || roster.isSilent(node)) continue;
-      const run = parseExecutionId(execution)?.run;
+      const run = parseAttemptId(execution)?.run;
       if (run === undefined || limits.has(run)) continue;
       let limit = this.#limits.get(run);
       const isOver = limit !== undefined && nowMs - limit.beganMs > limit.limitMs;

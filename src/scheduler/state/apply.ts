@@ -1,7 +1,7 @@
 /** Applies one committed entry to the state. Deterministic: it uses no clock, randomness or locale. */
 
 import { CodedError } from '../../base/errors.ts';
-import { partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
+import { partsOfRun, uidOfAttempt } from '../../jobs/ids.ts';
 import { changeAgents } from './agents/apply-agents.ts';
 import {
   closeSession,
@@ -59,7 +59,7 @@ import { applyChecks } from './runs/apply-checks.ts';
 import { stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
 import { endRestoredWait, expireWait } from './runs/apply-expiries.ts';
-import { finishExecution } from './runs/apply-finishes.ts';
+import { applyFinish } from './runs/apply-finishes.ts';
 import { applyFireItem } from './runs/apply-fires.ts';
 import { continuePurge, purgeQueue } from './runs/apply-queue-purge.ts';
 import { assignWaiting } from './runs/apply-runs.ts';
@@ -292,12 +292,12 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
     case 'finish':
       for (const finish of command.finishes) {
         const { execution } = finish;
-        if (!containUnlessSuspended(applying, uidOfExecution(execution), () => finishExecution(applying, finish)))
+        if (!containUnlessSuspended(applying, uidOfAttempt(execution), () => applyFinish(applying, finish)))
           events.push({ type: 'finish-deferred', execution });
       }
       return fillSlots(applying, command.offers);
     case 'stage-result':
-      return void containUnlessSuspended(applying, uidOfExecution(command.execution), () =>
+      return void containUnlessSuspended(applying, uidOfAttempt(command.execution), () =>
         stageResult(applying, command),
       );
     case 'open-session':

@@ -9,7 +9,7 @@ import { fullJob, type Job, type ShortJob } from '../../../src/jobs/job.ts';
 import { blockedByChild } from '../../../src/scheduler/state/model/parent-refusal.ts';
 import type { TokenLimits } from '../../../src/scheduler/state/model/record-rows.ts';
 import type { JobView } from '../../../src/scheduler/state/model/views.ts';
-import { executionView, type FakeBackend, jobView, NOW_MS, runView } from '../fake-backend.ts';
+import { attemptView, type FakeBackend, jobView, NOW_MS, runView } from '../fake-backend.ts';
 import { at, type Reply, type Setup, setup } from '../http-transport.ts';
 
 const TOKEN = `carillon_${'0'.repeat(64)}`;
@@ -45,7 +45,7 @@ function store(backend: FakeBackend, job: ShortJob): void {
   const view = jobView(job.name);
   backend.stored.set(job.name, { ...view, job: fullJob({ ...view.job, ...job }) });
   const run = runView(`${job.name}-r`, { job: job.name });
-  backend.finished.set(run.id, { run, executions: [executionView(`${run.id}-0-1`, { job: job.name })], job: null });
+  backend.finished.set(run.id, { run, executions: [attemptView(`${run.id}-0-1`, { job: job.name })], job: null });
 }
 
 /** Out of scope by name, labels and nodes respectively. */
@@ -375,7 +375,7 @@ test('the attempts and notifications of a deleted job are hidden from the next o
     nextMs: null,
     undelivered: [],
   } as const;
-  backend.busyItems = times.map(([id, assignedMs]) => executionView(id, { job: IN_SCOPE.name, assignedMs }));
+  backend.busyItems = times.map(([id, assignedMs]) => attemptView(id, { job: IN_SCOPE.name, assignedMs }));
   backend.givenUp = times.map(([run, sinceMs]) => ({ ...failed, key: run, run, sinceMs }));
 
   for (const url of ['/v1/busy', '/v1/messages']) {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionView } from '../fake-backend.ts';
+import { attemptView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 
 test('draining a node returns the member and its running attempts', async () => {
   const { call, backend } = setup();
   backend.answer = { type: 'node', node: 'n2', name: 'beta' };
-  backend.busyItems = [executionView('0-2a-hx-0-1', { node: 'n1' }), executionView('0-2a-hx-1-1', { node: 'n2' })];
+  backend.busyItems = [attemptView('0-2a-hx-0-1', { node: 'n1' }), attemptView('0-2a-hx-1-1', { node: 'n2' })];
 
   const drained = await call('POST', '/v1/nodes/beta/drain');
   const undrained = await call('POST', '/v1/nodes/beta/undrain');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MissedRange, readMissed } from '../../../src/api/fires/missed-times.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { Machine, MINUTE_MS, NOON_MS, schedules } from '../../scheduler/machine.ts';
 import { diskOf } from '../machine-disk.ts';
@@ -36,7 +36,7 @@ function setup(changes: Partial<Job> = {}) {
     assert.ok(result.type === 'run');
     const { id: run } = result.run;
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-    machine.finish(executionIdOf(run, 0, 1), outcome);
+    machine.finish(attemptIdOf(run, 0, 1), outcome);
   };
   return { machine, uid, job, pause, advance, missed, backfill };
 }
@@ -88,7 +88,7 @@ test('a run that was lost with its node counts as missed, until its scheduled ti
   const { machine, uid, missed, backfill } = setup();
   machine.nowMs += HOUR_MS;
   machine.fire(uid, [machine.node('n1')]);
-  machine.finish(executionIdOf(`${uid}-s${machine.nowMs}`, 0, 1), 'lost');
+  machine.finish(attemptIdOf(`${uid}-s${machine.nowMs}`, 0, 1), 'lost');
 
   const before = await missed();
   backfill(machine.nowMs, 'succeeded');
@@ -104,7 +104,7 @@ test('if several successes of a parent did not trigger its child job, only the l
   const succeed = () => {
     const result = machine.submit({ type: 'run-job', name: 'parent' });
     assert.ok(result.type === 'run');
-    machine.finish(executionIdOf(result.run.id, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(result.run.id, 0, 1), 'succeeded');
     machine.nowMs += MINUTE_MS;
   };
   const missed = () => {
@@ -135,7 +135,7 @@ test("the latest missed time lists the parents that have not succeeded that day,
   const succeed = (name: string) => {
     const result = machine.submit({ type: 'run-job', name });
     assert.ok(result.type === 'run');
-    machine.finish(executionIdOf(result.run.id, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(result.run.id, 0, 1), 'succeeded');
   };
   const unmetParentsUntil = async (hours: number) => {
     const range = { fromMs: NOON_MS, toMs: NOON_MS + hours * HOUR_MS, also: [], timesMax: 0 };
@@ -159,7 +159,7 @@ test('a lost run is found even in a one-minute period', async () => {
   const { machine, uid, missed } = setup();
   machine.nowMs += HOUR_MS;
   machine.fire(uid, [machine.node('n1')]);
-  machine.finish(executionIdOf(`${uid}-s${machine.nowMs}`, 0, 1), 'lost');
+  machine.finish(attemptIdOf(`${uid}-s${machine.nowMs}`, 0, 1), 'lost');
 
   const { times } = await missed({ fromMs: machine.nowMs - MINUTE_MS });
 

@@ -5,7 +5,7 @@ import { readScheduledTime } from '../../../src/api/fires/scheduled-time.ts';
 import { runsOfJob } from '../../../src/api/runs/job-runs.ts';
 import { readBlocker } from '../../../src/api/runs/run-blocker.ts';
 import { stepsOf } from '../../../src/api/runs/run-steps.ts';
-import { executionIdOf, partsOfRun } from '../../../src/jobs/ids.ts';
+import { attemptIdOf, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { FinishedRun } from '../../../src/scheduler/state/model/intent.ts';
 import { finishedRun, jobView, runView } from '../../../src/scheduler/state/model/reader.ts';
@@ -64,7 +64,7 @@ test('a scheduled time that ran is explained step by step, from firing to finish
     const run = machine.openRuns(uid)[0]?.id as string;
     machine.nowMs += 4 * SECOND_MS;
     const startedAtMs = machine.nowMs - 3_990;
-    machine.finish(executionIdOf(run, 0, 1), 'failed', { startedAtMs, finishedAtMs: machine.nowMs, exitCode: 3 });
+    machine.finish(attemptIdOf(run, 0, 1), 'failed', { startedAtMs, finishedAtMs: machine.nowMs, exitCode: 3 });
   });
 
   const explanation = await explain();
@@ -108,7 +108,7 @@ test('a scheduled time with milliseconds can be looked up without the millisecon
   const explain = await setupHourlyJob({ schedule: '@at 2026-01-01T12:30:00.500Z' }, (machine, uid) => {
     machine.nowMs = NOON_MS + 31 * MINUTE_MS;
     machine.fire(uid, [machine.node('n1')]);
-    machine.finish(executionIdOf(machine.openRuns(uid)[0]?.id as string, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(machine.openRuns(uid)[0]?.id as string, 0, 1), 'succeeded');
   });
 
   for (const time of ['2026-01-01T12:30:00.500Z', '2026-01-01T12:30:00Z', '2026-01-01T13:30', '13:30', ''])
@@ -124,7 +124,7 @@ test('the explanation of a missed scheduled time mentions that it was backfilled
     const submitted = machine.submit({ type: 'run-job', name: 'a', scheduledAtMs: NOON_MS + 60 * MINUTE_MS });
     const run = submitted.type === 'run' ? submitted.run.id : '';
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-    machine.finish(executionIdOf(run, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(run, 0, 1), 'succeeded');
   });
 
   assert.match((await explain('14:00')).answer as string, /^it did not run: .*; it has since been backfilled$/);
@@ -135,7 +135,7 @@ test('only the explanation of the latest time mentions that the job is now disab
     machine.nowMs = NOON_MS + 60 * MINUTE_MS + 20;
     machine.fire(uid, [machine.node('n1')]);
     const run = machine.openRuns(uid)[0]?.id as string;
-    machine.finish(executionIdOf(run, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(run, 0, 1), 'succeeded');
     machine.submit({ type: 'toggle-job', name: 'a' });
   });
 
@@ -308,7 +308,7 @@ test('the explanation for a job without a schedule describes its latest run', as
     machine.node('n1');
     machine.put({ name: 'a', schedule: '@manually' });
     const submitted = machine.submit({ type: 'run-job', name: 'a' });
-    machine.finish(executionIdOf(submitted.type === 'run' ? submitted.run.id : '', 0, 1), 'failed');
+    machine.finish(attemptIdOf(submitted.type === 'run' ? submitted.run.id : '', 0, 1), 'failed');
   });
 
   const { answer, steps } = await explain();
@@ -326,7 +326,7 @@ test("a child job's explanation lists the successful parent runs that did not tr
       for (let done = 0; done < count; done += 1) {
         machine.nowMs += MINUTE_MS;
         const submitted = machine.submit({ type: 'run-job', name: 'load' });
-        machine.finish(executionIdOf(submitted.type === 'run' ? submitted.run.id : '', 0, 1), 'succeeded');
+        machine.finish(attemptIdOf(submitted.type === 'run' ? submitted.run.id : '', 0, 1), 'succeeded');
       }
       machine.submit({ type: 'toggle-job', name: 'a', disabled: false });
     });

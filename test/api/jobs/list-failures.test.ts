@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { listFailures } from '../../../src/api/jobs/list-failures.ts';
 import { lastLine } from '../../../src/api/runs/output-text.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../../scheduler/machine.ts';
 import { at, setup } from '../http-transport.ts';
@@ -23,7 +23,7 @@ function setupJobs() {
   const end = (name: string, outcome: 'failed' | 'succeeded', outputTail = '', attempt = 1) => {
     const times = { startedAtMs: machine.nowMs, finishedAtMs: machine.nowMs };
     const exitCode = outcome === 'failed' ? 3 : 0;
-    machine.finish(executionIdOf(activeRunId(name), 0, attempt), outcome, {
+    machine.finish(attemptIdOf(activeRunId(name), 0, attempt), outcome, {
       ...times,
       exitCode,
       reason: 'exit status 3',

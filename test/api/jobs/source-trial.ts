@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { startByEvents } from '../../../src/api/runs/start-by-event.ts';
-import { StreamFeed } from '../../../src/streams/stream-feed.ts';
-import type { Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import { type Effect, type RunSource, SOURCE_NAMES } from '../../../src/jobs/field-sources.ts';
 import { causeOfRun, partsOfRun } from '../../../src/jobs/ids.ts';
 import { CAUSE, type Cause } from '../../../src/jobs/run.ts';
@@ -15,6 +14,7 @@ import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
+import { StreamFeed } from '../../../src/streams/stream-feed.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -87,7 +87,7 @@ export class SourceTrial {
       },
     },
   });
-  readonly tasks: Task[] = [];
+  readonly tasks: AttemptSpec[] = [];
   readonly #field: string;
   readonly #scenario: Scenario;
   readonly #cron: string;

@@ -1,6 +1,6 @@
 /** The queue `mail` on a virtual cluster, for tests of repairs. */
 import assert from 'node:assert/strict';
-import type { Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import { startWithPast } from '../../helpers/cluster-past.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
@@ -8,7 +8,7 @@ import { VirtualCluster } from '../virtual-cluster.ts';
 /** Every attempt fails. */
 export async function setup(fields: object = {}) {
   const cluster = new VirtualCluster(1);
-  const tasks: Task[] = [];
+  const tasks: AttemptSpec[] = [];
   cluster.fateOf = (task) => {
     tasks.push(task);
     return { runMs: 0, outcome: 'failed', outputBytes: 0 };

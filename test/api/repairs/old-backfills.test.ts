@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { repairOf } from '../../../src/api/runs/repair-view.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { ReleasedMachine } from '../../scheduler/released-machine.ts';
 
@@ -20,7 +20,7 @@ test('a failed run shows as done if a backfill that was stored before level 14 h
     nowMs: machine.nowMs,
     items: [{ run: backfill.run.id, ordinal: null, targets: [node] }],
   });
-  machine.finish(executionIdOf(backfill.run.id, 0, 1), 'succeeded');
+  machine.finish(attemptIdOf(backfill.run.id, 0, 1), 'succeeded');
 
   machine.upgrade();
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import { type ExportCursor, readEnded } from '../../../src/monitoring/telemetry/otel-traces.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { diskOf } from '../machine-disk.ts';
 
@@ -15,7 +15,7 @@ test('following finished runs returns each run exactly once, even if finish time
     assert.ok(prepared.type === 'command' && prepared.command.type === 'run-job');
     machine.apply({ ...prepared.command, targets: [node] });
     const id = machine.openRuns(machine.uid('a') as string)[0]?.id as string;
-    machine.finish(executionIdOf(id, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(id, 0, 1), 'succeeded');
     finishedIds.push(id);
   };
   let cursor: ExportCursor = { sinceMs: 0, read: new Set() };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type BatchRange, readBatch } from '../../../src/api/runs/batch-results.ts';
 import type { DiskReader } from '../../../src/api/state/disk-reader.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { at } from '../http-transport.ts';
@@ -136,8 +136,8 @@ test('the results of a batch stored in several chunks are returned in request or
   const [node, largeResult] = [machine.node('n2'), 'x'.repeat(60_000)];
   for (const [number, run] of ids.slice(0, 30).entries()) {
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-    if (number === 1) machine.finish(executionIdOf(run, 0, 1), 'failed', { reason: 'no such file' });
-    else machine.finish(executionIdOf(run, 0, 1), 'succeeded', { result: `"${largeResult}"` });
+    if (number === 1) machine.finish(attemptIdOf(run, 0, 1), 'failed', { reason: 'no such file' });
+    else machine.finish(attemptIdOf(run, 0, 1), 'succeeded', { result: `"${largeResult}"` });
   }
 
   const items: { run: string }[] = [];

@@ -5,7 +5,7 @@ import { writeRunCursor } from '../../../src/api/runs/read-handlers.ts';
 import { readRunsQuery } from '../../../src/api/selection/list-by-time.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
 import { UTC } from '../../../src/jobs/schedule/time/zone.ts';
 import { Machine, NOON_MS, SECOND_MS } from '../../scheduler/machine.ts';
@@ -32,7 +32,7 @@ function setupRuns() {
     const run = machine.openRuns(machine.uid(name) as string)[0]?.id as string;
     names.set(run, `${name}${count}`);
     const times = { startedAtMs: machine.nowMs - 900, finishedAtMs: machine.nowMs };
-    if (count < 12) machine.finish(executionIdOf(run, 0, 1), count % 4 === 0 ? 'failed' : 'succeeded', times);
+    if (count < 12) machine.finish(attemptIdOf(run, 0, 1), count % 4 === 0 ? 'failed' : 'succeeded', times);
   }
   const reader = diskOf(machine);
   const read = (query: Record<string, string>) => readRunsQuery({ query }, { nowMs: machine.nowMs, zone: UTC });
@@ -89,9 +89,9 @@ test('a run between attempts shows when the next attempt starts, unless it is st
     return page?.items[0]?.nextTryMs;
   };
 
-  machine.finish(executionIdOf(run, 0, 1), 'failed');
+  machine.finish(attemptIdOf(run, 0, 1), 'failed');
   const whileOneRuns = await nextTry();
-  machine.finish(executionIdOf(run, 1, 1), 'failed');
+  machine.finish(attemptIdOf(run, 1, 1), 'failed');
 
   assert.equal(whileOneRuns, undefined);
   assert.equal(await nextTry(), machine.nowMs + SECOND_MS);
@@ -321,7 +321,7 @@ test('a run that finishes while a page is read is listed once', async () => {
   const { machine, read } = setupRuns();
   const id = machine.openRuns(machine.uid('a') as string)[0]?.id as string;
   let storage = storageOf(machine);
-  machine.finish(executionIdOf(id, 0, 1), 'succeeded');
+  machine.finish(attemptIdOf(id, 0, 1), 'succeeded');
   const flush = (): boolean => {
     storage = storageOf(machine);
     return true;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { compactJson } from '../../../src/base/json/json-parts.ts';
 import { attemptOrder } from '../../../src/dispatcher/orders.ts';
 import { payloadOptionOf } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
 import { inputText, WRITTEN_INPUT } from '../../../src/jobs/values/raw-input.ts';
 import { fc } from '../../helpers/seed.ts';
@@ -157,7 +157,7 @@ test('internal escaping of a literal payload does not count towards the size lim
   const reply = await api.run('runner', { payload });
 
   assert.ok(api.configOf(reply)['input'] === payload);
-  const assignment = attemptOrder(api.machine.state, executionIdOf(String(at(reply.json, 'run.id')), 0, 1));
+  const assignment = attemptOrder(api.machine.state, attemptIdOf(String(at(reply.json, 'run.id')), 0, 1));
   assert.ok(assignment?.config['input'] === payload && assignment.secrets === undefined);
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SystemClock } from '../../../src/base/system-clock.ts';
-import { executionView, jobView, runView } from '../fake-backend.ts';
+import { attemptView, jobView, runView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 
 const RUN_ID = '0-2a-hrun0';
@@ -9,7 +9,7 @@ const RUN_ID = '0-2a-hrun0';
 test('every view of an attempt names the process that holds its output open', async () => {
   const { call, backend } = setup();
   const runningAttempt = { state: 'started', finishedMs: null, exitCode: null, outputTail: '', assignedMs: 0 } as const;
-  const views = [executionView(`${RUN_ID}-0-1`, runningAttempt), executionView(`${RUN_ID}-1-1`, runningAttempt)];
+  const views = [attemptView(`${RUN_ID}-0-1`, runningAttempt), attemptView(`${RUN_ID}-1-1`, runningAttempt)];
   const run = runView(RUN_ID, { state: 'running', finishedMs: null, targets: 2 });
   backend.finished.set(RUN_ID, { run, executions: views, job: undefined as never });
   backend.busyItems = views;
@@ -38,7 +38,7 @@ test('every view of an attempt names the process that holds its output open', as
 
 test('an unresponsive node delays the list of running attempts only briefly', async () => {
   const { call, backend } = setup({ clock: new SystemClock() });
-  backend.busyItems = [executionView(`${RUN_ID}-0-1`, { state: 'started', assignedMs: 0 })];
+  backend.busyItems = [attemptView(`${RUN_ID}-0-1`, { state: 'started', assignedMs: 0 })];
   backend.executions.outputPart = () => new Promise(() => {});
 
   const busyReply = await call('GET', '/v1/busy');
@@ -49,7 +49,7 @@ test('an unresponsive node delays the list of running attempts only briefly', as
 test('a short output that is not valid UTF-8 is shown with replacement characters', async () => {
   const { call, backend } = setup();
   const bytes = Buffer.from('Journée\n', 'latin1');
-  const view = executionView(`${RUN_ID}-0-1`, { outputTail: 'Journ\ufffde\n', outputBytes: 8, storedBytes: 8 });
+  const view = attemptView(`${RUN_ID}-0-1`, { outputTail: 'Journ\ufffde\n', outputBytes: 8, storedBytes: 8 });
   backend.finished.set(RUN_ID, { run: runView(RUN_ID), executions: [view], job: undefined as never });
   backend.outputs.set(view.id, bytes);
 
@@ -61,7 +61,7 @@ test('a short output that is not valid UTF-8 is shown with replacement character
 
 test('listing executions with `output_size_limit=0` does not fetch non-UTF-8 output from any server', async () => {
   const { call, backend } = setup();
-  const view = executionView(`${RUN_ID}-0-1`, { outputTail: 'Journ\ufffde\n', outputBytes: 8, storedBytes: 8 });
+  const view = attemptView(`${RUN_ID}-0-1`, { outputTail: 'Journ\ufffde\n', outputBytes: 8, storedBytes: 8 });
   backend.stored.set('a', jobView('a'));
   backend.finished.set(RUN_ID, { run: runView(RUN_ID), executions: [view], job: undefined as never });
 
@@ -72,7 +72,7 @@ test('listing executions with `output_size_limit=0` does not fetch non-UTF-8 out
 
 test('an unidentified process that holds the output open has a null PID', async () => {
   const { call, backend } = setup();
-  backend.busyItems = [executionView(`${RUN_ID}-0-1`, { state: 'started', assignedMs: 0 })];
+  backend.busyItems = [attemptView(`${RUN_ID}-0-1`, { state: 'started', assignedMs: 0 })];
   const waitsFor = { name: '', pid: null };
   backend.executions.outputPart = async () => ({ from: 0, bytes: new Uint8Array(0), writtenBytes: 0, waitsFor });
 
@@ -84,7 +84,7 @@ test('an unidentified process that holds the output open has a null PID', async 
 test("an attempt's progress is shown with it, and streamed to clients that follow the run", async () => {
   const { call, backend } = setup();
   const run = runView(RUN_ID, { state: 'running', finishedMs: null });
-  const runningAttempt = executionView(`${RUN_ID}-0-1`, { state: 'started', finishedMs: null, assignedMs: 0 });
+  const runningAttempt = attemptView(`${RUN_ID}-0-1`, { state: 'started', finishedMs: null, assignedMs: 0 });
   backend.finished.set(RUN_ID, { run, executions: [runningAttempt], job: undefined as never });
   const reports = [
     { percent: 40, text: 'orders' },
@@ -98,7 +98,7 @@ test("an attempt's progress is shown with it, and streamed to clients that follo
   backend.executions.outputPart = async () => {
     const [progress] = reports.splice(0, 1);
     if (progress !== undefined) return { from: 0, bytes: new Uint8Array(0), writtenBytes: 0, progress };
-    const ended = executionView(runningAttempt.id, { state: 'succeeded', outputTail: '', outputBytes: 0, result: '8' });
+    const ended = attemptView(runningAttempt.id, { state: 'succeeded', outputTail: '', outputBytes: 0, result: '8' });
     backend.finished.set(RUN_ID, { run: runView(RUN_ID), executions: [ended], job: undefined as never });
     return null;
   };

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionView, runView } from '../fake-backend.ts';
+import { attemptView, runView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 
 const RUN_ID = '0-2a-hrun0';
 const ACCEPT_EVENTS = { accept: 'text/event-stream' };
 
-function setupRun(...executions: readonly Parameters<typeof executionView>[1][]) {
+function setupRun(...executions: readonly Parameters<typeof attemptView>[1][]) {
   const { call, backend } = setup();
-  const views = executions.map((changes, target) => executionView(`${RUN_ID}-${target}-1`, changes));
+  const views = executions.map((changes, target) => attemptView(`${RUN_ID}-${target}-1`, changes));
   const run = runView(RUN_ID, { targets: views.length });
   backend.finished.set(RUN_ID, { run, executions: views, job: undefined as never });
   return { call, backend };

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { withStarts } from '../../../src/jobs/placement/rate-limit.ts';
 import type { Blocker } from '../../../src/jobs/runs/blockers.ts';
 import type { RunView } from '../../../src/scheduler/state/model/views.ts';
-import { executionView, jobView, NOW_MS, runView } from '../fake-backend.ts';
+import { attemptView, jobView, NOW_MS, runView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 
 const PENDING = { state: 'pending', finishedMs: null } as const;
@@ -104,7 +104,7 @@ test('a run immediately reports that it is waiting for a worker if none is conne
 
 test('a failed run is listed with how its attempt ended and the last line that it printed', async () => {
   const { call, backend } = setup();
-  const withOutput = executionView('r1-0-1', { state: 'failed', exitCode: 3, outputTail: 'dumping\ndisk is full\n' });
+  const withOutput = attemptView('r1-0-1', { state: 'failed', exitCode: 3, outputTail: 'dumping\ndisk is full\n' });
   const run = runView('r1', { state: 'failed' });
   backend.listed = { items: [{ run, nodes: ['n1'], startedMs: NOW_MS, tookMs: 5, telling: withOutput }], next: null };
 
@@ -116,7 +116,7 @@ test('a failed run is listed with how its attempt ended and the last line that i
 test('a run that ends with a stack trace is listed with its last line and the exception', async () => {
   const { call, backend } = setup();
   const outputTail = 'Error: disk is full\n    at dump (/app/dump.js:3:9)\n';
-  const withOutput = executionView('r1-0-1', { state: 'failed', exitCode: 1, outputTail });
+  const withOutput = attemptView('r1-0-1', { state: 'failed', exitCode: 1, outputTail });
   const run = runView('r1', { state: 'failed' });
   backend.listed = { items: [{ run, nodes: ['n1'], startedMs: NOW_MS, tookMs: 5, telling: withOutput }], next: null };
 
@@ -131,7 +131,7 @@ test('a failed run is listed with the line that explains its failure, or else it
   const outputTail = 'tar: a.tar: Cannot write: No space left on device\ntar: Error is not recoverable: exiting now\n';
   const items = (['failed', 'timed-out'] as const).map((state) => ({
     ...{ run: runView('r1', { state: 'failed' }), nodes: ['n1'], startedMs: NOW_MS, tookMs: 5 },
-    telling: executionView('r1-0-1', { state, exitCode: 2, outputTail }),
+    telling: attemptView('r1-0-1', { state, exitCode: 2, outputTail }),
   }));
   backend.listed = { items, next: null };
 
@@ -150,7 +150,7 @@ test('`job why` reports that a run is waiting for its parent jobs, not for a fre
   const why = async (changes: Partial<RunView>, assignedMs?: number) => {
     const lack = { matching: 1, full: 0, drained: 0 };
     const run = runView('0-2a-s1', { needsSinceMs: NOW_MS - 60_000, lack, ...changes });
-    const executions = assignedMs === undefined ? [] : [executionView('0-2a-s1-0-1', { assignedMs })];
+    const executions = assignedMs === undefined ? [] : [attemptView('0-2a-s1-0-1', { assignedMs })];
     const time = { atMs: NOW_MS, outcome: 'ran', reason: '', previousMs: null, nextMs: null } as const;
     backend.fires.at = async () => ({ ...time, run: { run, executions, job: null }, index: 1 });
     const { json } = await call('GET', '/v1/jobs/a/why');

@@ -4,7 +4,7 @@ import { redactSecrets } from '../../../src/api/access/redact.ts';
 import { OPERATIONS } from '../../../src/api/operation-table.ts';
 import { attemptOrder } from '../../../src/dispatcher/orders.ts';
 import { EXECUTORS } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
@@ -51,7 +51,7 @@ test("a run's own `retries`, not the job's, determines whether its attempt must 
     const reply = await api.run('runner', { retries: runRetries });
 
     api.configOf(reply);
-    const assignment = attemptOrder(api.machine.state, executionIdOf(String(at(reply.json, 'run.id')), 0, 1));
+    const assignment = attemptOrder(api.machine.state, attemptIdOf(String(at(reply.json, 'run.id')), 0, 1));
     assert.deepEqual([assignment?.isTriedAgain, assignment?.isRetried], [expected, expected]);
   }
 });

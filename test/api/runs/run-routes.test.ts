@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashedRunId } from '../../jobs/hashed-run-id.ts';
-import { executionView, GROUP, jobView, NOW_MS, node, runView } from '../fake-backend.ts';
+import { attemptView, GROUP, jobView, NOW_MS, node, runView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 
 for (const url of ['/v1/jobs/a', '/v1/jobs/a/run']) {
@@ -156,7 +156,7 @@ test('a run is read by its id', async () => {
 test("an execution has Dkron's and Carillon's fields, with its exact group number", async () => {
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
-  const view = executionView('0-2a-s1-0-2', { attempt: 2, scheduledAtMs: NOW_MS - 5, result: '{"rows":3}' });
+  const view = attemptView('0-2a-s1-0-2', { attempt: 2, scheduledAtMs: NOW_MS - 5, result: '{"rows":3}' });
   backend.finished.set('0-2a-s1', { run: runView('0-2a-s1'), executions: [view], job: null });
 
   const reply = await call('GET', '/v1/jobs/a/executions/0-2a-s1-0-2');
@@ -194,8 +194,8 @@ test("an active execution has Go's zero time as its finish time, no outcome, and
     outputTail: '',
   } as const;
   backend.busyItems = [
-    executionView('0-2a-s1-0-1', activeFields),
-    executionView('0-2a-s9-0-1', { ...activeFields, assignedMs: NOW_MS + 9 }),
+    attemptView('0-2a-s1-0-1', activeFields),
+    attemptView('0-2a-s9-0-1', { ...activeFields, assignedMs: NOW_MS + 9 }),
   ];
 
   const reply = await call('GET', '/v1/busy');
@@ -215,7 +215,7 @@ test('executions are listed newest first by default, and support sorting and pag
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
   const views = [3, 2, 1].map((n) =>
-    executionView(`0-2a-s${n}-0-1`, { attempt: n === 2 ? 9 : n, startedMs: NOW_MS + n }),
+    attemptView(`0-2a-s${n}-0-1`, { attempt: n === 2 ? 9 : n, startedMs: NOW_MS + n }),
   );
   backend.finished.set('x', { run: runView('x'), executions: views, job: null });
   const ids = async (query: string) => {
@@ -237,7 +237,7 @@ test('full output is read from the store if the row has only its tail, and trunc
   backend.stored.set('a', jobView('a'));
   const bytes = Buffer.from(`${'ä'.repeat(3_000)}end`);
   const id = '0-2a-s1-0-1';
-  const view = executionView(id, { outputTail: 'end', outputBytes: bytes.length, storedBytes: bytes.length });
+  const view = attemptView(id, { outputTail: 'end', outputBytes: bytes.length, storedBytes: bytes.length });
   backend.finished.set('x', { run: runView('x'), executions: [view], job: null });
   backend.outputs.set(id, bytes);
 
@@ -258,7 +258,7 @@ test('truncated output is marked in every view', async () => {
   backend.stored.set('a', jobView('a'));
   const sizes = { outputBytes: 10_000, storedBytes: 10_000 };
   backend.shape = { ...sizes, outputTail: 'end' };
-  backend.busyItems = [executionView('0-2a-s9-0-1', { outputTail: 'end', outputBytes: 10_000 })];
+  backend.busyItems = [attemptView('0-2a-s9-0-1', { outputTail: 'end', outputBytes: 10_000 })];
 
   const runReply = await call('POST', '/v1/jobs/a/run');
   const run = at(runReply.json, 'run.id');
@@ -284,7 +284,7 @@ test('truncated output is marked in every view', async () => {
 test('binary output, which grows when decoded, is still truncated to the limit', async () => {
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
-  const view = executionView('0-2a-s1-0-1', {
+  const view = attemptView('0-2a-s1-0-1', {
     outputTail: '\ufffd'.repeat(4_096),
     outputBytes: 10_000,
     storedBytes: 10_000,
@@ -306,7 +306,7 @@ test('a result keeps its exact numbers', async () => {
   const { call, backend } = setup();
   const result = '{"id":12345678901234567890}';
   const run = runView('0-2a-s1');
-  const executions = [executionView('0-2a-s1-0-1', { result })];
+  const executions = [attemptView('0-2a-s1-0-1', { result })];
   backend.finished.set(run.id, { run, executions, job: jobView('a') });
 
   const { text } = await call('GET', `/v1/runs/${run.id}`);
@@ -319,7 +319,7 @@ test('a result that is nested too deeply is shown as its text', async () => {
   backend.stored.set('a', jobView('a'));
   const deepJson = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
   const results = [deepJson, `${'['.repeat(32)}${']'.repeat(32)}`];
-  const executions = results.map((result, target) => executionView(`0-2a-s1-${target}-1`, { result }));
+  const executions = results.map((result, target) => attemptView(`0-2a-s1-${target}-1`, { result }));
   backend.finished.set('0-2a-s1', { run: runView('0-2a-s1'), executions, job: null });
 
   const reply = await call('GET', '/v1/jobs/a/runs/0-2a-s1');

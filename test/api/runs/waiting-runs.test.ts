@@ -4,7 +4,7 @@ import { writeJob } from '../../../src/api/job-json.ts';
 import { WaitingRuns } from '../../../src/api/runs/waiting-runs.ts';
 import type { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { writeRun } from '../../../src/api/view-json.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { jobView, runView } from '../../../src/scheduler/state/model/reader.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
@@ -53,7 +53,7 @@ test('a retry counts as waiting from the end of its backoff', async () => {
   const { machine, fire, waitingSince } = setup({ retries: 1 });
   const run = fire(machine.node('n1'));
 
-  machine.finish(executionIdOf(run, 0, 1), 'failed');
+  machine.finish(attemptIdOf(run, 0, 1), 'failed');
 
   assert.deepEqual(await waitingSince(), [null, null]);
 

@@ -1,10 +1,11 @@
 /** Finding failed and retrying runs does not read the runs that are not shown. */
-import { finishedRunsExcept } from '../../../src/api/runs/job-runs.ts';
+
 import assert from 'node:assert/strict';
 import { readRetrying } from '../../../src/api/failures/retrying-runs.ts';
+import { finishedRunsExcept } from '../../../src/api/runs/job-runs.ts';
 import { listRuns } from '../../../src/api/runs/list-runs.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { patchStatus } from '../../../src/scheduler/state/core/apply-context.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
@@ -148,12 +149,12 @@ function setup() {
     const run = machine.openRuns(machine.uid(name) as string)[0]?.id as string;
     if (fate === 'cancelled') machine.submit({ type: 'stop-run', run });
     if (!isStarted || fate === 'running') return;
-    machine.finish(executionIdOf(run, 0, 1), fate === 'succeeded' ? fate : 'failed');
+    machine.finish(attemptIdOf(run, 0, 1), fate === 'succeeded' ? fate : 'failed');
     if (fate !== 'recovered') return;
     machine.nowMs += MINUTE_MS;
     machine.endBackoffs([{ run, ordinal: 0 }]);
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [target] }] });
-    machine.finish(executionIdOf(run, 0, 2), 'succeeded');
+    machine.finish(attemptIdOf(run, 0, 2), 'succeeded');
   }
 
   function addJob(job: Partial<Job> & Pick<Job, 'name'>, runs: number, fateOf: (at: number) => Fate): JobRow {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { CountedRuns, FoundRuns } from '../../../src/api/selection/schemas.ts';
 import type { Random } from '../../../src/base/random.ts';
-import type { Executor, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, Executor } from '../../../src/executors/executor.ts';
 import { pick } from '../../helpers/seed.ts';
 import { SimExecutor } from '../../sim/runtime/sim-executor.ts';
 import { at } from '../http-transport.ts';
@@ -99,7 +99,7 @@ export async function startQueues() {
   };
 }
 
-function payloadOf(config: Task['config']): string {
+function payloadOf(config: AttemptSpec['config']): string {
   return Buffer.from(String(config['payload'] ?? ''), 'base64').toString();
 }
 

@@ -4,7 +4,7 @@ import { createInbox, type Msg } from 'nats';
 import { UNMONITORED_STREAM_MS } from '../../../src/api/transports/nats-events.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { until } from '../../helpers/dev-node.ts';
-import { executionView, runView } from '../fake-backend.ts';
+import { attemptView, runView } from '../fake-backend.ts';
 import { at } from '../http-transport.ts';
 import { codeOf, natsFixture } from '../nats-transport.ts';
 
@@ -13,7 +13,7 @@ const { nats, setup } = natsFixture();
 /** Returns the log messages of a one-attempt run, up to the empty message or the first error. */
 async function logsOf(outputTail: string): Promise<readonly Msg[]> {
   const { backend, cluster } = await setup();
-  const executions = [executionView('0-2a-hrun0-0-1', { outputTail })];
+  const executions = [attemptView('0-2a-hrun0-0-1', { outputTail })];
   backend.finished.set('0-2a-hrun0', { run: runView('0-2a-hrun0'), executions, job: null });
   const inbox = createInbox();
   const messages = nats.client.subscribe(inbox);

@@ -14,7 +14,7 @@ import { carillon } from '../../cli/cli.ts';
 import { TestLog } from '../../cluster/nats-world.ts';
 import { until } from '../../helpers/dev-node.ts';
 import { startNatsServer } from '../../helpers/nats-server.ts';
-import { executionView, FakeBackend, fakeContext, GROUP, jobView, runView } from '../fake-backend.ts';
+import { attemptView, FakeBackend, fakeContext, GROUP, jobView, runView } from '../fake-backend.ts';
 import { at } from '../http-transport.ts';
 import { codeOf, natsFixture } from '../nats-transport.ts';
 
@@ -49,7 +49,7 @@ test('a basic Dkron job is stored verbatim, read, listed, toggled, run and delet
 test('every NATS API subject responds to a request', async () => {
   const { request, backend } = await setup();
   backend.stored.set('a', jobView('a'));
-  backend.finished.set('r', { run: runView('r'), executions: [executionView('r-0-1')], job: null });
+  backend.finished.set('r', { run: runView('r'), executions: [attemptView('r-0-1')], job: null });
 
   for (const [subject, id] of [
     ['job.executions', ''],

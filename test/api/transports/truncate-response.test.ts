@@ -7,7 +7,7 @@ import { truncateResponse } from '../../../src/api/transports/truncate-response.
 import { writeAttempt, writeMember } from '../../../src/api/view-json.ts';
 import { PAYLOAD_BYTES_MIN } from '../../../src/cluster/nats/nats-connection.ts';
 import { test } from '../../helpers/slow.ts';
-import { executionView, jobView, NOW_MS, node } from '../fake-backend.ts';
+import { attemptView, jobView, NOW_MS, node } from '../fake-backend.ts';
 import { at } from '../http-transport.ts';
 import { operationOf } from '../operation-of.ts';
 
@@ -16,7 +16,7 @@ const BYTES_MAX = 60_000;
 const CONTROL_CHARACTERS = '\u0001'.repeat(15_000);
 
 function execution(text: string, attempt = 1): JsonOut {
-  return writeAttempt(executionView(`r-0-${attempt}`), { text, isTruncated: false });
+  return writeAttempt(attemptView(`r-0-${attempt}`), { text, isTruncated: false });
 }
 
 function job(name: string, payload = ''): Record<string, JsonOut> {

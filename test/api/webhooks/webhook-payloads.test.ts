@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type EventOutcome, startByEvents } from '../../../src/api/runs/start-by-event.ts';
-import { specOfOrder } from '../../../src/executors/task-of-item.ts';
+import { specOfOrder } from '../../../src/executors/spec-of-order.ts';
 import { EVENT_BYTES_MAX } from '../../../src/jobs/runs/stored-payload.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { BEARER, FUNCTION, githubHeaders, INPUTS, inputOf, noise, REFERENCE, webhookFixture } from '../webhook-job.ts';

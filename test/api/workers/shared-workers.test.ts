@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import type { Member } from '../../../src/api/cluster/schemas.ts';
 import type { WholeQueue } from '../../../src/api/queues/schemas.ts';
 import type { WrittenWorkerAnswer } from '../../../src/api/workers/definitions.ts';
-import type { Task } from '../../../src/client/work/port.ts';
+import type { AttemptSpec } from '../../../src/client/work/port.ts';
 import { test } from '../../helpers/slow.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 
@@ -18,7 +18,7 @@ async function setup(worker: object, jobs: Readonly<Record<string, object>> = {}
   for (const name of IDENTITY.jobs)
     await fixture.call('POST', '/v1/jobs', { name, schedule: '@manually', executor: 'worker', ...jobs[name] });
   let place: string | null = null;
-  let runningTasks: readonly Task[] = [];
+  let runningTasks: readonly AttemptSpec[] = [];
   let stall: string | undefined;
   const enqueue = async (job: string, count: number, run: object = {}): Promise<string[]> => {
     const response = await fixture.call('POST', `/v1/jobs/${job}/runs`, { runs: Array(count).fill(run) });
@@ -37,7 +37,7 @@ async function setup(worker: object, jobs: Readonly<Record<string, object>> = {}
     return response;
   };
   /** Finishes the worker's attempts, unless `ended` is false, and returns the next tasks. */
-  const nextTasks = async (ended = true): Promise<readonly Task[]> => {
+  const nextTasks = async (ended = true): Promise<readonly AttemptSpec[]> => {
     for (let tries = 0; tries < 50; tries += 1) {
       const { start } = await poll(runningTasks.map(({ execution }) => ({ execution, ended })));
       runningTasks = [...(ended ? [] : runningTasks), ...start];
@@ -47,7 +47,7 @@ async function setup(worker: object, jobs: Readonly<Record<string, object>> = {}
   };
   /** Returns the queues of the next runs. */
   const queueOrder = async (count: number): Promise<string> => {
-    const tasks: Task[] = [];
+    const tasks: AttemptSpec[] = [];
     while (tasks.length < count) tasks.push(...(await nextTasks()));
     return tasks.map(({ job }) => job).join('');
   };
@@ -120,7 +120,7 @@ test('neither backfills nor enqueued runs are starved when the sum of the queue 
   for (let day = 10; day < 30; day += 1)
     await fixture.call('POST', '/v1/jobs/a/run?wait=false', { scheduled_at: `2020-01-${day}T00:00:00Z` });
 
-  const tasks: Task[] = [];
+  const tasks: AttemptSpec[] = [];
   while (tasks.length < 100) tasks.push(...(await nextTasks()));
 
   const areBackfills = tasks.filter(({ job }) => job === 'a').map((task) => task.scheduled_at !== null);

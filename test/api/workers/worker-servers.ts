@@ -7,7 +7,7 @@ import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import type { Transport } from '../../../src/cluster/transport/transport.ts';
 import { PayloadUnpacker } from '../../../src/executors/payload-unpacker.ts';
-import type { ExecuteItem, ForWorker, FromNode } from '../../../src/executors/protocol.ts';
+import type { AttemptOrder, ForWorker, FromNode } from '../../../src/executors/protocol.ts';
 import type { Finish } from '../../../src/jobs/execution.ts';
 import { unpackFinish } from '../../../src/jobs/packed-finish.ts';
 import type { Json } from '../../../src/jobs/values/field-types.ts';
@@ -60,7 +60,7 @@ export class WorkerServers {
   }
 
   /** Dispatches an attempt to the worker, and returns the dispatched item. */
-  assign(execution: string, input: Json = 'private', node = workerNodeId(WORKER)): ExecuteItem {
+  assign(execution: string, input: Json = 'private', node = workerNodeId(WORKER)): AttemptOrder {
     const { session = 0 } = this.rows.get(node) ?? {};
     const fields = { execution, run: 'r', job: 'resize', attempt: 1, fence: ++this.#index, scheduledAtMs: null };
     const times = { graceMs: 10_000, startByMs: Infinity, enqueuedMs: 1 };

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { meanStages, summarize } from '../../../bench/study/run-stages.ts';
 import { TraceReader } from '../../../bench/study/traces.ts';
-import { executionIdOf, hashKey, uidOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf, hashKey, uidOf } from '../../../src/jobs/ids.ts';
 import { CAUSE } from '../../../src/jobs/run.ts';
 import { hashedRunId } from '../../jobs/hashed-run-id.ts';
 
 const RUN = hashedRunId(uidOf(1, 1), CAUSE.hand, hashKey('a'));
-const EXECUTION = executionIdOf(RUN, 0, 1);
+const EXECUTION = attemptIdOf(RUN, 0, 1);
 
 test('trace events from three nodes are merged into one trace per run', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-marks-'));

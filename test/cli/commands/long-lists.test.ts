@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionView, jobView, runView } from '../../api/fake-backend.ts';
+import { attemptView, jobView, runView } from '../../api/fake-backend.ts';
 import { serve } from '../cli.ts';
 
 test('`job list` prints all jobs, however many there are', async () => {
@@ -18,7 +18,7 @@ test('`job list` prints all jobs, however many there are', async () => {
 test('with --json and no explicit limit, a truncated list prints a note on stderr', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  const executions = Array.from({ length: 30 }, (_, number) => executionView(`0-2a-s${number}-0-1`));
+  const executions = Array.from({ length: 30 }, (_, number) => attemptView(`0-2a-s${number}-0-1`));
   backend.finished.set('x', { run: runView('x'), executions, job: null });
 
   const withExplicitLimit = await cli(['job', 'executions', 'a', '--json', '--limit', '7']);

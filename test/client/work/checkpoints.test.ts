@@ -7,7 +7,7 @@ import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../../src/api/wo
 import { CodedError } from '../../../src/base/errors.ts';
 import { FakeCluster, runHandler } from '../../../src/client/testing.ts';
 import type { Handler, HandlerContext, Work, WorkContext } from '../../../src/client/work/handler.ts';
-import type { Task } from '../../../src/client/work/port.ts';
+import type { AttemptSpec } from '../../../src/client/work/port.ts';
 import { Worker } from '../../../src/client/worker.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { TASK } from './task.ts';
@@ -16,7 +16,7 @@ const NO_LEADER = new CodedError('no-leader', 'there is no leader');
 const ENDED = new CodedError('conflict', 'the attempt is over', { reason: 'attempt-ended' });
 
 /** Starts an attempt whose handler the test ends. `events` has the requests to save, and the reported end. */
-async function startAttempt(changes: Partial<Task> = {}) {
+async function startAttempt(changes: Partial<AttemptSpec> = {}) {
   const clock = new VirtualClock(0);
   const task = { ...TASK, fence: 7, ...changes };
   const server = { events: [] as string[], output: '', failure: undefined as Error | undefined, isSilent: false };

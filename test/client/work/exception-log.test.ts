@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { WrittenWorkerAnswer } from '../../../src/api/workers/definitions.ts';
 import type { Work } from '../../../src/client/work/handler.ts';
-import type { Task, WorkerPort } from '../../../src/client/work/port.ts';
+import type { AttemptSpec, WorkerPort } from '../../../src/client/work/port.ts';
 import { Worker, type WorkOptions } from '../../../src/client/worker.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 
@@ -13,7 +13,7 @@ async function setup(work: Work, options: WorkOptions = {}) {
   const lines: string[] = [];
   const tasks = Array.from(
     { length: 60 },
-    (_none, at) => ({ execution: `e${at}`, run: `r${at}`, job: 'mail', attempt: 2 }) as Task,
+    (_none, at) => ({ execution: `e${at}`, run: `r${at}`, job: 'mail', attempt: 2 }) as AttemptSpec,
   );
   const call: WorkerPort['call'] = async (): Promise<WrittenWorkerAnswer> =>
     tasks.length === 0

@@ -1,7 +1,7 @@
-import type { Task } from '../../../src/client/work/port.ts';
+import type { AttemptSpec } from '../../../src/client/work/port.ts';
 
 /** A task with the fields that a server always sends. */
-export const TASK: Task = {
+export const TASK: AttemptSpec = {
   execution: 'e',
   run: 'r',
   job: 'a',

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import type { Ending, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, Ending } from '../../../src/executors/executor.ts';
 import { withInput } from '../../../src/jobs/values/raw-input.ts';
 import { until } from '../../helpers/dev-node.ts';
 import { callOf, fixtures, LONG_TIMEOUT, newFunctions, run, taskOf, textOf } from '../running.ts';
@@ -29,7 +29,7 @@ after(async () => {
 });
 
 /** Starts a function, and waits for the file that it creates once it is running. */
-async function startAndWait(exportName: string): Promise<{ task: Task; ended: Promise<Ending> }> {
+async function startAndWait(exportName: string): Promise<{ task: AttemptSpec; ended: Promise<Ending> }> {
   const markerFile = join(markerDirectory, `${readdirSync(markerDirectory).length}`);
   const task = callOf(exportName, { input: markerFile });
   const ended = run(functions, task);

@@ -8,7 +8,7 @@ import test, { describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { silentLog } from '../../../src/base/telemetry.ts';
-import type { Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import { RunHost } from '../../../src/executors/hosts/system-run-host.ts';
 import { newShell, run, taskOf } from '../running.ts';
 
@@ -163,7 +163,7 @@ test('a node whose program files were replaced logs a warning when it starts a h
   writeFileSync(file, '');
   const entry = pathToFileURL(file);
   const environment = {};
-  const workOf = (task: Task): Task => task;
+  const workOf = (task: AttemptSpec): AttemptSpec => task;
   const limits = { residentBytesMax: null };
   const host = new RunHost({ name: 'host', entry, args: [], execArgv: [], environment, ...limits, workOf, log });
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLog } from '../../../src/base/telemetry.ts';
-import type { Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import { isProgramInstalled, readPrograms } from '../../../src/executors/programs/system-programs.ts';
 import { ShellExecutor } from '../../../src/executors/shell/shell-executor.ts';
 import type { Json } from '../../../src/jobs/job.ts';
@@ -42,7 +42,11 @@ function newPrograms(folder = directory): ShellExecutor {
   });
 }
 
-function scriptTask(script: string, config: Readonly<Record<string, Json>> = {}, overrides: Partial<Task> = {}): Task {
+function scriptTask(
+  script: string,
+  config: Readonly<Record<string, Json>> = {},
+  overrides: Partial<AttemptSpec> = {},
+): AttemptSpec {
   return taskOf({ script, ...config }, { executor: 'script', ...overrides });
 }
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLog } from '../../../src/base/telemetry.ts';
-import type { OutputPart, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, OutputPart } from '../../../src/executors/executor.ts';
 import { ShellExecutor } from '../../../src/executors/shell/shell-executor.ts';
 import { KeptOutputs } from '../../../src/executors/shell/system-kept-outputs.ts';
 import type { StreamName } from '../../../src/executors/streams.ts';
@@ -34,12 +34,12 @@ function newShell(): ShellExecutor {
   return shell;
 }
 
-function readPart(shell: ShellExecutor, { execution }: Task, from: number): Promise<OutputPart | null> {
+function readPart(shell: ShellExecutor, { execution }: AttemptSpec, from: number): Promise<OutputPart | null> {
   return new Promise((resolve) => shell.read({ execution, from, bytesMax: 64 * 1024, waitMs: 0 }, resolve));
 }
 
 /** Reads all kept output from an offset, and returns it with the offset at which it starts. */
-async function readAll(shell: ShellExecutor, task: Task, from = 0) {
+async function readAll(shell: ShellExecutor, task: AttemptSpec, from = 0) {
   const parts: OutputPart[] = [];
   for (let offset = from; ;) {
     const part = await readPart(shell, task, offset);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import type { Ending, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, Ending } from '../../../src/executors/executor.ts';
 import type { LauncherName, ShellExecutor } from '../../../src/executors/shell/shell-executor.ts';
 import type { Json } from '../../../src/jobs/job.ts';
 import { newShell, run, taskOf } from '../running.ts';
@@ -46,7 +46,7 @@ export class ShellWorld {
     command: (fifo: string) => string,
     config: Readonly<Record<string, Json>> = {},
     shell = this.shell,
-  ): Promise<{ task: Task; ended: Promise<Ending>; word: string }> {
+  ): Promise<{ task: AttemptSpec; ended: Promise<Ending>; word: string }> {
     const fifo = await this.fifo();
     const task = taskOf(shellConfig(command(fifo), config));
     const ended = run(shell, task);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionIdOf, spanIdOf, traceparentOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf, spanIdOf, traceparentOf } from '../../../src/jobs/ids.ts';
 import { withTraceHeaders } from '../../../src/jobs/runs/enqueue-options.ts';
 import { attemptTraceparent, readTraceparent } from '../../../src/jobs/runs/trace-context.ts';
 import { Machine } from '../../scheduler/machine.ts';
@@ -15,7 +15,7 @@ function firstExecution(): string {
   machine.put({ targets: 1 });
   const result = machine.submit({ type: 'run-job', name: 'job' });
   assert.ok(result.type === 'run');
-  return executionIdOf(result.run.id, 0, 1);
+  return attemptIdOf(result.run.id, 0, 1);
 }
 
 test('a traceparent may have additional flags or a later version, and an invalid one is ignored', () => {

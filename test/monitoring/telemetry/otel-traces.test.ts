@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionIdOf, traceparentOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf, traceparentOf } from '../../../src/jobs/ids.ts';
 import { HttpStatusError, type PostRequest } from '../../../src/messages/system-webhook.ts';
 import type { Span } from '../../../src/monitoring/telemetry/run-spans.ts';
 import { NOON_MS, SECOND_MS } from '../../scheduler/machine.ts';
@@ -28,7 +28,7 @@ test("a run's trace spans from its scheduled time to its finish, with an attempt
   assert.equal(attempt?.name, 'backup: attempt 1 on a1');
   assert.equal(attempt?.parentSpanId, runSpan?.spanId);
   assert.equal(attempt?.status.code, 2);
-  assert.equal(`00-${attempt?.traceId}-${attempt?.spanId}-01`, traceparentOf(executionIdOf(id, 0, 1)));
+  assert.equal(`00-${attempt?.traceId}-${attempt?.spanId}-01`, traceparentOf(attemptIdOf(id, 0, 1)));
 });
 
 test('all spans of a typed run have its type, and those of other runs have none', async () => {

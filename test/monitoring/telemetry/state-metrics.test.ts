@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import { StateMetrics } from '../../../src/monitoring/telemetry/state-metrics.ts';
 import { diskOf } from '../../api/machine-disk.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';
@@ -17,7 +17,7 @@ function setup() {
     assert.ok(prepared.type === 'command' && prepared.command.type === 'run-job');
     machine.apply({ ...prepared.command, targets: [node] });
     const id = machine.openRuns(machine.uid(name) as string)[0]?.id as string;
-    machine.finish(executionIdOf(id, 0, 1), outcome, { startedAtMs: NOON_MS - tookMs, finishedAtMs: NOON_MS });
+    machine.finish(attemptIdOf(id, 0, 1), outcome, { startedAtMs: NOON_MS - tookMs, finishedAtMs: NOON_MS });
   };
   const prom = createPromMetrics();
   const role = { isLeader: true };

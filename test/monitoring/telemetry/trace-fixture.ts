@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
-import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../src/jobs/ids.ts';
 import type { AskPost, PostRequest } from '../../../src/messages/system-webhook.ts';
 import { sendTraces } from '../../../src/monitoring/telemetry/otel-traces.ts';
 import { diskOf } from '../../api/machine-disk.ts';
@@ -27,7 +27,7 @@ export function traceFixture({ endpoint = FAKE_ENDPOINT, environment = {} }: Tra
     const id = machine.openRuns(machine.uid('backup') as string)[0]?.id as string;
     const startedAtMs = machine.nowMs;
     machine.nowMs += SECOND_MS;
-    machine.finish(executionIdOf(id, 0, 1), outcome, { startedAtMs, exitCode: outcome === 'failed' ? 3 : 0 });
+    machine.finish(attemptIdOf(id, 0, 1), outcome, { startedAtMs, exitCode: outcome === 'failed' ? 3 : 0 });
     return id;
   };
   const posts: PostRequest[] = [];

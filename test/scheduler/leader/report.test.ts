@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
-import { executionIdOf, runIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf, runIdOf } from '../../../src/jobs/ids.ts';
 import type { Cause } from '../../../src/jobs/run.ts';
 import { OutcomeCounter, Report } from '../../../src/scheduler/leader/report.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
@@ -66,8 +66,8 @@ test('the metrics count a run once, by its final outcome, however many attempts 
   const ended = { run: runView(run, { state: 'succeeded' }), executions: [], job: null };
   const failed = { type: 'finished', node: 'n1', outcome: 'failed', latenessMs: null, reason: '' } as const;
 
-  report.onEvent({ ...failed, execution: executionIdOf(run, 0, 1) });
-  report.onEvent({ ...failed, execution: executionIdOf(run, 0, 2), outcome: 'succeeded' });
+  report.onEvent({ ...failed, execution: attemptIdOf(run, 0, 1) });
+  report.onEvent({ ...failed, execution: attemptIdOf(run, 0, 2), outcome: 'succeeded' });
   report.onEvent({
     type: 'run-ended',
     run,
@@ -86,7 +86,7 @@ test('the metrics count a run once, by its final outcome, however many attempts 
 
 test('a lost attempt is logged as a warning with its job and node', () => {
   const { report, lines } = setup();
-  const execution = executionIdOf(runIdOf('0-2a', 's', 5), 0, 1);
+  const execution = attemptIdOf(runIdOf('0-2a', 's', 5), 0, 1);
   const reason = 'the node was silent for too long';
 
   report.onEvent({ type: 'finished', execution, node: 'n1', outcome: 'lost', latenessMs: null, reason });

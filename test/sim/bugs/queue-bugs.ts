@@ -17,10 +17,10 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
     replace: 'return true;',
   },
   {
-    name: 'a closing worker reports a task that it did not start as successful',
+    name: 'a closing worker reports an attempt that it did not start as successful',
     file: 'client/work/attempts.js',
-    find: "this.#add(task).handBack('unstarted');",
-    replace: 'void this.#add(task).run(() => {}, task);',
+    find: "this.#add(spec).handBack('unstarted');",
+    replace: 'void this.#add(spec).run(() => {}, spec);',
   },
   {
     name: 'runs with different tags share a lane',

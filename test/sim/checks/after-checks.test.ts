@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionIdOf, runIdOf } from '../../../src/jobs/ids.ts';
+import { attemptIdOf, runIdOf } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { CAUSE } from '../../../src/jobs/run.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
@@ -60,7 +60,7 @@ test("a mark in the backfill of an earlier date does not excuse the start of tod
 
   checks.recordMark(mark, state);
 
-  const start = { type: 'assigned', execution: executionIdOf(waiting, 0, 1), node: '', session: 1, term: 1 } as const;
+  const start = { type: 'assigned', execution: attemptIdOf(waiting, 0, 1), node: '', session: 1, term: 1 } as const;
   assert.throws(() => checks.record(state, start), /child is still waiting for parent/);
   assert.ok(!succeededJobs.has('child'));
 });

@@ -2,7 +2,7 @@
  * A model of `after` for scheduled jobs: a run does not start before its parents have ended as required.
  * `join-checks.ts` and `step-trigger-checks.ts` check the jobs without a schedule.
  */
-import { causeOfRun, parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { causeOfRun, parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { CAUSE, type RunState } from '../../../src/jobs/run.ts';
 import { triggersOf } from '../../../src/jobs/triggers.ts';
@@ -79,7 +79,7 @@ export class AfterChecks {
   }
 
   record(state: State, event: StateEvent): void {
-    if (event.type === 'stopped') this.#stopped.add(parseExecutionId(event.execution)?.run ?? '');
+    if (event.type === 'stopped') this.#stopped.add(parseAttemptId(event.execution)?.run ?? '');
     if (event.type === 'assigned') this.#checkStart(state, event.execution);
     if (event.type === 'answered' && !event.isStale && event.result.type === 'jobs')
       this.#recordSavedJobs(
@@ -135,7 +135,7 @@ export class AfterChecks {
 
   /** A run from before the job's last update may have required other parents. */
   #checkStart(state: State, execution: string): void {
-    const { run = '', attempt } = parseExecutionId(execution) ?? {};
+    const { run = '', attempt } = parseAttemptId(execution) ?? {};
     const [uid, key] = partsOfRun(run);
     const row = state.get(keys.job(uid));
     if (row?.job.after == null || attempt !== 1 || causeOfRun(run) !== CAUSE.schedule) return;

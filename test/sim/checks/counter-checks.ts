@@ -3,7 +3,7 @@
  * counts.
  */
 import { mayHaveStarted } from '../../../src/jobs/execution.ts';
-import { parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { Command } from '../../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
@@ -62,7 +62,7 @@ export class CounterChecks {
   /** A lost attempt's late success counts as well if it is accepted, which the event does not say. */
   #finishedLate(state: State, execution: string, copiedJobs: Set<string>): void {
     if (!this.#lostAttempts.has(execution)) return;
-    const [uid] = partsOfRun(parseExecutionId(execution)?.run ?? '');
+    const [uid] = partsOfRun(parseAttemptId(execution)?.run ?? '');
     copiedJobs.add(uid);
     this.#copyFromState(state, uid);
   }
@@ -72,7 +72,7 @@ export class CounterChecks {
     { execution, outcome }: Extract<StateEvent, { readonly type: 'finished' }>,
     copiedJobs: Set<string>,
   ): void {
-    const [uid] = partsOfRun(parseExecutionId(execution)?.run ?? '');
+    const [uid] = partsOfRun(parseAttemptId(execution)?.run ?? '');
     if (outcome === 'lost') this.#lostAttempts.add(execution);
     if (!mayHaveStarted(outcome) || copiedJobs.has(uid)) return;
     // A cancelled attempt may count as a failure, depending on how it started, which the event does not say.

@@ -3,7 +3,7 @@
  * concurrency key start within the key's limits; `key-order-checks.ts` checks their order. In stored rows, `line` is
  * the concurrency key and `later` is the timer index.
  */
-import { hashKey, parseExecutionId, parseRunId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { hashKey, parseAttemptId, parseRunId, partsOfRun } from '../../../src/jobs/ids.ts';
 import { queuesAllRuns } from '../../../src/jobs/job.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
@@ -27,7 +27,7 @@ export class DelayChecks {
   readonly #starts = new Map<string, readonly number[]>();
 
   record(state: State, event: StateEvent): void {
-    const execution = event.type === 'assigned' ? parseExecutionId(event.execution) : undefined;
+    const execution = event.type === 'assigned' ? parseAttemptId(event.execution) : undefined;
     if (execution !== undefined) this.#checkStart(state, execution.run);
     if (execution?.ordinal === 0 && execution.attempt === 1) this.#checkLimits(state, execution.run);
     if (event.type !== 'later' || parseRunId(event.id) === undefined) return;

@@ -3,7 +3,7 @@
  * states), the ledger of scheduled times, and that attempts start only as assigned. A scope is an idempotency key.
  */
 import { crc32Of } from '../../../src/base/hash.ts';
-import type { Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import type { ExecutionOutcome } from '../../../src/jobs/execution.ts';
 import { parseRunId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Zones } from '../../../src/jobs/schedule/time/zone.ts';
@@ -243,7 +243,7 @@ export class Invariants {
 
   started(
     { name, incarnations }: Pick<SimNode, 'name' | 'incarnations'>,
-    { execution, fence, run }: Pick<Task, 'execution' | 'fence' | 'run'>,
+    { execution, fence, run }: Pick<AttemptSpec, 'execution' | 'fence' | 'run'>,
     nowMs: number,
   ): void {
     const before = this.starts.get(execution);

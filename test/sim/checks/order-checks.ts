@@ -3,7 +3,7 @@
  * across failovers and whatever blocked the job.
  */
 
-import { causeOfRun, parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { causeOfRun, parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import { takesType } from '../../../src/jobs/placement/worker-types.ts';
 import { priorityOfCause } from '../../../src/scheduler/leader/cache/priorities.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
@@ -43,7 +43,7 @@ export class OrderChecks {
           priority: findRun(state, event.wait.run)?.priority,
           queuedMs: loggedMs,
         });
-      const run = event.type === 'assigned' ? (parseExecutionId(event.execution)?.run ?? '') : undefined;
+      const run = event.type === 'assigned' ? (parseAttemptId(event.execution)?.run ?? '') : undefined;
       const wait = run === undefined ? undefined : this.#waits.get(run);
       if (wait !== undefined && event.type === 'assigned') started.set(wait, event.node);
     }

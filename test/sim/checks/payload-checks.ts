@@ -4,7 +4,7 @@
  * payload ends with a reason.
  */
 import { crc32Of } from '../../../src/base/hash.ts';
-import { parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { packPayload } from '../../../src/jobs/runs/stored-payload.ts';
@@ -74,7 +74,7 @@ export class PayloadChecks {
 
   record(event: StateEvent): void {
     if (event.type === 'finished' && (event.outcome === 'lost' || event.outcome === 'timed-out')) {
-      const tracked = this.#runs.get(parseExecutionId(event.execution)?.run ?? '');
+      const tracked = this.#runs.get(parseAttemptId(event.execution)?.run ?? '');
       if (tracked !== undefined) tracked.hasLostAttempt = true;
     }
     if (event.type !== 'run-ended') return;

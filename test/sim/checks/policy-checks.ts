@@ -2,7 +2,7 @@
  * Checks pauses, blackouts, overlap policies and limits against every committed entry. In stored rows, `line` is a
  * run's serial queue, and the causes `h` and `b` mean manual and backfill.
  */
-import { causeOfRun, parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { causeOfRun, parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Pause } from '../../../src/jobs/pause.ts';
 import type { Units } from '../../../src/jobs/placement/concurrency-limit.ts';
 import { writeRate } from '../../../src/jobs/placement/rate-limit.ts';
@@ -48,7 +48,7 @@ export class PolicyChecks {
     if (event.type === 'job-deleted') this.#forget(event.uid);
     if (event.type === 'finished' || event.type === 'late-finish') this.#recordAttemptEnd(state, event);
     if (event.type !== 'assigned') return;
-    const parts = parseExecutionId(event.execution);
+    const parts = parseAttemptId(event.execution);
     if (parts === undefined) return;
     this.#attempts.set(parts.run, (this.#attempts.get(parts.run) ?? new Set()).add(event.execution));
     const [uid, key] = partsOfRun(parts.run);
@@ -182,7 +182,7 @@ export class PolicyChecks {
 
   #recordAttemptEnd(state: State, event: Extract<StateEvent, { readonly type: 'finished' | 'late-finish' }>): void {
     const { execution } = event;
-    const run = parseExecutionId(execution)?.run ?? '';
+    const run = parseAttemptId(execution)?.run ?? '';
     const attempts = this.#attempts.get(run);
     attempts?.delete(execution);
     if (attempts?.size !== 0) return;

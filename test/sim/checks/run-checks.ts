@@ -1,5 +1,5 @@
 /** Checks that accepted runs are not missed before their deadline, and that attempts start in fencing token order. */
-import { causeOfRun, parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { causeOfRun, parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import { forbidsOverlap } from '../../../src/jobs/job.ts';
 import { CAUSE } from '../../../src/jobs/run.ts';
 import { jobRow } from '../../../src/scheduler/state/core/apply-context.ts';
@@ -27,7 +27,7 @@ export class RunChecks {
 
   record(state: State, event: StateEvent): void {
     if (event.type === 'waiting' && event.wait.ordinal === null) this.#rememberDeadline(state, event.wait.run);
-    if (event.type === 'assigned') this.#assigned(state, parseExecutionId(event.execution)?.run ?? '');
+    if (event.type === 'assigned') this.#assigned(state, parseAttemptId(event.execution)?.run ?? '');
     if (event.type !== 'run-ended') return;
     const { run, state: runState } = event;
     // The job's schedule may have changed.

@@ -3,7 +3,7 @@
  * cause. Startability is derived from the run, its job and the simulated workers, independently of the product's
  * `blockerOf`, lanes and worker registry. A run's `line` is its concurrency key.
  */
-import { parseExecutionId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { Blocker } from '../../../src/jobs/runs/blockers.ts';
 import { jobRow, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
@@ -64,7 +64,7 @@ export class StartChecks {
 
   record(state: State, event: StateEvent): void {
     if (event.type !== 'assigned' && event.type !== 'finished') return;
-    const run = parseExecutionId(event.execution)?.run ?? '';
+    const run = parseAttemptId(event.execution)?.run ?? '';
     const job = jobRow(state, partsOfRun(run)[0])?.job;
     const { loggedMs } = state.meta;
     if (event.type === 'assigned') {

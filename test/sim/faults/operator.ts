@@ -3,7 +3,7 @@
  * deadline that running jobs may miss. The nodes restart. No guarantee may be violated.
  */
 
-import { parseExecutionId, parseRunId } from '../../../src/jobs/ids.ts';
+import { parseAttemptId, parseRunId } from '../../../src/jobs/ids.ts';
 import { check } from '../checks/violation.ts';
 import { between, pick, STREAMS } from '../draw.ts';
 import { Participant } from '../runtime/participant.ts';
@@ -77,7 +77,7 @@ export class Operator extends Participant {
     const { starts, finished, lateFinishes, deletedJobs } = this.world.invariants;
     for (const [execution, start] of starts) {
       if (start.node !== name || start.incarnation !== incarnations) continue;
-      const uid = parseRunId(parseExecutionId(execution)?.run ?? '')?.uid;
+      const uid = parseRunId(parseAttemptId(execution)?.run ?? '')?.uid;
       const hasOutcome = finished.has(execution) || lateFinishes.has(execution);
       check(
         hasOutcome || (uid !== undefined && deletedJobs.has(uid)),

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../src/base/clock.ts';
-import type { Ending, Executor, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, Executor } from '../../../src/executors/executor.ts';
 
 /** The simulated duration and result of an attempt. */
 export interface AttemptBehaviour {
@@ -17,7 +17,7 @@ export interface SimExecutorOptions {
   /** The clock of a node incarnation or a machine. Attempts die with it. */
   readonly clock: Clock;
   /** Records the start, and decides how the attempt behaves. */
-  readonly onStart: (task: Task) => AttemptBehaviour;
+  readonly onStart: (task: AttemptSpec) => AttemptBehaviour;
 }
 
 /** An executor whose attempts take virtual time and have no side effects. */
@@ -30,7 +30,7 @@ export class SimExecutor implements Executor {
     this.#options = options;
   }
 
-  start(task: Task, onResult: (result: Ending) => void): void {
+  start(task: AttemptSpec, onResult: (result: Ending) => void): void {
     const {
       runMs,
       outcome,

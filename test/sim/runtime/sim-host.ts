@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../../src/base/clock.ts';
 import { NODE_STALLED_STOP, type Stop } from '../../../src/executors/endings.ts';
-import type { Ending, ResumedRun, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, ResumedRun } from '../../../src/executors/executor.ts';
 import { NodeLease } from '../../../src/executors/hosts/node-lease.ts';
 import { RetainedRuns } from '../../../src/executors/hosts/retained-runs.ts';
 import { type AttemptBehaviour, SimExecutor } from './sim-executor.ts';
@@ -13,7 +13,7 @@ import { type AttemptBehaviour, SimExecutor } from './sim-executor.ts';
 export interface SimHostOptions {
   /** The machine's clock, shared by the host and all incarnations of its node. */
   readonly clock: Clock;
-  readonly onStart: (task: Task) => AttemptBehaviour;
+  readonly onStart: (task: AttemptSpec) => AttemptBehaviour;
   readonly trace: (message: string) => void;
 }
 
@@ -27,7 +27,7 @@ export class SimHost {
   readonly #options: SimHostOptions;
   readonly #lease = new NodeLease();
   readonly #children: SimExecutor;
-  readonly #runningTasks = new Map<string, Task>();
+  readonly #runningTasks = new Map<string, AttemptSpec>();
   readonly #stops = new Map<string, Stop>();
   /** Null while no node is connected. */
   #deliver: ResultListener | null = null;
@@ -37,7 +37,7 @@ export class SimHost {
     this.#children = new SimExecutor(options);
   }
 
-  get alive(): readonly Task[] {
+  get alive(): readonly AttemptSpec[] {
     return [...this.#runningTasks.values()];
   }
 
@@ -53,7 +53,7 @@ export class SimHost {
     this.#lease.left(this.#options.clock.monotonic());
   }
 
-  start(task: Task): void {
+  start(task: AttemptSpec): void {
     const { execution, run, job, graceMs } = task;
     this.runs.given({ execution, run, job, graceMs, startedAtMs: this.#options.clock.now() });
     this.#runningTasks.set(execution, task);
@@ -69,7 +69,7 @@ export class SimHost {
     this.#lease.heard(untilMs, this.#options.clock.monotonic());
   }
 
-  #checkLease(task: Task): void {
+  #checkLease(task: AttemptSpec): void {
     const { clock, trace } = this.#options;
     clock.after(POLL_MS, () => {
       if (!this.#runningTasks.has(task.execution)) return;

@@ -1,6 +1,6 @@
 /** The run hosts of all machines, and the executor that connects a node to its current and earlier hosts. */
 import type { Clock } from '../../../src/base/clock.ts';
-import type { Ending, Executor, ResumedRun, Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec, Ending, Executor, ResumedRun } from '../../../src/executors/executor.ts';
 import type { Incarnation } from './incarnation.ts';
 import type { AttemptBehaviour } from './sim-executor.ts';
 import { SimHost } from './sim-host.ts';
@@ -10,7 +10,7 @@ import type { World } from './world.ts';
 export interface HostedOptions {
   readonly node: SimNode;
   readonly incarnation: Incarnation;
-  readonly onStart: (task: Task) => AttemptBehaviour;
+  readonly onStart: (task: AttemptSpec) => AttemptBehaviour;
   /** Called when a promise settles, so that the simulator runs microtasks. */
   readonly onPromise: () => void;
 }
@@ -24,7 +24,7 @@ export class SimHosts {
   }
 
   /** Attempts with a running process on any machine. */
-  get alive(): readonly Task[] {
+  get alive(): readonly AttemptSpec[] {
     return [...this.#hosts.values()].flat().flatMap((host) => host.alive);
   }
 
@@ -75,7 +75,7 @@ class HostedExecutor implements Executor {
     return Promise.resolve(retainedRuns.map(({ run }) => ({ ...run, ending: follow(run.execution) })));
   }
 
-  start(task: Task, onResult: (ending: Ending) => void): void {
+  start(task: AttemptSpec, onResult: (ending: Ending) => void): void {
     this.#resultCallbacks.set(task.execution, onResult);
     this.#currentHost.start(task);
   }

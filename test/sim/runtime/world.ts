@@ -11,7 +11,7 @@
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import type { LogFields } from '../../../src/base/telemetry.ts';
 import { isId } from '../../../src/cluster/transport/envelope.ts';
-import type { Task } from '../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import type { Zones } from '../../../src/jobs/schedule/time/zone.ts';
 import type { NodeConfig } from '../../../src/node/platform.ts';
@@ -87,7 +87,7 @@ export class World {
   /** Called when the first server applies an entry. */
   onCommitted: ((state: State, command: Command | undefined, events: readonly StateEvent[]) => void) | undefined;
   /** Lets a scenario decide how an attempt behaves. By default, that is random. */
-  behaviourOf: (task: Task) => AttemptBehaviour | undefined = () => undefined;
+  behaviourOf: (task: AttemptSpec) => AttemptBehaviour | undefined = () => undefined;
   /** The number of timers that have fired. */
   events = 0;
   #violation: Violation | undefined;
@@ -308,7 +308,7 @@ export class World {
       holdOf: (node) => this.levels.drawHold(node),
       isNewer: (node) => this.levels.isNewer(node),
       executor: (node, incarnation) => {
-        const onStart = (task: Task): AttemptBehaviour => {
+        const onStart = (task: AttemptSpec): AttemptBehaviour => {
           this.trace.add(node.name, `starts ${task.execution}`);
           this.guard(() => this.invariants.started(node, task, this.clock.monotonic()));
           this.guard(() => this.#leases.started(node.name, task.execution));

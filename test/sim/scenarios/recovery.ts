@@ -2,7 +2,7 @@
  * Liveness checks. After the faults, a cluster must recover within bounded time: one leader, equal states, timely
  * writes and fires, and an outcome for every run.
  */
-import { parseExecutionId, parseRunId } from '../../../src/jobs/ids.ts';
+import { parseAttemptId, parseRunId } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { activeBackfills } from '../../../src/scheduler/state/model/backfill-lookup.ts';
 import { type BackfillRow, mayStartNext } from '../../../src/scheduler/state/model/backfill-rows.ts';
@@ -272,7 +272,7 @@ function checkAttemptOutcomes(world: World): void {
   const { starts, finished, lateFinishes, deletedJobs } = world.invariants;
   for (const execution of starts.keys()) {
     if (finished.has(execution) || lateFinishes.has(execution)) continue;
-    const uid = parseRunId(parseExecutionId(execution)?.run ?? '')?.uid;
+    const uid = parseRunId(parseAttemptId(execution)?.run ?? '')?.uid;
     check(uid !== undefined && deletedJobs.has(uid), () => `${execution} was started but has no outcome`);
   }
 }

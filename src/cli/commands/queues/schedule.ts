@@ -6,7 +6,7 @@ import {
   SCHEDULES_MAX,
   TIMING,
 } from '../../../api/queue-schedules/schemas.ts';
-import { RUN_TERMS } from '../../../api/runs/run-terms.ts';
+import { INHERITED_OPTIONS } from '../../../api/runs/inherited-options.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
@@ -49,7 +49,7 @@ export function addQueueSchedule(queue: Command): void {
     .option('--payload <text>', 'payload of each run')
     .option('--payload-file <file>', 'read the payload from a file, or from standard input with -');
   addJobOptions(schedule, Object.keys(TIMING));
-  addEnqueueFlags(schedule, Object.keys(RUN_TERMS));
+  addEnqueueFlags(schedule, Object.keys(INHERITED_OPTIONS));
   for (const option of schedule.options) option.description = DESCRIPTIONS[option.name()] ?? option.description;
   schedule.addHelpText(
     'after',

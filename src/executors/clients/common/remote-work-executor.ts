@@ -2,13 +2,13 @@
 
 import { SystemClock } from '../../../base/system-clock.ts';
 import { endingOf, MEMORY_STOP } from '../../endings.ts';
-import type { Ending, Executor, OutputPart, OutputRange, ResumedRun, Task } from '../../executor.ts';
+import type { AttemptSpec, Ending, Executor, OutputPart, OutputRange, ResumedRun } from '../../executor.ts';
 import { Tail } from '../../tail.ts';
 
 export interface RemoteWorkOptions {
   /** Runs the client, on a thread that may end before the remote work does. */
   readonly clients: Executor;
-  readonly remove: (task: Task) => Promise<void>;
+  readonly remove: (task: AttemptSpec) => Promise<void>;
   /** Removes the remote resources left from before this node restarted. By default, later attempts do that. */
   readonly removeOld?: () => Promise<void>;
   /** The work continues while the node is down and can be resumed. By default it ends with the node. */
@@ -28,7 +28,7 @@ export const REMOVE_MS = 15_000;
 const CLOCK = new SystemClock();
 
 interface Running {
-  readonly task: Task;
+  readonly task: AttemptSpec;
   readonly ended: (ending: Ending) => void;
 }
 
@@ -40,7 +40,7 @@ export class RemoteWorkExecutor implements Executor {
   readonly #options: RemoteWorkOptions;
   readonly #running = new Map<string, Running>();
   /** Finished work whose remote resources are kept until the node has persisted the result. */
-  readonly #unstored = new Map<string, Task>();
+  readonly #unstored = new Map<string, AttemptSpec>();
   /** The node is stopping and leaves the remote work running. */
   #isLeaving = false;
 
@@ -49,7 +49,7 @@ export class RemoteWorkExecutor implements Executor {
     this.livesElsewhere = options.livesElsewhere ?? false;
   }
 
-  start(task: Task, ended: (ending: Ending) => void): void {
+  start(task: AttemptSpec, ended: (ending: Ending) => void): void {
     this.#running.set(task.execution, { task, ended });
     this.#call(this.livesElsewhere ? { ...task, livesElsewhere: true } : task, CLOCK.now(), FOLLOWS_MAX);
   }
@@ -97,7 +97,7 @@ export class RemoteWorkExecutor implements Executor {
     return this.#options.clients.close();
   }
 
-  #call(task: Task, begunAtMs: number, follows: number): void {
+  #call(task: AttemptSpec, begunAtMs: number, follows: number): void {
     const { execution } = task;
     this.#options.clients.start(task, (ending) => {
       // The attempt was detached, and the node resumes it after its restart.
@@ -120,7 +120,7 @@ export class RemoteWorkExecutor implements Executor {
   }
 
   /** Always resolves within `REMOVE_MS`. Anything that could not be removed is found after the next restart. */
-  #remove(task: Task): Promise<void> {
+  #remove(task: AttemptSpec): Promise<void> {
     return new Promise((resolve) => {
       const timer = CLOCK.after(REMOVE_MS, resolve);
       this.#options

@@ -9,7 +9,7 @@
  * An event that arrives during a sweep takes precedence over what the sweep reads.
  */
 
-import { parseExecutionId, parseRunId } from '../../../jobs/ids.ts';
+import { parseAttemptId, parseRunId } from '../../../jobs/ids.ts';
 import type { State } from '../../state/core/state.ts';
 import { attemptsOfJob } from '../../state/history/large-run.ts';
 import { holdsOrphanedUnits } from '../../state/limits/shared-limits.ts';
@@ -224,7 +224,7 @@ export class LeaderCache {
   }
 
   #hasJob(execution: string): boolean {
-    const uid = parseRunId(parseExecutionId(execution)?.run ?? '')?.uid;
+    const uid = parseRunId(parseAttemptId(execution)?.run ?? '')?.uid;
     return uid !== undefined && this.#state.get(keys.job(uid)) !== undefined;
   }
 }

@@ -3,7 +3,7 @@
  * the old row and the new one, so they cannot disagree with the rows.
  */
 
-import { type AttemptIdParts, isOrderedRunId, parseExecutionId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
+import { type AttemptIdParts, isOrderedRunId, parseAttemptId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
 import type { ExecutionRow } from '../model/rows.ts';
 import { countRun } from '../model/run-counts.ts';
@@ -73,7 +73,7 @@ export function storeAttempt(
   state: State,
   run: Run,
   row: ExecutionRow,
-  { ordinal, attempt }: Omit<AttemptIdParts, 'run'> = parseExecutionId(row.id) as AttemptIdParts,
+  { ordinal, attempt }: Omit<AttemptIdParts, 'run'> = parseAttemptId(row.id) as AttemptIdParts,
 ): Pick<Run, 'attempts' | 'attempt'> {
   const keyOf = (number: number): KeyOfKind<'execution'> => keys.execution(...partsOfRun(run.id), ordinal, number);
   const attempts = Math.max(run.attempts, attempt);

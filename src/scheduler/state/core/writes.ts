@@ -3,7 +3,7 @@
  * `apply` the command's rules. The handlers are listed in `apply.ts`, so that the API's thread does not load them.
  */
 
-import { parseRunId, uidOfExecution } from '../../../jobs/ids.ts';
+import { parseRunId, uidOfAttempt } from '../../../jobs/ids.ts';
 import type { ClientCommand } from '../model/command.ts';
 import type { DesiredJob, Intent } from '../model/intent.ts';
 import type { RecordKind } from '../model/record-rows.ts';
@@ -140,7 +140,7 @@ const WRITES = {
   // Like a result, a checkpoint is accepted while disk space is low: it lets accepted work finish.
   'save-checkpoint': {
     scope: 'custom',
-    jobUid: ({ execution }) => uidOfExecution(execution),
+    jobUid: ({ execution }) => uidOfAttempt(execution),
     ...NO_RUNS,
     audit: byType,
   },

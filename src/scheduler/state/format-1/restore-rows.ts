@@ -5,7 +5,7 @@
  *   execution/ ──► held/ ──► job/ ──► open/ ──► run/ (takes its attempt) ──► status/ (queues it) ──► wait/
  */
 
-import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import type { Writing } from '../core/apply-context.ts';
 import { storeRun, storeTargetWait } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
@@ -22,7 +22,7 @@ export function restoreOldRow(state: State, key: string, old: OldRow): void {
   const writing: Writing = { state, events: [] };
   if (old.type === 'run') return storeRun(writing, convertRun(old, takeLatestAttempt(state, old)));
   if (old.type === 'wait') return restoreWait(writing, old);
-  if (old.type === 'open' && !state.has(keys.held(parseExecutionId(afterPrefix(key))?.run ?? ''))) return;
+  if (old.type === 'open' && !state.has(keys.held(parseAttemptId(afterPrefix(key))?.run ?? ''))) return;
   storeOldRow(writing, key, old);
   if (old.type === 'job') reserveStatus(state, old.uid);
   if (old.type !== 'status' || old.queued === null) return;

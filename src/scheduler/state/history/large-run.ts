@@ -4,7 +4,7 @@
  * the deciding attempt.
  */
 
-import { executionView, type RowSource } from '../model/reader.ts';
+import { attemptView, type RowSource } from '../model/reader.ts';
 import type { ExecutionRow } from '../model/rows.ts';
 import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
@@ -40,7 +40,7 @@ export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordina
 /** Returns the deciding attempt, followed by the last attempt of each of the first `max` targets. */
 export function lastExecutions(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
   const ids = new Map<string, ExecutionView>();
-  const add = (row: ExecutionRow | undefined) => row && ids.set(row.id, executionView(run, row));
+  const add = (row: ExecutionRow | undefined) => row && ids.set(row.id, attemptView(run, row));
   if (run.judgedBy !== undefined) add(attemptOf(source, run, ...run.judgedBy));
   for (let ordinal = 0; ordinal < Math.min(run.targets, max); ordinal += 1) add(lastOfTarget(source, run, ordinal));
   return [...ids.values()];

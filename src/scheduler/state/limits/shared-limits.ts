@@ -4,7 +4,7 @@ import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { Finish } from '../../../jobs/execution.ts';
 import { UNITS_MAX } from '../../../jobs/fields/run-fields.ts';
-import { isJobName, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { isJobName, parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { type Units, withAttemptsStarted, withUnitsAcquired } from '../../../jobs/placement/concurrency-limit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
@@ -104,7 +104,7 @@ export function orphanUnits(state: State, { id, holds }: RunRow, attempts: reado
 
 /** Whether the leader must keep tracking an open execution of a deleted job. */
 export function holdsOrphanedUnits(state: State, execution: string): boolean {
-  const run = parseExecutionId(execution)?.run;
+  const run = parseAttemptId(execution)?.run;
   if (run === undefined) return false;
   return state.has(keys.held(run)) || state.get(keys.run(...partsOfRun(run)))?.holds !== undefined;
 }

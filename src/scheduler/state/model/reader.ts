@@ -163,7 +163,7 @@ export function runView(row: RunRow): RunView {
   return view;
 }
 
-export function executionView(run: RunRow, row: ExecutionRow): ExecutionView {
+export function attemptView(run: RunRow, row: ExecutionRow): ExecutionView {
   return {
     id: row.id,
     run: run.id,
@@ -221,7 +221,7 @@ export function executionsOf(source: RowSource, run: RunRow): readonly Execution
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
       const row = attemptOf(source, run, ordinal, attempt);
       if (row === undefined) break;
-      attempts.push(executionView(run, row));
+      attempts.push(attemptView(run, row));
     }
   }
   return attempts;

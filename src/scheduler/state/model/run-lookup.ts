@@ -1,6 +1,6 @@
 /** Looks up runs, their waits and their attempts. */
 
-import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { Checkpoint } from './checkpoint-rows.ts';
 import { keys } from './row-keys.ts';
@@ -43,7 +43,7 @@ export function findAttempt(
   source: RowLookup,
   id: string,
 ): { readonly run: RunRow; readonly row: ExecutionRow } | undefined {
-  const parts = parseExecutionId(id);
+  const parts = parseAttemptId(id);
   const run = parts && findRun(source, parts.run);
   if (run?.attempt?.id === id && run.targets > 0) return { run, row: run.attempt };
   const row = parts && run && attemptOf(source, run, parts.ordinal, parts.attempt);

@@ -8,7 +8,7 @@ import type { State } from '../core/state.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { affectsStatus, isBefore } from '../history/job-status.ts';
 import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
-import { executionView } from '../model/reader.ts';
+import { attemptView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import { hasExpired } from '../model/run-expiry.ts';
@@ -161,7 +161,7 @@ export function shortageFields(
 
 /** Queues a finished execution's output for its job's processors, like a notification. */
 export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, ended: ExecutionRow): void {
-  const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = executionView(
+  const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = attemptView(
     run,
     ended,
   );

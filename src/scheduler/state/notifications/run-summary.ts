@@ -4,7 +4,7 @@ import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import type { State } from '../core/state.ts';
 import { isLarge, lastExecutions } from '../history/large-run.ts';
 import type { RunSummary } from '../model/notification-rows.ts';
-import { executionsOf, executionView } from '../model/reader.ts';
+import { attemptView, executionsOf } from '../model/reader.ts';
 import { attemptOf } from '../model/run-lookup.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
 import type { ExecutionView } from '../model/views.ts';
@@ -50,7 +50,7 @@ function attemptsOf(state: State, run: RunRow): Attempts {
   if (isLarge(run)) {
     const last = lastExecutions(state, run, NODES_MAX);
     const first = attemptOf(state, run, 0, 1);
-    return { last, all: first === undefined ? last : [executionView(run, first), ...last] };
+    return { last, all: first === undefined ? last : [attemptView(run, first), ...last] };
   }
   const all = executionsOf(state, run);
   return { last: all.filter(({ attempt }, position) => all[position + 1]?.attempt !== attempt + 1), all };

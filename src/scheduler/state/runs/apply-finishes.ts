@@ -23,7 +23,7 @@ import { withoutCheckpoint } from './checkpoints.ts';
 import { classifyFinish, decideNextStep, type EndedAttempt } from './decide-finish.ts';
 import { redeliver } from './redelivery.ts';
 
-export function finishExecution(applying: ApplyContext, reported: Finish): void {
+export function applyFinish(applying: ApplyContext, reported: Finish): void {
   const { state, events } = applying;
   const { execution } = reported;
   const attempt = classifyFinish(state, reported);

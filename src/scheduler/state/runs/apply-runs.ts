@@ -1,6 +1,6 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
 
-import { executionIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
+import { attemptIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE, type Cause, isRequestedCause } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
@@ -141,7 +141,7 @@ function assignTarget(
   { ordinal, tries, startByMs }: Record<'ordinal' | 'tries' | 'startByMs', number>,
 ): ReturnType<typeof storeAttempt> {
   const attempt = attemptsOfTarget(state, run, ordinal) + 1;
-  const id = executionIdOf(run.id, ordinal, attempt);
+  const id = attemptIdOf(run.id, ordinal, attempt);
   events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
   const row: Mutable<ExecutionRow> = {
     type: 'execution',

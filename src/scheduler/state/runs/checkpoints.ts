@@ -4,7 +4,7 @@
  */
 
 import { isSameJson } from '../../../base/json/same-json.ts';
-import { type AttemptIdParts, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { type AttemptIdParts, parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import { fullJob } from '../../../jobs/job.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import { overridesMentionSecrets } from '../../../jobs/secrets/payload-references.ts';
@@ -29,7 +29,7 @@ export function saveCheckpoint({ state }: ApplyContext, { execution, fence, seq,
   // A deleted job's runs are removed gradually, so they may outlive it.
   const job = found && jobRow(state, partsOfRun(found.run.id)[0]);
   if (!isHeld || job === undefined) return refused('not-found', 'the attempt no longer holds its run');
-  const { ordinal, attempt } = parseExecutionId(execution) as AttemptIdParts;
+  const { ordinal, attempt } = parseAttemptId(execution) as AttemptIdParts;
   const stored = state.get(keys.checkpoint(...partsOfRun(found.run.id), ordinal));
   if (stored?.attempt === attempt && stored.seq >= seq) return SAVED;
   const { change: overrides } = found.run;

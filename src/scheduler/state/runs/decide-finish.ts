@@ -2,7 +2,7 @@
 
 import { definedFields } from '../../../base/defined-fields.ts';
 import { type ExecutionOutcome, type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
-import { type AttemptIdParts, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { type AttemptIdParts, parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
@@ -43,7 +43,7 @@ type NextStep =
 
 export function classifyFinish(state: State, reported: Finish): EndedAttempt | Unrecorded {
   const { execution, reporter } = reported;
-  const parts = parseExecutionId(execution);
+  const parts = parseAttemptId(execution);
   if (parts === undefined) return { type: 'stale' };
   const found = findAttempt(state, execution);
   if (reporter !== undefined && reporter !== (found?.row ?? state.get(keys.open(execution)))?.node)

@@ -4,7 +4,7 @@
  */
 
 import type { Finish, RefusalReason } from '../../../jobs/execution.ts';
-import { parseExecutionId } from '../../../jobs/ids.ts';
+import { parseAttemptId } from '../../../jobs/ids.ts';
 import { isFreeAttempt, type RetryDecision } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
@@ -39,7 +39,7 @@ export function freeAttempt({ job }: JobRow, run: RunRow, row: ExecutionRow, fin
   const { excuse } = finish;
   if (excuse === undefined) return null;
   const { sharedLosses = 0 } = run;
-  const freeAttempts = (parseExecutionId(row.id)?.attempt ?? 1) - 1 - row.tries;
+  const freeAttempts = (parseAttemptId(row.id)?.attempt ?? 1) - 1 - row.tries;
   const excused = { excuse, freeAttempts, sharedLosses, isTriedAgain: row.isTriedAgain === true };
   if (!isFreeAttempt(withRunOptions(job, run.options), excused)) return null;
   const retry = { type: 'retry', delayMs: finish.retryInMs ?? 0, node: 'any' } as const;
@@ -65,7 +65,7 @@ export function redeliver(applying: ApplyContext, job: JobRow, run: RunRow, back
 
 /** Whether a worker's lost attempt can still succeed: its retry has not been assigned yet. */
 export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: ExecutionRow): boolean {
-  const parts = row.state === 'lost' ? parseExecutionId(row.id) : undefined;
+  const parts = row.state === 'lost' ? parseAttemptId(row.id) : undefined;
   if (parts === undefined || !isOnWorker(source, row)) return false;
   return waitOf(source, findRun(source, parts.run), parts.ordinal)?.attempt === parts.attempt + 1;
 }

@@ -4,7 +4,7 @@
  */
 
 import type { FireReason } from '../../../jobs/fire.ts';
-import { executionIdOf, orderedRunIdOf, parseRunId } from '../../../jobs/ids.ts';
+import { attemptIdOf, orderedRunIdOf, parseRunId } from '../../../jobs/ids.ts';
 import type { RunEnd } from '../../../jobs/run.ts';
 import {
   type Applied,
@@ -190,7 +190,7 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
 
 function withAttempt(run: Run, attempt: RestoredRun['attempt']): Run {
   if (attempt === undefined) return run;
-  const assignment = { id: executionIdOf(run.id, 0, 1), session: 0, fence: 0, tries: 0, startByMs: attempt.assignedMs };
+  const assignment = { id: attemptIdOf(run.id, 0, 1), session: 0, fence: 0, tries: 0, startByMs: attempt.assignedMs };
   const output = { result: null, storedBytes: Buffer.byteLength(attempt.outputTail) };
   return {
     ...run,

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { CodedError } from '../../../../src/base/errors.ts';
-import { executionView, jobView, NOW_MS, runView } from '../../../api/fake-backend.ts';
+import { attemptView, jobView, NOW_MS, runView } from '../../../api/fake-backend.ts';
 import { node } from '../../../api/node-view.ts';
 import { freePort } from '../../../helpers/free-port.ts';
 import { carillon, serve } from '../../cli.ts';
@@ -14,7 +14,7 @@ test('`job delete` lists the nodes where the job is still running', async () => 
   for (const name of ['a', 'b']) backend.stored.set(name, jobView(name));
   const runningFields = { state: 'started', finishedMs: null } as const;
   backend.busyItems = ['beta', 'alpha', 'beta'].map((nodeName, index) =>
-    executionView(`x-${index}-1`, { ...runningFields, nodeName }),
+    attemptView(`x-${index}-1`, { ...runningFields, nodeName }),
   );
 
   const running = await cli(['job', 'delete', 'a']);
@@ -91,14 +91,14 @@ for (const [label, scope, flags] of [
 test('`job attempts` prints a table, and the output on request', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  const assignedAttempt = executionView('0-2a-s2-0-1', {
+  const assignedAttempt = attemptView('0-2a-s2-0-1', {
     state: 'assigned',
     startedMs: null,
     finishedMs: null,
     exitCode: null,
     outputTail: '',
   });
-  const views = [assignedAttempt, executionView('0-2a-s1-0-1', { exitCode: 0 })];
+  const views = [assignedAttempt, attemptView('0-2a-s1-0-1', { exitCode: 0 })];
   backend.finished.set('x', { run: runView('x'), executions: views, job: null });
 
   const table = await cli(['job', 'executions', 'a']);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_RETRY } from '../../../../src/jobs/runs/retry.ts';
-import { executionView, jobView, NOW_MS, runView } from '../../../api/fake-backend.ts';
+import { attemptView, jobView, NOW_MS, runView } from '../../../api/fake-backend.ts';
 import { serve } from '../../cli.ts';
 
 const RUN = '0-2a-s7';
@@ -12,7 +12,7 @@ async function setupBerlinJob() {
   const { cli, backend } = await serve();
   const view = { ...jobView('a'), zone: 'Europe/Berlin' };
   const run = runView(RUN, { cause: 's', state: 'failed', scheduledAtMs: NOW_MS, finishedMs: NOW_MS + 2_040 });
-  const failed = executionView(`${RUN}-0-1`, { state: 'failed', exitCode: 3, finishedMs: NOW_MS + 2_020 });
+  const failed = attemptView(`${RUN}-0-1`, { state: 'failed', exitCode: 3, finishedMs: NOW_MS + 2_020 });
   const runDetails = { run, executions: [failed], job: view };
   backend.stored.set('a', view);
   backend.finished.set(RUN, runDetails);

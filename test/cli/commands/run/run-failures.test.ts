@@ -1,7 +1,7 @@
 /** In the fixtures, `isLasting` means that the job is still failing, and `isCut` that the list is truncated. */
 import assert from 'node:assert/strict';
 import { CAUSE } from '../../../../src/jobs/run.ts';
-import { executionView, jobView, NOW_MS } from '../../../api/fake-backend.ts';
+import { attemptView, jobView, NOW_MS } from '../../../api/fake-backend.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 
@@ -32,7 +32,7 @@ test('`run failures` shows the line that explains a failure, not the summary aft
   const { cli, backend } = await serve();
   const outputTail = 'tar: a.tar: Cannot write: No space left on device\ntar: Error is not recoverable: exiting now\n';
   const counts = { failed: 1, missed: 0, isLasting: true, lastMs: NOW_MS, countedFromMs: null, intervalMs: 1 };
-  const execution = executionView('r1-0-1', { state: 'failed', exitCode: 2, outputTail });
+  const execution = attemptView('r1-0-1', { state: 'failed', exitCode: 2, outputTail });
   const request = {
     job: 'backup',
     cause: CAUSE.hand,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RemoteWorkExecutor, removeByClient } from '../../../../src/executors/clients/common/remote-work-executor.ts';
 import { OWNER_VARIABLE } from '../../../../src/executors/clients/container/container-labels.ts';
-import type { Task } from '../../../../src/executors/executor.ts';
+import type { AttemptSpec } from '../../../../src/executors/executor.ts';
 import type { Json } from '../../../../src/jobs/job.ts';
 import { until } from '../../../helpers/dev-node.ts';
 import { newClients, taskOf } from '../../running.ts';
@@ -48,14 +48,18 @@ export class KubernetesWorld {
     return this.#shared;
   }
 
-  inShell(line: string, config: Readonly<Record<string, Json>> = {}, overrides: Partial<Task> = {}): Task {
+  inShell(
+    line: string,
+    config: Readonly<Record<string, Json>> = {},
+    overrides: Partial<AttemptSpec> = {},
+  ): AttemptSpec {
     const command = JSON.stringify(['sh', '-c', line]);
     const { kubeconfig } = this;
     return taskOf({ kubeconfig, image: 'busybox', command, ...config }, { executor: 'kubernetes', ...overrides });
   }
 
   /** A task whose manifest has one container that runs `line`. `pod` and `spec` extend the pod and Job specs. */
-  byManifest(line: string, pod: object = {}, spec: object = {}): Task {
+  byManifest(line: string, pod: object = {}, spec: object = {}): AttemptSpec {
     const containers = [{ name: 'work', image: 'busybox', command: ['sh', '-c', line] }];
     const manifest = JSON.stringify({ kind: 'Job', spec: { ...spec, template: { spec: { containers, ...pod } } } });
     return taskOf({ kubeconfig: this.kubeconfig, manifest }, { executor: 'kubernetes' });
@@ -71,30 +75,30 @@ export class KubernetesWorld {
   }
 
   /** The Jobs or pods of all attempts of the task's target. */
-  find(kind: 'jobs' | 'pods', { execution }: Task): readonly KubeObject[] {
+  find(kind: 'jobs' | 'pods', { execution }: AttemptSpec): readonly KubeObject[] {
     const target = execution.replace(/-\d+$/, '');
     return this.cluster.objects.all(kind).filter(({ metadata }) => metadata.labels?.['carillon.dev/target'] === target);
   }
 
   /** Waits until the task's pod is running, and returns its name. */
-  running(task: Task): Promise<string> {
+  running(task: AttemptSpec): Promise<string> {
     return until('a pod is running', async () => {
       const pod = this.find('pods', task).find(({ metadata }) => this.cluster.kubelet.runs(metadata.name));
       return pod?.metadata.name;
     });
   }
 
-  async gone(task: Task): Promise<void> {
+  async gone(task: AttemptSpec): Promise<void> {
     await until('its Jobs are gone', async () => (this.find('jobs', task).length === 0 ? true : undefined));
   }
 }
 
-export function nextAttempt(task: Task): Task {
+export function nextAttempt(task: AttemptSpec): AttemptSpec {
   const attempt = task.attempt + 1;
   return { ...task, attempt, execution: task.execution.replace(/\d+$/, String(attempt)) };
 }
 
-export async function outputOf(executor: RemoteWorkExecutor, { execution }: Task, text: string): Promise<void> {
+export async function outputOf(executor: RemoteWorkExecutor, { execution }: AttemptSpec, text: string): Promise<void> {
   await until(`the output has ${text}`, async () => {
     const part = await new Promise<Uint8Array>((resolve) => {
       const request = { execution, from: 0, bytesMax: 10_000, waitMs: 0 };

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../../../../src/base/random.ts';
-import { causeOfRun, parseExecutionId, parseRunId, runIdOf } from '../../../../src/jobs/ids.ts';
+import { causeOfRun, parseAttemptId, parseRunId, runIdOf } from '../../../../src/jobs/ids.ts';
 import { PriorityTurns, priorityOfCause } from '../../../../src/scheduler/leader/cache/priorities.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { fc, pick, testRandom } from '../../../helpers/seed.ts';
@@ -109,7 +109,7 @@ test('manual runs overtake a burst of scheduled runs, which start in scheduled o
   for (const changesLeader of [false, true]) {
     const started = startOrder(testRandom(), changesLeader);
 
-    const scheduled = started.flatMap((id) => parseRunId(parseExecutionId(id)?.run ?? '')?.nominalMs ?? []);
+    const scheduled = started.flatMap((id) => parseRunId(parseAttemptId(id)?.run ?? '')?.nominalMs ?? []);
     assert.ok(started.length >= 40, `${started.length} runs`);
     assert.ok(started.length - scheduled.length >= 8, `${started.length - scheduled.length} manual runs`);
     assert.deepEqual(

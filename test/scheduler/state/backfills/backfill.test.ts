@@ -1,7 +1,7 @@
 /** Backfills of single scheduled times. `isMadeUp` marks a backfilled time, and `fills` counts its active backfills. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import type { Cause, RunOverrides } from '../../../../src/jobs/run.ts';
 import { priorityOfCause } from '../../../../src/scheduler/leader/cache/priorities.ts';
 import { machineWithPast } from '../../../helpers/cluster-past.ts';
@@ -20,7 +20,7 @@ test('a backfill run has the lowest priority, and does not change the recorded o
   assert.ok(result.type === 'run');
   const { id: run, cause, state } = result.run;
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-  machine.finish(executionIdOf(run, 0, 1), 'succeeded');
+  machine.finish(attemptIdOf(run, 0, 1), 'succeeded');
 
   assert.deepEqual([cause, state, priorityOfCause(cause as Cause)], ['b', 'pending', 1]);
   assert.deepEqual([machine.run(run)?.state, machine.run(run)?.scheduledAtMs], ['succeeded', scheduledAtMs]);
@@ -44,7 +44,7 @@ function missedTimes() {
     assert.ok(result.type === 'run');
     const { id: run } = result.run;
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-    return executionIdOf(run, 0, 1);
+    return attemptIdOf(run, 0, 1);
   };
   const missedRanges = () =>
     machine
@@ -113,7 +113,7 @@ test('a backfill leaves the history intact if several triggers share its millise
   machine.submit({ type: 'set-pause', of: { type: 'job', name: 'child' }, pause: { reason: '', untilMs: null } });
   for (const result of [1, 2].map(() => machine.submit({ type: 'run-job', name: 'parent' }))) {
     assert.ok(result.type === 'run');
-    machine.finish(executionIdOf(result.run.id, 0, 1), 'succeeded');
+    machine.finish(attemptIdOf(result.run.id, 0, 1), 'succeeded');
   }
 
   const backfill = machine.submit({ type: 'run-job', name: 'child', scheduledAtMs: NOON_MS });

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Caller } from '../../../../src/jobs/caller.ts';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import { jobView } from '../../../../src/scheduler/state/model/reader.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
 
@@ -24,7 +24,7 @@ function setup() {
   const run = (outcome: 'failed' | 'succeeded') => {
     machine.nowMs += MINUTE_MS;
     machine.fire(uid, [node]);
-    machine.finish(executionIdOf(machine.openRuns(uid)[0]?.id as string, 0, 1), outcome);
+    machine.finish(attemptIdOf(machine.openRuns(uid)[0]?.id as string, 0, 1), outcome);
   };
   return { machine, acknowledge, acknowledgement, run };
 }

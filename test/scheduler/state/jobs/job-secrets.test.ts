@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
@@ -19,7 +19,7 @@ function setup() {
   const dispatchRun = (change?: RunOverrides) => {
     const result = machine.submit({ type: 'run-job', name: 'job', ...(change === undefined ? {} : { change }) });
     assert.ok(result.type === 'run');
-    return attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1));
+    return attemptOrder(machine.state, attemptIdOf(result.run.id, 0, 1));
   };
   return { machine, dispatchRun };
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import { mergeRunOverrides } from '../../../../src/jobs/runs/merge-overrides.ts';
@@ -22,7 +22,7 @@ function setup() {
   const isMarked = (change?: RunOverrides): boolean => {
     const result = machine.submit({ type: 'run-job', name: 'job', ...(change && { change }) });
     assert.ok(result.type === 'run');
-    const order = attemptOrder(machine.state, executionIdOf(result.run.id, 0, 1));
+    const order = attemptOrder(machine.state, attemptIdOf(result.run.id, 0, 1));
     assert.ok(order !== undefined);
     return order.isByOperator === true;
   };

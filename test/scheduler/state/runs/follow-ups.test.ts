@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../../src/base/random.ts';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { patchStatus } from '../../../../src/scheduler/state/core/apply-context.ts';
 import type { ManyRuns } from '../../../../src/scheduler/state/model/intent.ts';
@@ -35,7 +35,7 @@ function setup(job: Partial<Job> = {}, report: Partial<Job> = {}) {
   };
   const end = (run = '', outcome: 'succeeded' | 'failed' = 'succeeded') => {
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
-    machine.finish(executionIdOf(run, 0, 1), outcome);
+    machine.finish(attemptIdOf(run, 0, 1), outcome);
   };
   /** Lets time pass, and fires the due timers twice, as two leaders might. */
   const advance = (ms = 0) => {

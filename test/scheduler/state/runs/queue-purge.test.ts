@@ -1,6 +1,6 @@
 /** Purging a job's queue. A run's `on` field is what it is waiting for. */
 import assert from 'node:assert/strict';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../../../src/jobs/runs/queue-purge.ts';
@@ -42,7 +42,7 @@ function setup(job: Partial<Job> = {}) {
     }
     checkState(machine);
   };
-  const end = (run: string, outcome: 'succeeded' | 'failed') => machine.finish(executionIdOf(run, 0, 1), outcome);
+  const end = (run: string, outcome: 'succeeded' | 'failed') => machine.finish(attemptIdOf(run, 0, 1), outcome);
   const stateOf = (run: string) => machine.run(run)?.state;
   return { machine, uid, enqueue, enqueueOne, start, purge, continuePurge, completePurge, end, stateOf };
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
-import { executionIdOf } from '../../../../src/jobs/ids.ts';
+import { attemptIdOf } from '../../../../src/jobs/ids.ts';
 import { jobOfRun } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { Machine, SECOND_MS } from '../../machine.ts';
 
@@ -18,11 +18,11 @@ test('a manual run keeps its overrides for retries, even if its job is edited', 
   const run = result.run.id;
   assert.equal(machine.execution(run, 0, 1)?.nodeName, 'n1');
   machine.put({ targets: 1, retries: 1, tags: { role: 'nobody' } });
-  machine.finish(executionIdOf(run, 0, 1), 'failed');
+  machine.finish(attemptIdOf(run, 0, 1), 'failed');
   machine.nowMs += SECOND_MS;
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [node] }] });
 
-  assert.deepEqual(attemptOrder(machine.state, executionIdOf(run, 0, 2))?.config, executorConfig);
+  assert.deepEqual(attemptOrder(machine.state, attemptIdOf(run, 0, 2))?.config, executorConfig);
   assert.deepEqual(jobOfRun(machine.state, run)?.tags, { role: 'db' });
   machine.fire(uid, [other]);
   assert.deepEqual(machine.job(uid).job.tags, { role: 'nobody' });

@@ -21,7 +21,7 @@ export function keptOptionFields(describe: (option: KeptOption) => string): Kept
   return Object.fromEntries(fields) as KeptFields;
 }
 
-export const RUN_TERMS = {
+export const INHERITED_OPTIONS = {
   priority: optional(integer('the priority of its runs; default: that of the queue')),
   concurrency_key: optional(text(ENQUEUE_OPTIONS.concurrencyKey.meaning)),
   ...keptOptionFields(({ meaning }) => meaning),

@@ -1,6 +1,5 @@
 /** Handlers that enqueue a list of runs. */
 
-import type { Warning } from '../../jobs/warning.ts';
 import type { Writable } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -12,6 +11,7 @@ import type { Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { UNUSED_RETRY_WARNING } from '../../jobs/runs/retry.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import type { Intent, ListedOutcome, ManyRuns } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { ListOrder } from '../../scheduler/state/runs/list-order.ts';
@@ -28,14 +28,14 @@ import { hasUnusedRetry } from './check-options.ts';
 import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
 import { fullJobOf, mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
-import { changeField, prepareNestedRun } from './prepare-run.ts';
+import { overridesField, prepareNestedRun } from './prepare-run.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { releasedItem } from './released-requests.ts';
 import { tracedPart, withoutTrace } from './request-trace.ts';
 import { type Part, splitAsReleased, splitRuns, type WrittenRun } from './split-runs.ts';
 import { storeInOrder } from './store-payload.ts';
 
-export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
+export const ENQUEUE_HANDLERS = { 'run-many': runMany, enqueue };
 
 const RUNS_MAX = 10_000;
 /** Runs parsed before yielding to other requests. */
@@ -311,7 +311,7 @@ function readRun(
     throw invalid('the run', [{ field, value: null, allowed, message }]);
   }
   const written = rawEnqueueOptions(given);
-  const run: Writable<Run> = changeField(prepareNestedRun(job, given, text));
+  const run: Writable<Run> = overridesField(prepareNestedRun(job, given, text));
   if (Object.keys(written).length > 0)
     run.terms = readEnqueueOptions(written, wallClockIn(context, zone), job, request.rights);
   return run;

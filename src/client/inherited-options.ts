@@ -1,7 +1,7 @@
 import { LATER_ATTRIBUTES } from '../jobs/runs/run-attributes.ts';
 
 /** The enqueue options, besides `type`, that a follow-up or a schedule can have. */
-export const RUN_TERMS = [
+export const INHERITED_OPTIONS = [
   'priority',
   'concurrency_key',
   'attempt_timeout',

@@ -1,12 +1,12 @@
-/** Turns an attempt that the leader has assigned (`ExecuteItem`) into a `Task`, decrypting its secrets. */
+/** Turns an attempt that the leader has assigned (`AttemptOrder`) into a `AttemptSpec`, decrypting its secrets. */
 
 import type { SecretBox } from '../cluster/secret-box.ts';
 import { attemptTraceparent } from '../jobs/runs/trace-context.ts';
 import { resolveOptions, secretNames } from '../jobs/secrets/references.ts';
-import type { Task } from './executor.ts';
+import type { AttemptSpec } from './executor.ts';
 import { withPayload } from './ordered-payload.ts';
 import type { PayloadUnpacker } from './payload-unpacker.ts';
-import type { ExecuteItem } from './protocol.ts';
+import type { AttemptOrder } from './protocol.ts';
 
 /** How many of the last output bytes are sent to the servers. As in Dkron; it fits in one NATS message. */
 export const OUTPUT_BYTES_MAX = 256_000;
@@ -20,7 +20,10 @@ export interface SpecOptions {
 }
 
 /** Returns the task for an executor, or an error message about a secret that is unavailable. */
-export function specOfOrder(item: ExecuteItem, { secretBox, unpacker, isTraced = false }: SpecOptions): Task | string {
+export function specOfOrder(
+  item: AttemptOrder,
+  { secretBox, unpacker, isTraced = false }: SpecOptions,
+): AttemptSpec | string {
   const { session: _session, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
   const opened = openSecrets(item, secretBox);
   if (typeof opened === 'string') return opened;
@@ -37,9 +40,9 @@ export type SecretOpener = Pick<SecretBox, 'open'>;
 
 /** Substitutes decrypted secrets into a job's options on the executing node. Returns an error message on failure. */
 export function openSecrets(
-  { executor, config, secrets }: Pick<ExecuteItem, 'executor' | 'config' | 'secrets'>,
+  { executor, config, secrets }: Pick<AttemptOrder, 'executor' | 'config' | 'secrets'>,
   box: SecretOpener | undefined,
-): Pick<Task, 'config' | 'masked'> | string {
+): Pick<AttemptSpec, 'config' | 'masked'> | string {
   if (secrets === undefined) return { config };
   const values = new Map<string, string>();
   for (const name of secretNames(executor, config)) {
@@ -59,7 +62,7 @@ export function openSecrets(
  * Decrypts an order's secrets for an agent that has no cluster key; TLS protects them on the way. A secret that cannot
  * be decrypted stays sealed, and the agent reports that.
  */
-export function withUnsealedSecrets(item: ExecuteItem, box: SecretOpener): ExecuteItem {
+export function withUnsealedSecrets(item: AttemptOrder, box: SecretOpener): AttemptOrder {
   if (item.secrets === undefined) return item;
   const secrets = Object.entries(item.secrets).map(([name, sealed]) => {
     const value = box.open(name, sealed);
