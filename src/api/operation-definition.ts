@@ -84,7 +84,7 @@ export interface OperationDefinition {
   readonly file?: 'application/gzip';
   /** What the operation modifies, if anything. */
   readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
-  /** The response hands tasks to a worker, which needs their real values whatever its role. */
+  /** The response hands attempts to a worker, which needs their real values whatever its role. */
   readonly isUnredacted?: true;
   /** Needs no token; the handler authenticates the caller itself. */
   readonly isOpen?: true;

@@ -171,7 +171,7 @@ export interface SecretKey {
 /** Passes a worker's polls and streams to the worker registry. `call` rejects only if there are too many workers. */
 export interface WorkerPort {
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
-  /** Reports that the response to a call is not sent, so that its tasks count as undelivered. */
+  /** Reports that the response to a call is not sent, so that its specs count as undelivered. */
   readonly abandon: (call: WorkerCall) => void;
   readonly attach: AttachStream;
 }
@@ -228,7 +228,7 @@ export interface ApiRequest {
   readonly body: Uint8Array;
   /** Name of the job or other resource; '' if none. */
   readonly name: string;
-  /** ID of the run or execution; '' if none. */
+  /** ID of the run or attempt; '' if none. */
   readonly id: string;
   readonly requestId?: string | undefined;
   readonly by?: Caller | undefined;

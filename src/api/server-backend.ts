@@ -71,7 +71,7 @@ export function serverBackend(options: ServerBackendOptions) {
   const { stored, meta, records } = state;
   const waiting = new WaitingRuns(reader, clock);
   const executions = executionReads(state, options);
-  // Do not wait: a finished execution's output is stored by now, or never will be.
+  // Do not wait: a finished attempt's output is stored by now, or never will be.
   const readOutput = (execution: string, forMs: number): Promise<Uint8Array | undefined> =>
     executions.output(execution, Number.POSITIVE_INFINITY, { forMs, waitMs: 0 });
   const freshness = new Freshness({

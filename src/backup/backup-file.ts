@@ -19,7 +19,7 @@ export interface Backup {
   assertRestorable(): void;
   /** Each call reads again from the first row. */
   rows(): AsyncIterable<readonly BackupRow[]>;
-  /** The full outputs of those executions whose row holds only the end of the output. */
+  /** The full outputs of those attempts whose row holds only the end of the output. */
   outputs(): AsyncIterable<readonly BackupOutput[]>;
 }
 
@@ -88,7 +88,7 @@ export class BackupContents {
   rows = 0;
   /** The cluster's queues with schedules, which a jobs-only backup omits. */
   scheduledQueues = 0;
-  /** The first few executions whose output is missing. */
+  /** The first few attempts whose output is missing. */
   readonly missing: string[] = [];
   /** Collected only on request, since there may be a million. */
   readonly jobs: JobInBackup[] | undefined;

@@ -1,7 +1,7 @@
 /**
  * Reads a snapshot of the durable state as backup items, throttled to leave disk and CPU time for other work.
  *
- *   snapshot ──► head ──► rows, page by page ──► execution outputs, if requested
+ *   snapshot ──► head ──► rows, page by page ──► attempt outputs, if requested
  */
 
 import { createHash } from 'node:crypto';
@@ -104,7 +104,7 @@ async function readHead(snapshot: StorageSnapshot, source: StateSource): Promise
   return { format: 1, dataFormat: 2, ...origin, isJobsOnly, hasOutputs };
 }
 
-/** Reads the full output of each execution whose row holds only the end of it, a few at a time. */
+/** Reads the full output of each attempt whose row holds only the end of it, a few at a time. */
 async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGenerator<readonly BackupOutput[]> {
   const executions = rows
     .map(({ value }) => decodeRow<ExecutionRow | RunRow>(value))

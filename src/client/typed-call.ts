@@ -54,7 +54,7 @@ type WrittenQuery<Name extends OperationName> = {
 interface Parts<Query, Body> {
   /** The name of the job, node, server or concurrency limit. */
   readonly name?: string;
-  /** The id of the run or execution. */
+  /** The id of the run or attempt. */
   readonly id?: string;
   readonly query?: Query;
   readonly body?: Body;

@@ -104,7 +104,7 @@ export class PendingFinishes {
     return this.#held.values().next().value?.sinceMs;
   }
 
-  /** Whether the execution's result is on its way into the log. */
+  /** Whether the attempt's result is on its way into the log. */
   has(execution: string): boolean {
     return this.#reporters.has(execution);
   }

@@ -45,7 +45,7 @@ const RECHECK_HELD_MS = 50;
 
 export class BurstResults {
   readonly #options: BurstResultsOptions;
-  /** By node: the ended executions whose slots have not been released yet. */
+  /** By node: the ended attempts whose slots have not been released yet. */
   readonly #ended = new Map<string, string[]>();
   #hasFreedSlots = false;
   #isRecheckScheduled = false;

@@ -300,7 +300,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     });
   }
 
-  /** Handles an order that reached no subscriber: executions that certainly did not start can be reassigned. */
+  /** Handles an order that reached no subscriber: attempts that certainly did not start can be reassigned. */
   #handleUndelivered(node: string, executions: readonly string[]): void {
     this.#sessions.unreachable(node);
     this.#refreshNode(node);
@@ -400,7 +400,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#flushSoon();
   }
 
-  /** Resends the orders of active executions, and ends the executions whose node's session has closed. */
+  /** Resends the orders of active attempts, and ends the attempts whose node's session has closed. */
   #repeatOpen(isDue: (ageMs: number) => boolean): void {
     const { state, toNode } = this.#options;
     const { cache, nowMs } = this.#leader;

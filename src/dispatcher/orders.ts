@@ -32,7 +32,7 @@ import { withoutIgnoredLists } from './ignored-exit-codes.ts';
 /** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
 const START_WINDOW_MS_MIN = 1_000;
 
-/** Builds an execution's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
+/** Builds an attempt's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
 export function attemptOrder(state: State, execution: string): AttemptOrder | undefined {
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
@@ -128,7 +128,7 @@ function sealedSecrets(state: State, names: readonly string[]): Readonly<Record<
 }
 
 /**
- * Whether the execution may be retried as soon as its node's lease has expired. The node received the same flag with
+ * Whether the attempt may be retried as soon as its node's lease has expired. The node received the same flag with
  * the order and will have terminated the attempt by then, so later edits to the job must not affect the answer.
  */
 export function isTriedAgain(state: State, execution: string): boolean {
@@ -143,7 +143,7 @@ export interface AttemptRows {
   readonly attempt: number;
 }
 
-/** Returns the rows of an active execution, or undefined if it has finished or its job is deleted. */
+/** Returns the rows of an active attempt, or undefined if it has finished or its job is deleted. */
 export function rowsOf(state: State, execution: string): AttemptRows | undefined {
   const found = findAttempt(state, execution);
   if (found?.row.state !== 'assigned') return undefined;
@@ -155,7 +155,7 @@ export function rowsOf(state: State, execution: string): AttemptRows | undefined
 type DeliveryState = 'new' | 'sent' | 'undelivered';
 
 /**
- * Tracks the executions that certainly never started because their order reached no subscriber, which the transport
+ * Tracks the attempts that certainly never started because their order reached no subscriber, which the transport
  * reports when a node's process has just died. They are reassigned at once instead of being lost with the node.
  *
  * That is certain only for an order sent exactly once. So this leader must have made the assignment itself, and Raft
@@ -170,7 +170,7 @@ export class Orders {
     this.#orders.set(execution, 'new');
   }
 
-  /** Returns the executions whose orders may be sent, and marks them as sent. */
+  /** Returns the attempts whose orders may be sent, and marks them as sent. */
   send(executions: readonly string[]): readonly string[] {
     return executions.filter((execution) => {
       const order = this.#orders.get(execution);
@@ -182,7 +182,7 @@ export class Orders {
     });
   }
 
-  /** Records that an order reached no subscriber. Returns the executions that certainly did not start. */
+  /** Records that an order reached no subscriber. Returns the attempts that certainly did not start. */
   undelivered(executions: readonly string[]): readonly string[] {
     return executions.filter((execution) => {
       if (this.#orders.get(execution) !== 'sent') return false;
@@ -199,7 +199,7 @@ export class Orders {
     this.#orders.delete(execution);
   }
 
-  /** Drops executions that are no longer active. Those of a deleted job produce no finish event. */
+  /** Drops attempts that are no longer active. Those of a deleted job produce no finish event. */
   keep(open: { has(execution: string): boolean }): void {
     for (const execution of this.#orders.keys()) if (!open.has(execution)) this.#orders.delete(execution);
   }
@@ -210,17 +210,17 @@ export class Orders {
 }
 
 /**
- * How long to wait before declaring an execution lost if it would not be retried. A partitioned or restarted node is
+ * How long to wait before declaring an attempt lost if it would not be retried. A partitioned or restarted node is
  * usually back by then, with its attempts still running. Giving up sooner would discard their results and, with
  * `concurrency: forbid`, let the next run overlap them.
  */
 const RETURN_WAIT_MS = 60_000;
 
 /**
- * Returns the finish to record for an active execution whose session was closed, or null while the node may still
+ * Returns the finish to record for an active attempt whose session was closed, or null while the node may still
  * report one. `node` is its current row, or undefined if it has been forgotten.
  *
- * If the node left the session gracefully, the execution never started and can be reassigned. Suppose it did start:
+ * If the node left the session gracefully, the attempt never started and can be reassigned. Suppose it did start:
  * - Only the incarnation that owned the session can have started it, because a node rejects work assigned to other
  *   sessions. That incarnation is the one that left.
  * - A node sends `leave` only when it has no running attempts and an empty outbox, and can start nothing more. So the
@@ -228,8 +228,8 @@ const RETURN_WAIT_MS = 60_000;
  * - A leader acknowledges a finish only after its entry is committed and applied. The node received that
  *   acknowledgement before it sent `leave`, so the resulting `close-session` follows the finish in every log in which
  *   it can be committed.
- * - So any server that sees the session closed by that entry has applied the finish, and the execution is not active.
- * This does not cover the node's earlier sessions, whose active executions are lost.
+ * - So any server that sees the session closed by that entry has applied the finish, and the attempt is not active.
+ * This does not cover the node's earlier sessions, whose active attempts are lost.
  */
 export function abandonedFinish(
   state: State,
@@ -240,7 +240,7 @@ export function abandonedFinish(
     present,
   }: {
     readonly execution: string;
-    /** The session that the execution was assigned to. */
+    /** The session that the attempt was assigned to. */
     readonly session: number;
     readonly node: NodeRow | undefined;
     /** Names of the nodes with an open session. */

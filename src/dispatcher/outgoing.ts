@@ -23,12 +23,12 @@ const PAYLOAD_BYTES_PER_BEAT = 8 * 1024 * 1024;
 
 export class Outgoing {
   readonly #options: OutgoingOptions;
-  /** Executions by node. */
+  /** Attempts by node. */
   readonly #executes = new Map<string, string[]>();
   readonly #cancels = new Map<string, string[]>();
   readonly #acknowledges = new Map<string, string[]>();
 
-  /** The nodes of the executions whose orders have a stored payload and wait for their turn. */
+  /** The nodes of the attempts whose orders have a stored payload and wait for their turn. */
   readonly #deferred = new Map<string, string>();
   #payloadBytes = 0;
 
@@ -40,7 +40,7 @@ export class Outgoing {
     add(this.#executes, node, execution);
   }
 
-  /** Terminates the execution or prevents its start. Must be repeated until the execution has finished. */
+  /** Terminates the attempt or prevents its start. Must be repeated until the attempt has finished. */
   cancel(node: string, execution: string): void {
     add(this.#cancels, node, execution);
   }

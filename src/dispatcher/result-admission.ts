@@ -12,7 +12,7 @@ import type { DiskShortages } from './disk-shortages.ts';
 export class ResultAdmission {
   readonly #state: State;
   readonly #disks: Pick<DiskShortages, 'takeSpace'>;
-  /** The executions of which a part was dropped, until the finish that follows the parts. */
+  /** The attempts of which a part was dropped, until the finish that follows the parts. */
   readonly #incomplete = new Set<string>();
 
   constructor(state: State, disks: Pick<DiskShortages, 'takeSpace'>) {

@@ -281,7 +281,7 @@ export class Sessions {
     return row.isOpen && !this.#isClosing(row) && this.#detector.isAwaited(row.node, this.#monotonicMs);
   }
 
-  /** `busy` lists the nodes with active executions. Only some of the others are closed per call. */
+  /** `busy` lists the nodes with active attempts. Only some of the others are closed per call. */
   closeSilent(rows: readonly NodeRow[], busy: ReadonlySet<string>): void {
     const nowMs = this.#monotonicMs;
     let idleLeft = IDLE_CLOSED_PER_REVIEW;
@@ -295,7 +295,7 @@ export class Sessions {
     }
   }
 
-  /** Forgets long-gone nodes. `busy` lists the nodes with active executions, and must be read after `rows`. */
+  /** Forgets long-gone nodes. `busy` lists the nodes with active attempts, and must be read after `rows`. */
   forgetGone(rows: readonly NodeRow[], busy: ReadonlySet<string>): void {
     const nowMs = this.#nowMs;
     const gone: Target[] = [];

@@ -1,11 +1,11 @@
 /**
- * Tracks the attempts assigned to this node, from the leader's `execute` message until they finish. An execution is the
+ * Tracks the attempts assigned to this node, from the leader's `execute` message until they finish. `execution` is the
  * ID of one attempt, and a boot is one lifetime of the node process.
  *
  *   execute ─► known? session? startBy? room? ─► waiting ─slot, lease─► running ─► ended
  *                 └ refused, lost                   └ refused, cancelled
  *
- * An execution starts at most once, even if messages are duplicated or reordered: every one received in this boot is
+ * An attempt starts at most once, even if messages are duplicated or reordered: every one received in this boot is
  * tracked here or by the outbox, which delivers results. One assigned to a session of an earlier boot may already have
  * run, so it is reported as lost (docs/internals/decisions/0029). Session IDs only grow, so the first session of this
  * boot separates the two cases.
@@ -67,7 +67,7 @@ export class Attempts {
   #deferred: (() => void)[] = [];
   /** True once the node is shutting down and has cancelled its running attempts. */
   #isShuttingDown = false;
-  /** Detached executions: they continue without this node, which can no longer report their outcome. */
+  /** Detached attempts: they continue without this node, which can no longer report their outcome. */
   readonly #detached = new Set<string>();
 
   constructor(options: AttemptsOptions) {
@@ -148,7 +148,7 @@ export class Attempts {
       this.#options.toServer(server, partResponse({ question }, part));
     };
     const running = this.#running.get(wanted.execution)?.executor;
-    // For a finished execution, try every executor: only the one that ran it knows it.
+    // For a finished attempt, try every executor: only the one that ran it knows it.
     const executors = running === undefined ? [...new Set(this.#options.executors.values())] : [running];
     const askNext = (): void => {
       const executor = executors.shift();
@@ -159,7 +159,7 @@ export class Attempts {
     askNext();
   }
 
-  /** Handles an execution that the leader believes this node has. */
+  /** Handles an attempt that the leader believes this node has. */
   reconcile(execution: string, session: number): void {
     if (this.#isAlreadyHandled(execution, session, () => this.reconcile(execution, session))) return;
     // Its `execute` was lost or belongs to a closed session. A delayed `execute` must not start it.
@@ -258,7 +258,7 @@ export class Attempts {
   }
 
   /**
-   * Returns true if the execution must not start because it has, or may have, started already. Reports its outcome to
+   * Returns true if the attempt must not start because it has, or may have, started already. Reports its outcome to
    * the leader if known; reports nothing while it is waiting, running or detached. Before the first session of this
    * boot, sessions of earlier boots cannot be recognised, so `again` is deferred until then. If too many calls are
    * deferred, the rest are dropped and the leader resends them.

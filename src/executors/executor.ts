@@ -120,13 +120,13 @@ export interface ResumedRun {
 
 /** Implemented by `shell-executor.ts`, `http-executor.ts`, `function-executor.ts` and the simulator, among others. */
 export interface Executor {
-  /** True if the work is remote: after a restart, the node resumes an attempt by passing its task with `begunAtMs`. */
+  /** True if the work is remote: after a restart, the node resumes an attempt by passing its spec with `begunAtMs`. */
   readonly livesElsewhere?: boolean;
   /** Starts immediately and calls `ended` exactly once, never synchronously. Never throws for invalid config. */
   start(task: AttemptSpec, ended: (ending: Ending) => void): void;
-  /** Sends TERM to the process group (or aborts a function), then KILL after `graceMs`. Ignores unknown executions. */
+  /** Sends TERM to the process group (or aborts a function), then KILL after `graceMs`. Ignores unknown attempts. */
   cancel(execution: string, graceMs: number): void;
-  /** Calls `answer` exactly once; with null if the execution is not running here and has no output from that offset. */
+  /** Calls `answer` exactly once; with null if the attempt is not running here and has no output from that offset. */
   read?(wanted: OutputRange, answer: (part: OutputPart | null) => void): void;
   /** Returns the uids of the jobs whose output is kept on this node. */
   keptJobs?(): readonly string[];
@@ -141,9 +141,9 @@ export interface Executor {
    * the node goes silent, the executor terminates that work by then. Not needed if the work dies with the node.
    */
   keptUntil?(untilMs: number): void;
-  /** Returns the executions that lose nothing if `leave` is called now, so that a restart need not wait for them. */
+  /** Returns the attempts that lose nothing if `leave` is called now, so that a restart need not wait for them. */
   survivors?(): readonly string[];
-  /** Detaches the work that can outlive the node and returns its executions. Their endings are not reported. */
+  /** Detaches the work that can outlive the node and returns its attempts. Their endings are not reported. */
   leave?(): readonly string[];
   /** Terminates running work and releases processes and threads. */
   close(): Promise<void>;

@@ -62,7 +62,7 @@ export type ToNode =
       readonly isBlackout?: true;
     }
   /**
-   * Lists executions that the leader considers active on this node. The node sends `finish` for those that ended, never
+   * Lists attempts that the leader considers active on this node. The node sends `finish` for those that ended, never
    * started or are lost. After a restart it does not answer until it has a session.
    */
   | {
@@ -75,7 +75,7 @@ export type ToNode =
   | { readonly type: 'left'; readonly boot: number; readonly session: number }
   /** Those of a heartbeat's `keptJobs` that no longer exist. */
   | { readonly type: 'jobs-deleted'; readonly uids: readonly string[] }
-  /** These finishes are committed, or their executions no longer exist. The node can discard them. */
+  /** These finishes are committed, or their attempts no longer exist. The node can discard them. */
   | { readonly type: 'acknowledge'; readonly executions: readonly string[] };
 
 /** The response to `leases`. It counts as a `welcome` for each listed worker. */
@@ -150,7 +150,7 @@ export type FromNode =
       readonly node: string;
       readonly boot: number;
       readonly session: number;
-      /** Number of running and waiting executions. */
+      /** Number of running and waiting attempts. */
       readonly held: number;
       readonly outbox: number;
       /** The uids of some jobs whose output is kept on the node. */
@@ -201,7 +201,7 @@ export function isIntact({ totalBytes, crc, bytes }: Omit<OutputChunk, 'type'>):
   return bytes.length === totalBytes && crc32Of(bytes) === crc;
 }
 
-/** Server to node: the execution's full tail is durable on this server. */
+/** Server to node: the attempt's full tail is durable on this server. */
 export interface OutputStored {
   readonly type: 'output-stored';
   readonly execution: string;
@@ -241,7 +241,7 @@ export function addressed<Message extends ForWorker['message']>(
 export interface PartResponse extends OutputPart {
   readonly type: 'part';
   readonly question: number;
-  /** False if the execution is not running on the node and no output is kept from the requested offset. */
+  /** False if the attempt is not running on the node and no output is kept from the requested offset. */
   readonly isThere: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a run tells the code that performs it. The leader builds the context once, and orders, tasks and calls carry its
+ * What a run tells the code that performs it. The leader builds the context once, and orders, specs and calls carry its
  * fields unchanged. They are flat in these types, because that is their form between nodes.
  */
 import type { RunState } from '../jobs/run.ts';
@@ -67,7 +67,7 @@ const CONTEXT_FIELDS = Object.keys({
   traceparent: true,
 } satisfies Record<keyof RunContext, unknown>) as readonly (keyof RunContext)[];
 
-/** Takes the context out of an order or a task. */
+/** Takes the context out of an order or a spec. */
 export function contextOf(source: RunContext): RunContext {
   const context: Record<string, unknown> = {};
   for (const name of CONTEXT_FIELDS) if (source[name] !== undefined) context[name] = source[name];

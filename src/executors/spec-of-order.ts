@@ -19,7 +19,7 @@ export interface SpecOptions {
   readonly isTraced?: boolean;
 }
 
-/** Returns the task for an executor, or an error message about a secret that is unavailable. */
+/** Returns the spec for an executor, or an error message about a secret that is unavailable. */
 export function specOfOrder(
   item: AttemptOrder,
   { secretBox, unpacker, isTraced = false }: SpecOptions,

@@ -1,5 +1,5 @@
 /**
- * Formats and parses the ids of jobs (uids), runs and executions. Parsing accepts only the canonical form.
+ * Formats and parses the ids of jobs (uids), runs and attempts. Parsing accepts only the canonical form.
  *
  *   uid         <position>-<index>           the job's position in the log entry that created it, and the entry's
  *                                            index; both in lower-case base 36
@@ -265,7 +265,7 @@ export function traceIdOf(run: string): string {
   return hash('sha256', `trace ${run}`).slice(0, 32);
 }
 
-/** Returns 16 hex characters for a run id or an execution id. */
+/** Returns 16 hex characters for a run id or an attempt id. */
 export function spanIdOf(id: string): string {
   return hash('sha256', `span ${id}`).slice(0, 16);
 }

@@ -1,8 +1,8 @@
 /**
- * The domain model: jobs, runs, executions, schedules, placement and retries. Apart from the time zone adapters, this
+ * The domain model: jobs, runs, attempts, schedules, placement and retries. Apart from the time zone adapters, this
  * layer is pure: no clock, I/O, randomness or `await`. Storage, consensus and execution belong to the layers above.
  *
- *   job ──schedule──► scheduled time ──► fire (exactly one outcome) ──► run ──placement──► executions (attempts)
+ *   job ──schedule──► scheduled time ──► fire (exactly one outcome) ──► run ──placement──► attempts
  *
  *   fields/, values/            job field definitions, and their value types
  *   schedule/                   schedules, calendars and catch-up; cron/ has the cron engine, time/ the time zones

@@ -93,9 +93,9 @@ export function runDurationMs(run: Pick<NotificationRun, 'startedMs' | 'finished
   return run?.startedMs && run.finishedMs ? run.finishedMs - run.startedMs : null;
 }
 
-/** A finished execution to pass to the job's output processors. `NotifierTools` fetches its full output. */
+/** A finished attempt to pass to the job's output processors. `NotifierTools` fetches its full output. */
 export interface OutputDue {
-  /** The execution ID, stable across retries. */
+  /** The attempt ID, stable across retries. */
   readonly id: string;
   /** An earlier leader may already have passed it to the processors. */
   readonly mayBeRepeated: boolean;
@@ -113,14 +113,14 @@ export interface OutputDue {
   readonly output: string;
   /** The size of the full output. */
   readonly outputBytes: number;
-  /** Options by processor name, as of the end of the execution. */
+  /** Options by processor name, as of the end of the attempt. */
   readonly processors: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** An operator chose those options (`exposure.ts`). */
   readonly isByOperator?: true;
 }
 
 export interface NotifierTools {
-  /** Fetches an execution's full stored output from any server. Returns undefined if none has it. */
+  /** Fetches an attempt's full stored output from any server. Returns undefined if none has it. */
   readonly outputOf: (execution: string) => Promise<Uint8Array | undefined>;
 }
 

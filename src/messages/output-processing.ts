@@ -1,4 +1,4 @@
-/** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
+/** Passes an attempt's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
 import { decodeOutput } from '../base/text/decode.ts';
 import { choosesPath, EXPOSED_REASON } from '../jobs/exposure.ts';
 import { describeEnding } from '../jobs/runs/describe-outcome.ts';

@@ -77,7 +77,7 @@ async function waitExceptForSurvivors(idle: Promise<boolean>, options: DrainOpti
   return isIdle;
 }
 
-/** Detaches executions that can outlive the node. Returns their `count`, and how many others are `running`. */
+/** Detaches attempts that can outlive the node. Returns their `count`, and how many others are `running`. */
 async function detachRunning(executor: ExecutorRef): Promise<{ readonly count: number; readonly running: number }> {
   const left = await askPromise(executor, { type: 'leave-running' }, DELIVERY_MS);
   return left.type === 'answer' && left.answer.type === 'left-running' ? left.answer : { count: 0, running: 1 };

@@ -115,7 +115,7 @@ export class ServerSide {
     return this.#reader?.get(keys.node(node));
   }
 
-  /** Whether the execution was assigned to `node`. Asks the leader only if this server does not know the execution. */
+  /** Whether the attempt was assigned to `node`. Asks the leader only if this server does not know the attempt. */
   async isAssignee(execution: string, node: string): Promise<boolean> {
     if (parseAttemptId(execution) === undefined) return false;
     const assignee = (): string | undefined => (this.#reader && findAttempt(this.#reader, execution))?.row.node;
@@ -132,7 +132,7 @@ export class ServerSide {
     return nodes;
   }
 
-  /** Returns those of the given executions that are still assigned to `node`. */
+  /** Returns those of the given attempts that are still assigned to `node`. */
   async assignedAttempts(node: string, executions: readonly string[]): Promise<readonly StartedAttempt[]> {
     const [reader, backend] = [this.#reader, this.backend];
     if (reader === null || backend === null) return [];

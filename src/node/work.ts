@@ -46,7 +46,7 @@ export interface WorkOptions
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: WorkerRegistryOptions['rowOf'];
-  /** Resolves to whether the node was assigned the execution. Rejects if that is unknown, as without a leader. */
+  /** Resolves to whether the node was assigned the attempt. Rejects if that is unknown, as without a leader. */
   readonly isAssignee: (execution: string, node: string) => Promise<boolean>;
   readonly assignedAttempts: WorkerRegistryOptions['begun'];
   readonly assignees: WorkerRegistryOptions['assignees'];

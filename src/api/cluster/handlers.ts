@@ -133,7 +133,7 @@ async function getHealth(context: ApiContext, _request: ApiRequest): Promise<Api
   return { status: isHealthy ? 200 : 503, headers: {}, body };
 }
 
-/** Returns the member with its running executions. */
+/** Returns the member with its running attempts. */
 async function setDrained(
   context: ApiContext,
   request: ApiRequest,

@@ -18,7 +18,7 @@ export interface NotificationFilter {
 
 export interface NotificationView {
   readonly key: string;
-  /** `output` is an execution's output, sent to the job's processors. */
+  /** `output` is an attempt's output, sent to the job's processors. */
   readonly what: Happening | 'output';
   readonly problem?: ProblemKind;
   /** '' for the cluster's own problems, which are thus in no token's scope. */

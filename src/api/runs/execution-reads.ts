@@ -1,4 +1,4 @@
-/** Reads executions, and their output from this server, another server, or the node that runs them. */
+/** Reads attempts, and their output from this server, another server, or the node that runs them. */
 
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
@@ -45,7 +45,7 @@ export function executionReads({ reader, indexed, ofJob }: StoredState, { readOu
       }
       return bytes?.subarray(Math.max(0, bytes.length - bytesMax));
     },
-    /** Reads live output from a node. Null if the execution is not there or the node does not respond. */
+    /** Reads live output from a node. Null if the attempt is not there or the node does not respond. */
     async outputPart(node: string, wanted: OutputRange): Promise<OutputPart | null> {
       if (outputs === null) return null;
       const outcome = await askPromise(outputs, { type: 'read', node, wanted }, wanted.waitMs + PART_LATE_MS);

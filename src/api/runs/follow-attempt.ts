@@ -1,5 +1,5 @@
 /**
- * Streams the output of one execution: from its node while it runs, then from the servers' output stores, with the same
+ * Streams the output of one attempt: from its node while it runs, then from the servers' output stores, with the same
  * offsets. Each chunk is fetched only after the client has consumed the previous one.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -21,7 +21,7 @@ export interface AttemptEvent {
 interface FollowOptions {
   readonly from: number;
   readonly isFollowing: boolean;
-  /** Keep reading from the node after the execution ends: it retains more output, or keeps stdout and stderr apart. */
+  /** Keep reading from the node after the attempt ends: it retains more output, or keeps stdout and stderr apart. */
   readonly isOnNode: boolean;
 }
 
@@ -29,9 +29,9 @@ interface FollowOptions {
 const PART_BYTES = 64 * 1024;
 /** Long-poll timeout for a node, which also bounds how long a dead node goes unnoticed. */
 const WAIT_MS = 5_000;
-/** Poll interval for an execution that has not started, or whose result has not been applied here yet. */
+/** Poll interval for an attempt that has not started, or whose result has not been applied here yet. */
 const POLL_MS = 200;
-/** How long to wait for the output of a just-finished execution to reach a server. */
+/** How long to wait for the output of a just-finished attempt to reach a server. */
 const ARRIVAL_MS = 5_000;
 
 export async function* followAttempt(
@@ -109,7 +109,7 @@ function splitByStream(from: number, bytes: Uint8Array, changes: NonNullable<Out
   });
 }
 
-/** Returns the end of the output: from the output store or, failing that, the few KiB in the execution's row. */
+/** Returns the end of the output: from the output store or, failing that, the few KiB in the attempt's row. */
 async function storedOutput({ backend }: ApiContext, view: ExecutionView): Promise<Uint8Array> {
   const tail = bytesOfTail(view);
   if (view.storedBytes === 0) return tail;

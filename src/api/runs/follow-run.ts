@@ -1,4 +1,4 @@
-/** The `logs` operation: merges the output of all executions of a run into one resumable event stream. */
+/** The `logs` operation: merges the output of all attempts of a run into one resumable event stream. */
 
 import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -20,7 +20,7 @@ const POLL_MS = 500;
 const SLOW_POLL_MS = 2_500;
 /** Heartbeat interval, which keeps clients and proxies from timing out. */
 const HEARTBEAT_MS = 5_000;
-/** Limit per stream, because each event ID holds an offset for every execution. */
+/** Limit per stream, because each event ID holds an offset for every attempt. */
 const EXECUTIONS_MAX = 100;
 
 export async function getLogs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -64,7 +64,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
   const offsets = new Map(query.from);
   const sources = new Map<string, AsyncGenerator<AttemptEvent>>();
   const completions = new CompletionQueue<Step | null>();
-  /** Active executions. Each has one outstanding read. */
+  /** Active attempts. Each has one outstanding read. */
   let runningCount = 0;
   const withCursor = ({ event, next }: AttemptEvent, view: ExecutionView): StreamEvent => {
     offsets.set(offsetKey(view), next ?? 'end');
@@ -88,7 +88,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
         if (sources.has(view.id) || from === 'end' || !matchesNode(view, query)) continue;
         const source = followAttempt(context, view, { from, isFollowing, isOnNode });
         sources.set(view.id, source);
-        // Finished executions are streamed one after another; active ones are interleaved.
+        // Finished attempts are streamed one after another; active ones are interleaved.
         if (isOpen(view.state)) {
           runningCount += 1;
           step(view, source);

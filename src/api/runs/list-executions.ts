@@ -1,4 +1,4 @@
-/** Lists executions and nodes. Executions are sorted as small references; only the requested page is read in full. */
+/** Lists attempts and nodes. Attempts are sorted as small references; only the requested page is read in full. */
 
 import { pause } from '../../base/system-clock.ts';
 import { executorsOf } from '../../jobs/placement/node-executors.ts';
@@ -81,7 +81,7 @@ export function sortKeyOf(sort: ExecutionSort, attempt: number, times: () => Tim
     case 'started_at':
       return times().startedMs ?? times().assignedMs;
     case 'finished_at':
-      // Unfinished executions sort after finished ones.
+      // Unfinished attempts sort after finished ones.
       return times().finishedMs ?? Number.MAX_SAFE_INTEGER;
   }
 }
@@ -101,7 +101,7 @@ function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): E
   return refs.reverse();
 }
 
-/** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
+/** Reads an attempt by ID. Undefined if it is unknown or has been pruned. */
 export function readAttempt(reader: DiskReader, id: string): ExecutionView | undefined {
   const found = findAttempt(reader, id);
   return found && withStoredResult(reader, found.run, attemptView(found.run, found.row));
@@ -149,7 +149,7 @@ function credentialOf(reader: DiskReader, { node, via, revokedMs, isRetired }: N
   return via === undefined ? {} : { credential: 'api' };
 }
 
-/** Active executions, in order of assignment. */
+/** Active attempts, in order of assignment. */
 export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   const attempts: ExecutionView[] = [];
   await eachAssigned(reader, (run, row) => attempts.push(attemptView(run, row)));

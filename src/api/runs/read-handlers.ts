@@ -1,4 +1,4 @@
-/** Handlers that read runs and their executions. An execution is one attempt of a run on one node. */
+/** Handlers that read runs and their executions. */
 
 import { CodedError } from '../../base/errors.ts';
 import { MASK } from '../../base/text/mask-sign.ts';

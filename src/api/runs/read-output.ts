@@ -1,4 +1,4 @@
-/** Reads execution output for responses: its last few KiB (the tail) from the state, or more from an output store. */
+/** Reads attempt output for responses: its last few KiB (the tail) from the state, or more from an output store. */
 
 import type { Clock } from '../../base/clock.ts';
 import { continuationBytes, decodeOutput } from '../../base/text/decode.ts';
@@ -54,7 +54,7 @@ function withEnding({ state, reason }: ExecutionView, output: OutputText, bytesM
   return endOf(Buffer.from(text, 'utf8'), bytesMax, output.isTruncated);
 }
 
-/** For active executions, whose output is not stored yet. */
+/** For active attempts, whose output is not stored yet. */
 export async function readActiveOutputs(
   context: ApiContext,
   views: readonly ExecutionView[],
@@ -63,7 +63,7 @@ export async function readActiveOutputs(
   return views.map((view) => ({ view, output: { ...tailOf(view), ...statuses.get(view.id) } }));
 }
 
-/** Returns the output's tail: the last few KiB, which are kept in the execution's row, not in the output store. */
+/** Returns the output's tail: the last few KiB, which are kept in the attempt's row, not in the output store. */
 export function tailOf(view: ExecutionView): OutputText {
   return endOf(Buffer.from(view.outputTail, 'utf8'), OUTPUT_BYTES_MAX, isMoreThanTail(view));
 }
@@ -127,9 +127,9 @@ export function allocateOutputBytes(sizes: readonly OutputSize[], totalBytesMax:
   });
 }
 
-/** Nodes are not asked for the live status of executions younger than this, since most finish within this time. */
+/** Nodes are not asked for the live status of attempts younger than this, since most finish within this time. */
 const STATUS_MIN_AGE_MS = 2_000;
-/** Executions queried per response. */
+/** Attempts queried per response. */
 const QUERIED_MAX = 50;
 /** An unreachable node must not delay the response. */
 const STATUS_TIMEOUT_MS = 500;
@@ -137,8 +137,8 @@ const STATUS_TIMEOUT_MS = 500;
 export type LiveStatus = Pick<OutputPart, 'waitsFor' | 'progress'>;
 
 /**
- * Queries nodes for the live status of active executions, which is not stored: their progress, and any process that
- * keeps the output open after the main process has exited. Keyed by execution ID. Executions with nothing to report are
+ * Queries nodes for the live status of active attempts, which is not stored: their progress, and any process that
+ * keeps the output open after the main process has exited. Keyed by attempt ID. Attempts with nothing to report are
  * omitted.
  */
 export async function fetchLiveStatus(

@@ -1,4 +1,4 @@
-/** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
+/** A worker's long poll, which reports progress and results and receives new attempts, and its heartbeat. */
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
@@ -39,7 +39,7 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
   }
 }
 
-/** Fails a task that no NATS response can carry, which would otherwise block all of the worker's other tasks. */
+/** Fails an attempt that no NATS response can carry, which would otherwise block all of the worker's other attempts. */
 async function withoutOversized(
   send: WorkerPort['call'],
   call: WorkerCall,
@@ -110,7 +110,7 @@ function writeSpec(spec: WorkerAttemptSpec, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = spec;
   const { workflow, batch, event, headers, leaseMs, checkpoint } = spec;
   const { traceparent, retries, isLastAttempt, scheduleKey, enqueuedMs, retriesUsed } = spec;
-  // Most tasks are plain, and are written several times faster as text.
+  // Most specs are plain, and are written several times faster as text.
   if (isPlainTask(spec) && spec.graceMs === undefined && leaseMs !== undefined)
     return new RawJson(
       `{"execution":"${execution}","run":"${run}","job":${JSON.stringify(job)},"attempt":${attempt},"fence":${fence},` +

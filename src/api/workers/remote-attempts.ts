@@ -35,7 +35,7 @@ interface RemoteAttempt {
   /** Why the attempt is being stopped. The first reason wins. */
   stop: Stop | null;
   readonly timers: Timer[];
-  /** The requests whose responses carried the task; `received` once the attempt can no longer count as undelivered. */
+  /** The requests whose responses carried it; `received` once it can no longer count as undelivered. */
   deliveries: readonly string[] | 'received';
   /** When the time limit passes, or null until it has started. Monotonic. */
   timesOutAtMs: number | null;
@@ -43,7 +43,7 @@ interface RemoteAttempt {
   hasReported: boolean;
   /** The worker had other attempts when it fell silent. */
   hadNeighbours: boolean;
-  /** For a run with its own `start_within`: when it expires, and when the last response with its task does. Monotonic. */
+  /** For a run with its own `start_within`: when it expires, and when the last response with its spec does. Monotonic. */
   offer?: { readonly untilMs: number; validUntilMs: number };
   /** The warnings in its output. Those before the end of an attempt have one of a few texts. */
   warned?: Set<string>;
@@ -60,10 +60,10 @@ export interface Resuming
 
 type AttemptSettings = Omit<Resuming, 'execution' | 'startedAtMs'>;
 
-/** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
+/** The per-attempt fields of a shared spec. Without `input`, the spec's own applies. */
 export interface SpecVariant extends Pick<AttemptSpec, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
-  /** The whole context of an attempt other than the task's own. It inherits none of the task's. */
+  /** The whole context of an attempt other than the spec's own. It inherits none of the spec's. */
   readonly context?: RunContext | undefined;
   readonly enqueuedMs?: number | undefined;
 }
@@ -83,7 +83,7 @@ const UNDELIVERED: End = {
   reason: 'undelivered' satisfies RefusalReason,
   reasonCode: 'undelivered',
 };
-/** A task that was in more responses than this counts as received. */
+/** An attempt that was in more responses than this counts as received. */
 const DELIVERIES_MAX = 8;
 /** More than one poll can list. */
 const SENT_STOPS_MAX = 4_000;
@@ -109,7 +109,7 @@ export class RemoteAttempts {
     this.#onChange = onChange;
   }
 
-  /** The tasks to offer a worker that has the attempts `known`. A suspect waits until the suspects before it have ended. */
+  /** What to offer a worker that has the attempts `known`. A suspect waits until the suspects before it have ended. */
   specsExcept(known: KnownAttempts): readonly WorkerAttemptSpec[] {
     const specs: WorkerAttemptSpec[] = [];
     let hasSuspect = false;
@@ -139,7 +139,7 @@ export class RemoteAttempts {
     return unsent.length > 0;
   }
 
-  /** Whether another server could resume the attempts `known` without losing their output or delaying other tasks. */
+  /** Whether another server could resume the attempts `known` without losing their output or delaying others. */
   canMove(known: KnownAttempts): boolean {
     return [...this.#attempts].every(
       ([execution, attempt]) =>
@@ -161,7 +161,7 @@ export class RemoteAttempts {
     return this.#attempts.has(execution);
   }
 
-  /** Reads a task's options once, for all attempts that are like it. */
+  /** Reads a spec's options once, for all attempts that are like it. */
   prepare(task: AttemptSpec): StartAttempt {
     const read = readWorkerOptions(task.config, attemptInputBytesMax(task));
     if (read.type === 'faults') {
@@ -191,7 +191,7 @@ export class RemoteAttempts {
         ...(enqueuedMs !== undefined && { enqueuedMs }),
       };
       const isOwn = execution === task.execution;
-      // The attempts that are like the task have no headers, so each has a trace of its own.
+      // The attempts that are like the spec have no headers, so each has a trace of its own.
       const trace = isOwn || task.traceparent === undefined ? null : { traceparent: traceparentOf(execution) };
       this.#add(
         execution,
@@ -213,7 +213,7 @@ export class RemoteAttempts {
     else this.#limitTime(attempt, this.#clock.now() - startedAtMs);
   }
 
-  /** Records that the response to a request carries these tasks. Their time limits start now. */
+  /** Records that the response to a request carries these attempts. Their time limits start now. */
   delivered(specs: readonly WorkerAttemptSpec[], request: string | undefined): void {
     for (const { execution } of specs) {
       const attempt = this.#attempts.get(execution);
@@ -241,13 +241,13 @@ export class RemoteAttempts {
       if (!isDelivered(attempt) && !exceptJobs.includes(attempt.spec?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
-  /** After this time, the task is offered no more. */
+  /** After this time, the attempt is offered no more. */
   offerWithin(execution: string, withinMs: number): void {
     const attempt = this.#attempts.get(execution);
     if (attempt !== undefined) attempt.offer = { untilMs: this.#clock.monotonic() + withinMs, validUntilMs: 0 };
   }
 
-  /** Returns true if the task must not be offered. Refuses it once no earlier response can make the worker start it. */
+  /** Returns true if the attempt must not be offered. Refuses it once no earlier response can start it. */
   #withdraw(attempt: RemoteAttempt): boolean {
     const { execution, offer, deliveries } = attempt;
     if (offer === undefined || deliveries === 'received') return false;
@@ -257,7 +257,7 @@ export class RemoteAttempts {
     return true;
   }
 
-  /** Refuses the tasks that a stalled worker has not read, and loses the others if it hands them back. */
+  /** Refuses the attempts that a stalled worker has not read, and loses the others if it hands them back. */
   reclaim({ fence, handsBack }: StallReport): void {
     for (const [execution, attempt] of [...this.#attempts].toReversed())
       if (attempt.spec !== null && attempt.spec.fence > fence) this.#finish(execution, attempt, UNDELIVERED);

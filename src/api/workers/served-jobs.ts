@@ -39,18 +39,18 @@ export class ServedJobs {
     return served;
   }
 
-  /** The warnings for a response. Tasks may fill a response, and a worker with no job left is rejected instead. */
+  /** The warnings for a response. Attempts may fill a response, and a worker with no job left is rejected instead. */
   unservedIn({ start }: WorkerAnswer): readonly string[] | undefined {
     return start.length === 0 && this.names.length > 0 && this.warnings.length > 0 ? this.warnings : undefined;
   }
 
-  /** Returns false, and narrows the list, if the job of a task has left the scope. Throws if the worker is rejected. */
+  /** Returns false, and narrows the list, if an attempt's job has left the scope. Throws if the worker is rejected. */
   async allows(specs: readonly WorkerAttemptSpec[], hasAttempts: boolean): Promise<boolean> {
     for (const job of new Set(specs.map((spec) => spec.job))) {
       try {
         await this.#backend.jobs.toRun(job, false);
       } catch (error) {
-        // A task that is offered although its job is not served would be offered again without end.
+        // An attempt that is offered although its job is not served would be offered again without end.
         if (!isForbidden(error) || !this.names.includes(job)) throw error;
         await this.#refresh(hasAttempts);
         return false;

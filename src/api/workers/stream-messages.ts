@@ -32,7 +32,7 @@ export type ConnectionEvent =
   | { readonly type: 'jobs'; readonly jobs: readonly string[] }
   /** While this is on, the worker is not reading its answers. */
   | { readonly type: 'congestion'; readonly isOn: boolean }
-  /** These tasks were not written to the connection. */
+  /** These attempts were not written to the connection. */
   | { readonly type: 'take-back'; readonly executions: readonly string[] }
   /** Asks for a last answer and a clean end. */
   | { readonly type: 'close' }

@@ -32,7 +32,7 @@ interface Link {
   timer?: Timer;
 }
 
-/** Both ends send more often than this. It also keeps an ended stream's link for the tasks that are taken back. */
+/** Both ends send more often than this. It also keeps an ended stream's link for the attempts that are taken back. */
 const SILENT_MS_MAX = 10_000;
 
 export class StreamRelay {

@@ -39,15 +39,15 @@ export interface WorkerCall {
   /** Only renews the lease: `runs` means nothing, and the worker gets no new work until its next ordinary call. */
   readonly isHeartbeat?: true;
   readonly stall?: StallReport;
-  /** The call gets no tasks, as a stream's first line. With `here`, the stream's server wants to host the worker. */
+  /** The call gets no attempts, as a stream's first line. With `here`, the stream's server wants to host the worker. */
   readonly opens?: 'here' | 'anywhere';
 }
 
 /** Part of a stalled worker's heartbeat. */
 export interface StallReport {
-  /** The `stall` of an earlier answer, which proves that the worker read `fence` after its unread tasks had expired. */
+  /** The `stall` of an earlier answer, which proves that `fence` was read after the unread attempts had expired. */
   readonly token: string;
-  /** The highest fence among the tasks that the worker has read. */
+  /** The highest fence among the attempts that the worker has read. */
   readonly fence: number;
   /** The worker also gives up the attempts that it has started. */
   readonly handsBack: boolean;
@@ -82,10 +82,10 @@ export interface WorkerAnswer {
   readonly place: string;
   readonly start: readonly WorkerAttemptSpec[];
   readonly stop: readonly string[];
-  /** Executions whose outcome the cluster has recorded. The worker can forget them. */
+  /** Attempts whose outcome the cluster has recorded. The worker can forget them. */
   readonly done: readonly string[];
   /**
-   * The response is valid for this long after the request was sent. After that, the worker starts none of its tasks and
+   * The response is valid for this long after the request was sent. After that, the worker starts none of its specs and
    * stops those with `isTriedAgain`, since another worker may have them by then.
    */
   readonly validMs: number;
@@ -119,7 +119,7 @@ export function withoutOutput(call: WorkerCall): WorkerCall {
 /** Limit per response. NATS messages, including those between servers, are limited to 1 MiB. */
 const WORK_BYTES_MAX = 400_000;
 
-/** Returns the tasks that fit in one response. The rest follow in later responses. */
+/** Returns the attempts that fit in one response. The rest follow in later responses. */
 export function firstSpecs(specs: readonly WorkerAttemptSpec[]): readonly WorkerAttemptSpec[] {
   if (specs.length === 1 || specs.reduce((sum, spec) => sum + bytesAtMost(spec), 0) <= WORK_BYTES_MAX) return specs;
   let bytes = 0;
@@ -131,12 +131,12 @@ export function firstSpecs(specs: readonly WorkerAttemptSpec[]): readonly Worker
   return past === -1 ? specs : specs.slice(0, past);
 }
 
-/** Whether the task has none of the fields that may be large, apart from its input and its schedule key. */
+/** Whether the spec has none of the fields that may be large, apart from its input and its schedule key. */
 export function isPlainTask({ parents, workflow, batch, headers, event, checkpoint }: WorkerAttemptSpec): boolean {
   return (parents[0] ?? workflow ?? batch ?? headers ?? event ?? checkpoint) === undefined;
 }
 
-/** Saves serializing a plain task. */
+/** Saves serializing a plain spec. */
 function bytesAtMost(spec: WorkerAttemptSpec): number {
   if (!isPlainTask(spec)) return Number.POSITIVE_INFINITY;
   let bytes = 1_000 + 3 * spec.input.length + 6 * (spec.scheduleKey?.length ?? 0);
@@ -144,7 +144,7 @@ function bytesAtMost(spec: WorkerAttemptSpec): number {
   return bytes;
 }
 
-/** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */
+/** Whether the attempt has a stored payload that may not fit in one NATS message. It is then alone in its response. */
 export function isLargeSpec(spec: WorkerAttemptSpec): boolean {
   return Buffer.byteLength(JSON.stringify(spec)) > WORK_BYTES_MAX;
 }

@@ -1,6 +1,6 @@
 /**
  * One worker on the server that hosts it. The lease has two halves: the worker renews one by each line or poll, and
- * the leader renews the other for all of a server's workers together. A task is handed out only while both hold.
+ * the leader renews the other for all of a server's workers together. An attempt is handed out only while both hold.
  *
  * A worker that closes its connection or falls silent is *away*: it gets no new work, and its undelivered attempts are
  * refused. So is one that only sends heartbeats, which is soon reported as *stalled*. A worker is gone once its
@@ -73,7 +73,7 @@ export interface WorkerConnection {
   readonly id: string | undefined;
   /** Answers if there is news. Called after each change, and with `isTick` every second. */
   flush(nowMs: number, isTick: boolean): void;
-  /** Answers for the last time, without tasks. */
+  /** Answers for the last time, without attempts. */
   end(): void;
 }
 
@@ -118,7 +118,7 @@ export class WorkerLease implements OrderHolder {
   #isAway: boolean;
   /** The first heartbeat since the worker's last report, or null. */
   #blockedMs: number | null = null;
-  /** After this time, the worker starts none of the tasks that it has been sent. */
+  /** After this time, the worker starts none of the attempts that it has been sent. */
   #attemptsExpireMs = 0;
   #leaveTries = 0;
 
@@ -295,7 +295,7 @@ export class WorkerLease implements OrderHolder {
     this.#updatePresence(this.#lastSeenMs);
   }
 
-  /** Any new task changes the stall token, so a delayed heartbeat cannot reclaim an attempt that has started since. */
+  /** Any new attempt changes the stall token, so a delayed heartbeat cannot reclaim one that has started since. */
   heartbeat(report: StallReport | undefined, nowMs: number): WorkerAnswer {
     this.#blockedMs ??= nowMs;
     this.pause();
@@ -306,7 +306,7 @@ export class WorkerLease implements OrderHolder {
     return { ...answer, stall };
   }
 
-  /** Takes back tasks that a connection has not passed on: all of them by default. */
+  /** Takes back attempts that a connection has not passed on: all of them by default. */
   takeBack(connection: string, executions?: readonly string[]): void {
     this.runs.notDelivered(connection, executions);
     this.runs.refuseUndelivered(this.#isAway || this.isLeaving ? [] : this.#jobs);
@@ -319,7 +319,7 @@ export class WorkerLease implements OrderHolder {
     this.#updatePresence(this.clock.monotonic());
   }
 
-  /** The lease that answers a report from `receivedMs`, without tasks, stops or acknowledgements. */
+  /** The lease that answers a report from `receivedMs`, without attempts, stops or acknowledgements. */
   answer(receivedMs: number, nowMs: number): WorkerAnswer {
     const validMs = Math.max(0, Math.round(this.validUntilMs(receivedMs) - receivedMs));
     return {
@@ -335,7 +335,7 @@ export class WorkerLease implements OrderHolder {
     return Math.min(this.session.keptUntilMs, receivedMs + WORKER_TIMEOUT_MS);
   }
 
-  /** Returns the next tasks for a connection, and records that it carries them. */
+  /** Returns the next attempts for a connection, and records that it carries them. */
   takeAttempts(
     connection: string | undefined,
     known: KnownAttempts,

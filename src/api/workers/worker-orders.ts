@@ -119,7 +119,7 @@ export class WorkerOrders {
     }
   }
 
-  /** Handles an execution that the leader believes the worker has. */
+  /** Handles an attempt that the leader believes the worker has. */
   reconcile(order: Pick<AttemptOrder, 'execution' | 'session'>): void {
     if (!this.#isUnstarted(order, () => this.reconcile(order))) return;
     this.#report(refusedFinish(order.execution, 'never-started', this.#wallMs), null);

@@ -16,7 +16,7 @@ export function heldMs(lease: WorkerLease, { waitMs }: WorkerCall): number {
   return Math.min(waitMs, lease.runs.isTriedAgain ? LEASED_POLL_MS_MAX : POLL_MS_MAX);
 }
 
-/** Resolves as soon as there is something to report. An abandoned poll's reports count, but it gets no tasks. */
+/** Resolves as soon as there is something to report. An abandoned poll's reports count, but it gets no attempts. */
 export async function poll(lease: WorkerLease, call: WorkerCall, isAbandoned: boolean): Promise<WorkerAnswer> {
   const calledMs = lease.clock.monotonic();
   if (call.isHeartbeat === true) return lease.heartbeat(call.stall, calledMs);
@@ -63,7 +63,7 @@ function hold(lease: WorkerLease, call: WorkerCall, known: KnownAttempts, called
   });
 }
 
-/** Takes back the tasks in the response to a poll, because that response is not sent. */
+/** Takes back the attempts in the response to a poll, because that response is not sent. */
 export function abandonPoll(lease: WorkerLease, { id }: WorkerCall): void {
   if (id === undefined) return lease.onDisconnected();
   for (const connection of lease.connections) if (connection.id === id) connection.end();

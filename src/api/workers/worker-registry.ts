@@ -25,7 +25,7 @@ import { WorkerStream } from './worker-stream.ts';
 
 export interface WorkerRegistryOptions extends WorkerHostOptions, AdmissionOptions {
   readonly transport: Transport | null;
-  /** Returns those of the given executions that are still assigned to `node` or may report a late result, according to the latest state. */
+  /** Returns those of the given attempts that are still assigned to `node` or may report a late result, according to the latest state. */
   readonly begun: (node: string, executions: readonly string[]) => Promise<readonly StartedAttempt[]>;
 }
 

@@ -4,7 +4,7 @@ import type { ConnectionEvent, StreamLine, StreamOpening, StreamReply } from './
 import type { WorkerAnswer } from './worker-call.ts';
 import type { WorkerConnection, WorkerLease } from './worker-lease.ts';
 
-/** An answer without tasks or stops follows the previous one only after this long. */
+/** An answer without attempts or stops follows the previous one only after this long. */
 const QUIET_MS = 500;
 /** An idle worker sends a line every 5 s on a WebSocket, and every second otherwise. */
 const SOCKET_SILENT_MS_MAX = 8_000;

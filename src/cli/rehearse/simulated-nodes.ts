@@ -28,7 +28,7 @@ export interface NodesOptions {
   readonly downMs: number;
 }
 
-/** Matches the interval at which the dispatcher reviews executions on failed nodes. */
+/** Matches the interval at which the dispatcher reviews attempts on failed nodes. */
 const REVIEW_MS = 5_000;
 
 export class SimulatedNodes implements Dispatching<NodeGone> {
@@ -106,7 +106,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
     this.#finish([{ ...UNKNOWN_FINISH, ...how, execution, startedAtMs, finishedAtMs: this.#options.leader.nowMs }]);
   }
 
-  /** Marks a failed node's executions as lost by the dispatcher's rules, and checks again until none is left. */
+  /** Marks a failed node's attempts as lost by the dispatcher's rules, and checks again until none is left. */
   #abandon(gone: string): void {
     const { state, leader } = this.#options;
     const { roster, open } = leader.cache;

@@ -5,7 +5,7 @@ import type { FromChild, ToChild } from './messages.ts';
 
 export class RelayedCheckpoints {
   readonly #send: (message: FromChild) => void;
-  /** By execution: the newest save, while the channel is congested. */
+  /** By attempt: the newest save, while the channel is congested. */
   readonly #unsent = new Map<string, string>();
   readonly #waiters = new Map<number, Waiter>();
   #requests = 0;

@@ -77,7 +77,7 @@ export class Attempts {
     return this.#report(this.#changed, new Reports());
   }
 
-  /** Acts on the response to a request sent at `sentMs`. Returns false if it expired before all its tasks started. */
+  /** Acts on the response to a request sent at `sentMs`. Returns false if it expired before all its specs started. */
   apply(answer: WrittenWorkerAnswer, sentMs: number): boolean {
     const { place, start, stop, done, valid_ms: validMs } = answer;
     this.place = place;
@@ -92,7 +92,7 @@ export class Attempts {
       if (this.#active.has(execution) || this.#finished.has(execution) || this.#finishedEarlier.has(execution))
         continue;
       if (this.isLeaving) this.#add(spec).handBack('unstarted');
-      // Check for each task, because the previous handler may have blocked the event loop.
+      // Check for each attempt, because the previous handler may have blocked the event loop.
       else if (this.#clock.monotonic() < sentMs + validMs) this.#start(spec);
       else return false;
     }

@@ -13,7 +13,7 @@ const PULSE_MS = 500;
 /** Longer than two pulses, so that a late timer is not taken for a blocked thread. */
 const CHECK_MS = 1_200;
 const REQUEST_TIMEOUT_MS = 3_000;
-/** Workers without attempts may have unread tasks. Beyond this many, they take turns, so as not to flood the server. */
+/** Idle workers may have unread attempts. Beyond this many, they take turns, so as not to flood the server. */
 const IDLE_RENEWALS_MAX = 100;
 /** A renewal is one 64-bit word, so that it is read whole: when it was sent, and below that its validity, in ms. */
 const VALID_BITS = 20n;

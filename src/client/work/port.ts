@@ -75,7 +75,7 @@ export interface LineStream {
 
 /** Renews the lease while the worker's thread is blocked. */
 export interface Heartbeat {
-  /** Starts it. Called with every response, before its tasks start. `fence` is the highest among all tasks so far. */
+  /** Starts it. Called with every response, before its specs start. `fence` is the highest among all specs so far. */
   update(identity: Identity, place: string, hasAttempts: boolean, fence: number): void;
   /** Makes it hand the attempts back once the thread has been blocked for this long. Call it before `update`. */
   handBackAfter?(blockedMs: number): void;

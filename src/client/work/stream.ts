@@ -20,7 +20,7 @@ export interface StreamEnd extends HandshakeResponse {
   /** `renew`: nothing has failed, and the next stream should follow. */
   readonly how: 'left' | 'renew' | 'refused' | 'unavailable';
   readonly isAnswered: boolean;
-  /** A task arrived too late to start, and stays assigned to the worker. */
+  /** An attempt arrived too late to start, and stays assigned to the worker. */
   readonly hasExpiredAttempt?: true;
   /** The detail of the server's `problem` line. */
   readonly problem?: string;
@@ -47,7 +47,7 @@ const SILENT_TICKS_MAX = 10;
 const URGENT_TICKS_MAX = 7;
 /** A server admits idle workers at a bounded rate. */
 const ADMISSION_TICKS_MAX = 60;
-/** A worker that gets more tasks than this in two ticks moves to the leader. */
+/** A worker that gets more attempts than this in two ticks moves to the leader. */
 const BUSY_TASKS = 20;
 /** Beyond this, reports wait in their attempts, whose buffers are bounded. */
 const UNACKNOWLEDGED_CHARACTERS_MAX = 4_000_000;
@@ -219,11 +219,11 @@ export class Stream {
     this.#silentTicks = 0;
     this.#awaitsAnswer = false;
     this.#attemptsInTick += line.start.length;
-    // A task is sent once per stream, so one that has expired comes again only on the next.
+    // An attempt is sent once per stream, so one that has expired comes again only on the next.
     if (!this.#attempts.apply(line, applied.sentMs)) return this.#abort({ how: 'renew', hasExpiredAttempt: true });
     if (!this.#isIdle) this.#wake();
     else if (wasAwaited) this.#sleep();
-    // The lease of an idle worker's first task counts from its last heartbeat.
+    // The lease of an idle worker's first attempt counts from its last heartbeat.
     const isLeaseOld = wasIdle && !this.#isIdle && this.#clock.monotonic() - this.#sentMs >= TICK_MS;
     if (isLeaseOld || line.place !== this.#sentPlace || (wasCongested && !this.#isCongested)) this.#flushSoon();
   }

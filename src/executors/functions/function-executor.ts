@@ -16,7 +16,7 @@ import { contextOf } from '../run-context.ts';
 export interface FunctionExecutorOptions extends UserWorkOptions {
   /** Name for log messages. Default: `function host`. */
   readonly name?: string;
-  /** Converts a task to a call, or returns an error message. Default: read the options of a `function` job. */
+  /** Converts a spec to a call, or returns an error message. Default: read the options of a `function` job. */
   readonly callOf?: (task: AttemptSpec) => FunctionCall | string;
   /** The directory that contains the modules. If empty, every call fails with an explanation. */
   readonly directory: string;

@@ -71,7 +71,7 @@ function isStartedBy(process: ProcessInfo, execution: string, nodePid: string): 
 }
 
 /**
- * Returns the execution that started a process, based on its environment. The node's PID must match too, because a node
+ * Returns the attempt that started a process, based on its environment. The node's PID must match too, because a node
  * of another cluster on the same machine may use the same IDs.
  */
 export function executionOf(process: ProcessInfo, nodePid: string): string | undefined {

@@ -2,7 +2,7 @@
  * An executor that runs its attempts in a child process, the run host. The host starts on first use and restarts with
  * backoff if it dies. Every attempt ends exactly once, whatever happens to the process.
  *
- *  task ─► batch per turn ─IPC─► host process ─IPC─► ended
+ *  spec ─► batch per turn ─IPC─► host process ─IPC─► ended
  *                                     └ exits: its attempts fail with `run host died`
  */
 import { type ChildProcess, fork } from 'node:child_process';
@@ -37,7 +37,7 @@ export interface RunHostOptions<Work> {
   readonly outlives?: boolean;
   /** The host runs as the job user, so it shares no descriptor with the node and cannot have processes killed. */
   readonly isUnprivileged?: boolean;
-  /** Converts a task to the host's work item, or returns an error message. */
+  /** Converts a spec to the host's work item, or returns an error message. */
   readonly workOf: (task: AttemptSpec) => Work | string;
   readonly log: Log;
 }
@@ -89,7 +89,7 @@ export class RunHost<Work extends object> implements Executor {
     return this.#process?.pid;
   }
 
-  /** The executions whose process the host has reported as running. */
+  /** The attempts whose process the host has reported as running. */
   protected get launched(): readonly string[] {
     return [...this.#groups.keys()];
   }
@@ -125,7 +125,7 @@ export class RunHost<Work extends object> implements Executor {
     if (this.#options.outlives === true && this.#process !== null) this.#send({ type: 'stored', executions });
   }
 
-  /** Detaches running work and returns its executions, whose endings are no longer reported. Call before `close`. */
+  /** Detaches running work and returns its attempts, whose endings are no longer reported. Call before `close`. */
   leave(): readonly string[] {
     const child = this.#process;
     if (this.#options.outlives !== true || child === null) return [];

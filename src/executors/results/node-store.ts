@@ -15,7 +15,7 @@ import type { AttemptOrder, Finish } from '../protocol.ts';
 export interface StartRecord {
   readonly execution: string;
   readonly fence: number;
-  /** Null if the row was corrupt and only the execution ID is known. */
+  /** Null if the row was corrupt and only the attempt ID is known. */
   readonly startedAtMs: number | null;
   readonly job: string;
   readonly run: string;

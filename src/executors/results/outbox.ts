@@ -1,6 +1,6 @@
 /**
  * Delivers results to the cluster. Each finish (report of how an attempt ended) is resent until a committed entry
- * acknowledges it, and each output until enough servers have stored it. A tombstone then remembers the execution.
+ * acknowledges it, and each output until enough servers have stored it. A tombstone then remembers the attempt.
  *
  *   owe ─► outbox ─► finish, output ─► leader, servers ─► acknowledge, stored ─► tombstone
  *             └ row, unless it is acknowledged at once ─────────────────────────► deleted
@@ -20,7 +20,7 @@ import { copiesWanted, TailCopies } from './tail-copies.ts';
 import type { WriteBehind } from './write-behind.ts';
 
 export interface Tombstone {
-  /** Why the execution must not start: it was cancelled before it arrived, or it has already finished. */
+  /** Why the attempt must not start: it was cancelled before it arrived, or it has already finished. */
   readonly why: 'cancelled' | 'over';
   /** Monotonic time at which the tombstone was created, or slightly earlier. */
   readonly sinceMs: number;
@@ -29,7 +29,7 @@ export interface Tombstone {
 export const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
 const SHARED_MS = 50;
 
-/** Remembers executions so that a late or duplicate `execute` starts nothing. When full, drops the older half. */
+/** Remembers attempts so that a late or duplicate `execute` starts nothing. When full, drops the older half. */
 export class Tombstones {
   readonly #limits: { readonly keepMs: number; readonly countMax: number };
   /** Oldest first. */
@@ -136,7 +136,7 @@ export class Outbox {
     this.#scheduleSend();
   }
 
-  /** Reports an execution's outcome again because the leader asked. Returns false if the execution is unknown. */
+  /** Reports an attempt's outcome again because the leader asked. Returns false if the attempt is unknown. */
   resendOutcome(execution: string): boolean {
     const entry = this.#entries.get(execution);
     if (entry !== undefined) {
@@ -154,7 +154,7 @@ export class Outbox {
 
   /**
    * A released finish was committed, so a leader that asks about it will learn the outcome from its own log. If it
-   * keeps asking, its log was restored from an older backup and nothing else would ever end the execution, so report it
+   * keeps asking, its log was restored from an older backup and nothing else would ever end the attempt, so report it
    * as lost. If that guess is wrong, the committed finish wins.
    */
   #reportIfForgotten(execution: string, sinceMs: number): void {
@@ -166,7 +166,7 @@ export class Outbox {
     this.owe(lostFinish({ execution, startedAtMs: null }, 'the servers have forgotten its result', clock.now()));
   }
 
-  /** Remembers the cancellation of an unknown execution, since it may have overtaken the `execute`. */
+  /** Remembers the cancellation of an unknown attempt, since it may have overtaken the `execute`. */
   cancelUnknown(execution: string): void {
     if (this.#entries.has(execution) || this.#tombstones.get(execution) !== undefined) return;
     this.#tombstones.add(execution, 'cancelled', this.#context.clock.monotonic());

@@ -67,8 +67,8 @@ export interface OutputActorOptions {
   /** Whether this server's stored state shows the job as deleted. False for a job it does not know yet. */
   readonly isGone: (uid: string) => boolean;
   /**
-   * Reports whether the node was assigned the execution, or undefined if that cannot be determined now. The result is
-   * `false` for an execution that no longer exists.
+   * Reports whether the node was assigned the attempt, or undefined if that cannot be determined now. The result is
+   * `false` for an attempt that no longer exists.
    */
   readonly checkAssignee?: (execution: string, node: string, done: (isAssignee: boolean | undefined) => void) => void;
   /** Returns false if the disk cannot take this many bytes now. Default: it always can. */
@@ -103,7 +103,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
   readonly #options: OutputActorOptions;
   readonly #context: ActorContext<OutputMessage, OutputReply>;
   readonly #jobBytesMax: number;
-  /** Tails that are not durable yet, by execution. The first ones may be in the batch being written. */
+  /** Tails that are not durable yet, by attempt. The first ones may be in the batch being written. */
   readonly #pending = new Map<string, Pending>();
   #pendingBytes = 0;
   #checking = 0;

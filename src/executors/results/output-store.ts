@@ -32,7 +32,7 @@ export function hasOutput(storage: Storage, execution: string): boolean {
   return storage.get(metaKey(execution)) !== undefined;
 }
 
-/** Extracts the job's uid from an execution ID: `<uid>-<cause and key>-<target ordinal>-<attempt>`. */
+/** Extracts the job's uid from an attempt ID: `<uid>-<cause and key>-<target ordinal>-<attempt>`. */
 export function uidOfAttempt(execution: string): string {
   return execution.split('-').slice(0, -3).join('-');
 }

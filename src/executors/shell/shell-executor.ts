@@ -138,7 +138,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
 
   override stored(executions: readonly string[]): void {
     super.stored(executions);
-    // Each host ignores executions it does not know.
+    // Each host ignores attempts it does not know.
     for (const host of this.#detachedHosts) host.stored(executions);
   }
 

@@ -87,7 +87,7 @@ export class DetachedHost {
     if (!this.#isReleased && !this.#socket.destroyed) this.#send({ type: 'stored', executions });
   }
 
-  /** Detaches the remaining runs again and returns their executions. */
+  /** Detaches the remaining runs again and returns their attempts. */
   leave(): readonly string[] {
     const left = [...this.#open.keys()];
     this.#isReleased = true;

@@ -1,5 +1,5 @@
 /**
- * Stores output that is too long for memory in a per-execution directory on the node. Each file holds a contiguous
+ * Stores output that is too long for memory in a per-attempt directory on the node. Each file holds a contiguous
  * range and is named after its first byte offset; data that could not be written leaves a gap between files. The file
  * `end` records the totals once the output is complete.
  */

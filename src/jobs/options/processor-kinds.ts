@@ -1,5 +1,5 @@
 /**
- * The registry of output processors, which receive the full output of each execution of a job. To add one, add an entry
+ * The registry of output processors, which receive the full output of each attempt of a job. To add one, add an entry
  * here and implement it in `messages/processors/`.
  */
 import type { ValidationError } from '../../base/errors.ts';

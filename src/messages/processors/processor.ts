@@ -1,4 +1,4 @@
-/** The input of an output processor: a finished execution with its full output. */
+/** The input of an output processor: a finished attempt with its full output. */
 import type { Log } from '../../base/telemetry.ts';
 import type { Variables } from '../../jobs/options/templates.ts';
 import type { OutputDue } from '../notification.ts';

@@ -1,4 +1,4 @@
-/** The built-in output processors, which send a finished execution's output to a log, file or service. */
+/** The built-in output processors, which send a finished attempt's output to a log, file or service. */
 
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { isProcessor, PROCESSORS, type ProcessorName, readProcessor } from '../../jobs/options/processor-kinds.ts';

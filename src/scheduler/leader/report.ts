@@ -25,7 +25,7 @@ export class Report {
   readonly #outcomes: OutcomeCounter;
   /** Rate-limited, because missed and skipped times come in bursts. */
   readonly #noisy: Pick<Log, 'warn'>;
-  /** Rate-limited separately, so that those bursts cannot drown out lost executions. */
+  /** Rate-limited separately, so that those bursts cannot drown out lost attempts. */
   readonly #losses: Pick<Log, 'warn'>;
   readonly #errors: Pick<Log, 'error'>;
 

@@ -29,7 +29,7 @@ interface Limit {
 const NEVER: Limit = { beganMs: 0, limitMs: Number.POSITIVE_INFINITY };
 
 export class SlowRuns {
-  /** By run id, while the run has an open execution. */
+  /** By run id, while the run has an open attempt. */
   #limits = new Map<string, Limit>();
   #subscriptions: MetaRow['wishes'];
 

@@ -113,7 +113,7 @@ export function drainNode(applying: ApplyContext, command: Extract<Command, { ty
 }
 
 /**
- * The proposer has verified that these closed sessions have no open executions, which stays true without a new session.
+ * The proposer has verified that these closed sessions have no open attempts, which stays true without a new session.
  * A late hello from a forgotten boot is harmless: it opens a session that then times out.
  */
 export function forgetNodes(applying: ApplyContext, command: Extract<Command, { type: 'forget-nodes' }>): void {

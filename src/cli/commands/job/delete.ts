@@ -31,7 +31,7 @@ export function addDelete(group: Command): void {
         const before = mayAsk || !isJson ? await readContents(session, name) : undefined;
         if (mayAsk && (before?.active_runs || before?.kept_failures || before?.schedules))
           await confirm(`Delete ${noun} ${name} with ${describeContents(before)}?`, `${noun} ${name} was not deleted`);
-        // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
+        // Look up running attempts first, because no list shows them afterwards. On failure, skip the warning.
         const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
         const nodes = busy === undefined ? [] : busyNodes(itemsOf(busy), name);
         const paused = before && !isJson && (await storedJob(session, { name }).catch(() => undefined))?.paused;

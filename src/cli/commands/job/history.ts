@@ -87,7 +87,7 @@ interface ExecutionsFlags extends ClientFlags {
   readonly output?: boolean;
 }
 
-/** Reports the number of pending runs, which the table omits because they have no executions yet. */
+/** Reports the number of pending runs, which the table omits because they have no attempts yet. */
 function waitingText(runs: number, phrase?: string): string {
   const subject = runs === 1 ? '1 run waits' : `${runs} runs${runs === RUNS_MAX ? ' or more' : ''} wait`;
   return phrase === undefined ? `${subject}\n` : `${subject} ${phrase}\n`;

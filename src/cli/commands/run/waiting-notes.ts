@@ -85,7 +85,7 @@ async function whyWaiting(session: Pick<Session, 'ask' | 'where'>, name: string)
   return why && `run ${id} ${why}`;
 }
 
-/** Explains that a leftover process keeps an execution's output open. Returns undefined if none does. */
+/** Explains that a leftover process keeps an attempt's output open. Returns undefined if none does. */
 function holderText(run: WholeRun, id: string, where: string): string | undefined {
   const blocked = run.executions.find(({ waits_for: holder }) => holder !== undefined);
   if (blocked?.waits_for === undefined) return undefined;

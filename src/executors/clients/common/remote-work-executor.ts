@@ -15,7 +15,7 @@ export interface RemoteWorkOptions {
   readonly livesElsewhere?: boolean;
 }
 
-/** Suffix on an execution ID that tells the client only to remove that attempt's remote resources. */
+/** Suffix on an attempt's ID that tells the client only to remove its remote resources. */
 export const REMOVAL = '-removal';
 
 export function removeByClient(clients: Executor): RemoteWorkOptions['remove'] {

@@ -10,7 +10,7 @@ const POLL_MS = 5_000;
 export const REPORT_DIRECTORY = '/tmp';
 const BLOCK_BYTES = 512;
 
-/** Named after the execution, because several containers may share a volume there. */
+/** Named after the attempt, because several containers may share a volume there. */
 export function reportPath(execution: string): string {
   return `${REPORT_DIRECTORY}/carillon-${execution}`;
 }

@@ -1,6 +1,6 @@
 /**
  * The leader's cache of the rows that it acts on: due jobs, the lanes of waiting runs, nodes, unfinished
- * executions and in-flight proposals. A "sweep" is a periodic scan of the stored rows.
+ * attempts and in-flight proposals. A "sweep" is a periodic scan of the stored rows.
  *
  *   first sweep ──► loads everything from the rows ──┐
  *   events ───────► each change, as it is applied ───┴─► cache
@@ -38,7 +38,7 @@ export class LeaderCache {
   readonly waiting: WaitQueue;
   readonly roster = new Roster(() => this.waiting.noteChange());
   readonly reservations = new Reservations(this.roster);
-  /** Assigned, unfinished executions whose job exists or that still hold shared-limit units. */
+  /** Assigned, unfinished attempts whose job exists or that still hold shared-limit units. */
   readonly open = new Map<string, OpenRow>();
   readonly #state: State;
   readonly #aheadMs: number;
@@ -83,7 +83,7 @@ export class LeaderCache {
       case 'job-deleted':
         this.#touched?.add(event.uid);
         reservations.release(event.uid);
-        // This scans all open executions, so avoid it for each finished ephemeral job.
+        // This scans all open attempts, so avoid it for each finished ephemeral job.
         if (event.hasOpenRuns) this.#orphan(event.uid);
         this.paused.set(event.uid, null);
         return due.set(event.uid, null);
@@ -215,7 +215,7 @@ export class LeaderCache {
     else if (result.type === 'job' && paused.has(result.job.uid)) paused.set(result.job.uid, 0);
   }
 
-  /** A deleted job's executions keep running and occupy their slots while its rows are purged. */
+  /** A deleted job's attempts keep running and occupy their slots while its rows are purged. */
   #orphan(uid: string): void {
     for (const execution of this.open.keys()) {
       if (execution.startsWith(`${uid}-`) && !holdsOrphanedUnits(this.#state, execution)) this.open.delete(execution);

@@ -18,11 +18,11 @@ export class NodeSlots implements PlacementNode {
   isLive: boolean;
   isAwaited: boolean;
   isFull = false;
-  /** Committed executions that have not finished. */
+  /** Committed attempts that have not finished. */
   readonly open: Set<string>;
   /** Slots in proposals that are not yet applied. */
   reserved: number;
-  /** Executions of deleted jobs that may still be running. */
+  /** Attempts of deleted jobs that may still be running. */
   readonly orphans: Set<string>;
   /** Upper bound on running orphans, from the node's own report. */
   orphansMax: number;

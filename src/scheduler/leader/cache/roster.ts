@@ -65,7 +65,7 @@ export class Roster {
     this.#onChange = onChange;
   }
 
-  /** Adds or updates a node from its row, keeping its open executions and reservations. */
+  /** Adds or updates a node from its row, keeping its open attempts and reservations. */
   register(row: NodeRow): void {
     const known = this.#nodes.get(row.node);
     // A new session proves that the node is alive; an existing one needs a heartbeat.
@@ -120,7 +120,7 @@ export class Roster {
     if (entry?.open.delete(execution)) this.#recount(entry);
   }
 
-  /** Keeps counting the slots of a deleted job's executions, whose rows are about to be purged. */
+  /** Keeps counting the slots of a deleted job's attempts, whose rows are about to be purged. */
   orphan(uid: string): void {
     for (const entry of this.#nodes.values()) {
       for (const execution of entry.open) {
@@ -142,7 +142,7 @@ export class Roster {
     }
   }
 
-  /** Caps the orphans by the execution count that the node reports (`held`), since some may never have reached it. */
+  /** Caps the orphans by the attempt count that the node reports (`held`), since some may never have reached it. */
   boundOrphans(node: string, boot: number, held: number): void {
     const entry = this.#nodes.get(node);
     if (entry?.row.boot !== boot || entry.orphans.size === 0) return;
@@ -283,13 +283,13 @@ export class Roster {
     return entry !== undefined && (entry.isLive || entry.isAwaited);
   }
 
-  /** Whether the node has not been heard recently, so that it and its executions may be dead. */
+  /** Whether the node has not been heard recently, so that it and its attempts may be dead. */
   isSilent(node: string): boolean {
     const entry = this.#nodes.get(node);
     return entry === undefined || !(entry.isLive || entry.isFull || entry.row.isDrained === true);
   }
 
-  /** Whether another run of the same job has an execution on the node. */
+  /** Whether another run of the same job has an attempt on the node. */
   hasOtherRunOn(run: string, node: string): boolean {
     const [uid] = partsOfRun(run);
     for (const execution of this.#nodes.get(node)?.open ?? [])

@@ -102,7 +102,7 @@ export function orphanUnits(state: State, { id, holds }: RunRow, attempts: reado
     state.put(keys.open(execution), { type: 'open', node, session, assignedMs });
 }
 
-/** Whether the leader must keep tracking an open execution of a deleted job. */
+/** Whether the leader must keep tracking an open attempt of a deleted job. */
 export function holdsOrphanedUnits(state: State, execution: string): boolean {
   const run = parseAttemptId(execution)?.run;
   if (run === undefined) return false;

@@ -1,6 +1,6 @@
 /**
  * Events emitted by `apply`. They alone keep the leader's cache current, so every change to due jobs, waiting runs,
- * unfinished executions or nodes needs an event. A new leader reads the rows instead of past events.
+ * unfinished attempts or nodes needs an event. A new leader reads the rows instead of past events.
  */
 
 import type { ExecutionOutcome } from '../../../jobs/execution.ts';
@@ -53,9 +53,9 @@ export type StateEvent =
       readonly latenessMs: number | null;
       readonly reason: string;
     }
-  /** The execution must be killed, or must not start. */
+  /** The attempt must be killed, or must not start. */
   | { readonly type: 'stopped'; readonly execution: string; readonly node: string }
-  /** A result for an unknown or already finished execution. The node may discard it. */
+  /** A result for an unknown or already finished attempt. The node may discard it. */
   | { readonly type: 'late-finish'; readonly execution: string }
   | {
       readonly type: 'run-ended';

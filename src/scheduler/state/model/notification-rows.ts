@@ -48,7 +48,7 @@ export interface RunSummary extends NotificationRun {
   readonly reasonCode?: ReasonCode;
 }
 
-/** An execution whose output goes to the processors of its job. */
+/** An attempt whose output goes to the processors of its job. */
 export interface Output extends Omit<OutputDue, 'mayBeRepeated' | 'job'> {
   readonly type: 'output';
   readonly job: NotifiedJob;

@@ -214,7 +214,7 @@ function viewOfJob(source: RowSource, uid: string): JobView | null {
   return row === undefined ? null : jobView(source, row);
 }
 
-/** Returns all executions of a run, ordered by target and then by attempt. */
+/** Returns all attempts of a run, ordered by target and then by attempt. */
 export function executionsOf(source: RowSource, run: RunRow): readonly ExecutionView[] {
   const attempts: ExecutionView[] = [];
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {

@@ -153,7 +153,7 @@ export interface ExecutionRow extends RecordedError {
   readonly node: string;
   readonly nodeName: string;
   readonly session: number;
-  /** Fencing token, derived from the index of the log entry that assigned the execution. */
+  /** Fencing token, derived from the index of the log entry that assigned the attempt. */
   readonly fence: number;
   /** Number of this target's earlier attempts that may have started. */
   readonly tries: number;

@@ -159,7 +159,7 @@ export function shortageFields(
   return lack === undefined ? {} : { lack, tags: overrides?.tags ?? job.tags };
 }
 
-/** Queues a finished execution's output for its job's processors, like a notification. */
+/** Queues a finished attempt's output for its job's processors, like a notification. */
 export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, ended: ExecutionRow): void {
   const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = attemptView(
     run,

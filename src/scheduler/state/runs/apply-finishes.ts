@@ -1,4 +1,4 @@
-/** Records finished executions, then schedules a retry or ends the run (`apply-ends.ts`), as `decide-finish.ts` decides. */
+/** Records finished attempts, then schedules a retry or ends the run (`apply-ends.ts`), as `decide-finish.ts` decides. */
 
 import type { Finish } from '../../../jobs/execution.ts';
 import { CAUSE } from '../../../jobs/run.ts';
@@ -113,7 +113,7 @@ function wasCancelled(run: RunRow, { outcome }: Finish): boolean {
   return outcome === 'cancelled' && run.isStopped === true;
 }
 
-/** As in Dkron, the counters count executions. Attempts that never started are not counted. */
+/** As in Dkron, the counters count attempts, except those that never started. */
 function countOutcome(applying: ApplyContext, uid: string, { change }: RunRow, finish: Finish): void {
   const { state, loggedMs } = applying;
   tallyAttempt(applying, uid, finish);

@@ -57,7 +57,7 @@ export function classifyFinish(state: State, reported: Finish): EndedAttempt | U
   if (lacksResult(state, run, reported)) return { type: 'incomplete' };
   const free = isLate ? null : freeAttempt(job, run, row, reported);
   const finish = free?.finish ?? withShutdownOutcome(run, settleResult(run, reported));
-  // An execution that was cancelled before it started reports no start time.
+  // An attempt that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
   return { type: 'ended', job, run, row, parts, finish, hasStarted, isLate, free };
 }
@@ -96,7 +96,7 @@ export function decideNextStep(applying: ApplyContext, attempt: EndedAttempt, re
 }
 
 /**
- * A stopping node kills its executions and reports them as lost. They are known to be dead, so they count as failed, or
+ * A stopping node kills its attempts and reports them as lost. They are known to be dead, so they count as failed, or
  * as cancelled if the run was being cancelled.
  */
 function withShutdownOutcome({ isStopped }: RunRow, reported: Finish): Finish {
