@@ -13,7 +13,9 @@ export interface ForwardedEvent {
 }
 
 /** Sends one event with version 1 of the Forward protocol of Fluentd and Fluent Bit. */
-function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent, signal: AbortSignal): Promise<void> {
+async function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent, signal: AbortSignal): Promise<void> {
+  const { encode } = await import('@msgpack/msgpack');
+  signal.throwIfAborted();
   return new Promise((resolve, reject) => {
     const socket = createConnection({ host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS });
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
@@ -26,33 +28,8 @@ function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent, signa
     });
     socket.on('error', reject);
     socket.on('close', () => reject(new Error(`${host}:${port} closed the connection before it had the output`)));
-    socket.write(pack([tag, Math.floor(atMs / 1_000), record, { chunk }]));
+    socket.write(encode([tag, Math.floor(atMs / 1_000), record, { chunk }]));
   });
-}
-
-/** The subset of MessagePack that the Forward protocol needs. */
-type Packed = string | number | readonly Packed[] | { readonly [key: string]: Packed };
-
-function pack(value: Packed): Buffer {
-  if (typeof value === 'number') return head(0xce, value);
-  if (typeof value === 'string') {
-    const bytes = Buffer.from(value);
-    return Buffer.concat([head(0xdb, bytes.length), bytes]);
-  }
-  if (isList(value)) return Buffer.concat([head(0xdd, value.length), ...value.map(pack)]);
-  const entries = Object.entries(value);
-  return Buffer.concat([head(0xdf, entries.length), ...entries.flat().map(pack)]);
-}
-
-/** A type byte followed by an unsigned 32-bit integer. */
-function head(kind: number, count: number): Buffer {
-  const bytes = Buffer.alloc(5, kind);
-  bytes.writeUInt32BE(count, 1);
-  return bytes;
-}
-
-function isList(value: Packed): value is readonly Packed[] {
-  return Array.isArray(value);
 }
 
 const PORT = 24_224;
