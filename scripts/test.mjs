@@ -44,6 +44,8 @@ const isEditLoop = option === '--changed' || (names.length === 1 && args.length 
 if (!isEditLoop && !names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
 // Tests start thousands of short processes.
 process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
+// Without keys, the AWS SDK would ask the machine's metadata service for a role.
+process.env.AWS_EC2_METADATA_DISABLED = 'true';
 const groups = groupsOf(names);
 const report = new Report({ groupCount: groups.length, isStrict: Boolean(process.env.CI) });
 const run = async (group, options) => report.add(await runGroup(group, options));

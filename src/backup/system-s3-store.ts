@@ -1,89 +1,59 @@
 /** Stores and reads backups in S3 or a compatible object store. Large files use multipart uploads. */
+import { createHash, getFips } from 'node:crypto';
+import type { CompletedPart, ListObjectsV2Output } from '@aws-sdk/client-s3';
 import { CodedError } from '../base/errors.ts';
+import { installCommand, isInstalled } from '../base/process/system-packages.ts';
 import type { PutOptions, StoredFile, TreeStore } from './backup-store.ts';
-import { elementsOf, requestS3, type S3Account } from './system-s3-request.ts';
+import type { S3Request } from './system-s3-client.ts';
 
 /** Each part is buffered in memory. S3 allows 10,000 parts of at least 5 MiB. */
 const PART_BYTES = 16 * 1024 * 1024;
 const READ_BYTES = 4 * 1024 * 1024;
 const PAGES_MAX = 1_000;
-/** The root element is `ListBucketResult`, or a similar name in some stores. */
-const LISTING_END = /<\/List\w+>|<List\w+[^<>]*\/>/;
+const SDK = '@aws-sdk/client-s3';
+
+interface Bucket {
+  readonly Bucket: string;
+  readonly path: string;
+  request<Output>(what: string, send: S3Request<Output>['send'], exclusiveKey?: string): Promise<Output>;
+}
 
 export function isS3(location: string): boolean {
   return /^s3:/i.test(location);
 }
 
-export function missingForS3(location: string, environment: NodeJS.ProcessEnv): readonly string[] {
-  return isS3(location) ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].filter((name) => !environment[name]) : [];
+/** Returns the remedy if the SDK, an optional package, is not installed. */
+export function missingS3Package(): string | undefined {
+  const file = import.meta.filename;
+  return isInstalled(SDK, file) ? undefined : `needs the npm package ${SDK}: run ${installCommand(SDK, file)}`;
 }
 
 /** `location` is `s3://bucket/prefix`. */
 export function openS3Store(location: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): TreeStore {
-  const { account, path } = parseS3Location(location, environment);
-  const prefix = path === '' ? '' : `${path}/`;
-  const put = async (
-    key: string,
-    parts: AsyncIterator<Uint8Array>,
-    signal: AbortSignal,
-    options?: PutOptions,
-  ): Promise<number> => {
-    const first = await parts.next();
-    const second = await parts.next();
-    const body = first.done === true ? new Uint8Array(0) : first.value;
-    if (second.done === true) {
-      await requestS3(account, { method: 'PUT', key, body, signal, ...options });
-      return body.length;
-    }
-    const begun = await requestS3(account, { method: 'POST', key, query: { uploads: '' }, signal });
-    const uploadId = elementsOf(String(begun.body), 'UploadId')[0] ?? '';
-    try {
-      const etags: string[] = [];
-      let bytes = 0;
-      const send = async (part: Uint8Array): Promise<void> => {
-        const query = { partNumber: String(etags.length + 1), uploadId };
-        const { headers } = await requestS3(account, { method: 'PUT', key, query, body: part, signal });
-        etags.push(headers.etag ?? '');
-        bytes += part.length;
-      };
-      await send(body);
-      for (let next: IteratorResult<Uint8Array> = second; next.done !== true; next = await parts.next())
-        await send(next.value);
-      const listed = etags.map((etag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${etag}</ETag></Part>`);
-      const whole = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
-      await requestS3(account, { method: 'POST', key, query: { uploadId }, body: whole, signal, ...options });
-      return bytes;
-    } catch (error) {
-      // Abort the upload, or its parts would remain and be billed.
-      await requestS3(account, { method: 'DELETE', key, query: { uploadId } }).catch(() => {});
-      throw error;
-    }
-  };
+  const bucket = openBucket(location, environment);
+  const prefix = bucket.path === '' ? '' : `${bucket.path}/`;
   return {
     place: `s3://${location.slice('s3://'.length)}`,
     at: (folder) => openS3Store(`${location.replace(/\/+$/, '')}/${folder}`, environment, partBytes),
     async folders() {
-      const paths: string[] = [];
-      for await (const text of listPages(account, { prefix, delimiter: '/' }))
-        paths.push(...elementsOf(text, 'Prefix'));
-      // The response also repeats the requested prefix, and a folder may span two pages.
-      return [...new Set(paths)].map((found) => found.slice(prefix.length, -1)).filter((name) => name !== '');
+      // A folder may span two pages.
+      const names = new Set<string>();
+      for await (const { CommonPrefixes = [] } of listPages(bucket, { Prefix: prefix, Delimiter: '/' }))
+        for (const { Prefix = '' } of CommonPrefixes) names.add(Prefix.slice(prefix.length, -1));
+      return [...names].filter((name) => name !== '');
     },
     // A folder exists only as a prefix of its objects.
     removeFolder: async () => {},
     async list(namePrefix) {
       const files: StoredFile[] = [];
-      for await (const text of listPages(account, { prefix: `${prefix}${namePrefix}` })) {
-        const sizes = elementsOf(text, 'Size').map(Number);
-        for (const [at, key] of elementsOf(text, 'Key').entries())
-          files.push({ name: key.slice(prefix.length), bytes: sizes[at] ?? 0 });
-      }
+      for await (const { Contents = [] } of listPages(bucket, { Prefix: `${prefix}${namePrefix}` }))
+        for (const { Key = '', Size = 0 } of Contents) files.push({ name: Key.slice(prefix.length), bytes: Size });
       return files;
     },
     async put(name, bytes, signal, options) {
       const parts = inParts(bytes, partBytes);
       try {
-        return await put(`${prefix}${name}`, parts, signal, options);
+        return await upload(bucket, `${prefix}${name}`, parts, signal, options);
       } finally {
         // Close the source, which otherwise keeps its state snapshot open.
         await parts.return(undefined);
@@ -91,29 +61,82 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
     },
     read: (name, chunkBytes) => readS3File(`${location.replace(/\/+$/, '')}/${name}`, environment, chunkBytes),
     async remove(name) {
-      await requestS3(account, { method: 'DELETE', key: `${prefix}${name}` });
+      const Key = `${prefix}${name}`;
+      await bucket.request(`DELETE ${Key}`, (s3) => s3.deleteObject({ Bucket: bucket.Bucket, Key }));
     },
   };
 }
 
+async function upload(
+  { Bucket, request }: Bucket,
+  Key: string,
+  parts: AsyncIterator<Uint8Array>,
+  abortSignal: AbortSignal,
+  { isExclusive = false }: PutOptions = {},
+): Promise<number> {
+  const [exclusiveKey, options] = [isExclusive ? Key : undefined, { abortSignal }];
+  const first = await parts.next();
+  const second = await parts.next();
+  const body = first.done === true ? new Uint8Array(0) : first.value;
+  if (second.done === true) {
+    const object = { Bucket, Key, ...withChecksum(body) };
+    await request(`PUT ${Key}`, (s3, condition) => s3.putObject({ ...object, ...condition }, options), exclusiveKey);
+    return body.length;
+  }
+  const { UploadId } = await request(`POST ${Key}`, (s3) => s3.createMultipartUpload({ Bucket, Key }, options));
+  const target = { Bucket, Key, UploadId };
+  try {
+    const Parts: CompletedPart[] = [];
+    let bytes = 0;
+    const send = async (part: Uint8Array): Promise<void> => {
+      const input = { ...target, PartNumber: Parts.length + 1, ...withChecksum(part) };
+      const { ETag } = await request(`PUT ${Key}`, (s3) => s3.uploadPart(input, options));
+      Parts.push({ PartNumber: input.PartNumber, ETag });
+      bytes += part.length;
+    };
+    await send(body);
+    for (let next: IteratorResult<Uint8Array> = second; next.done !== true; next = await parts.next())
+      await send(next.value);
+    await request(
+      `POST ${Key}`,
+      (s3, condition) => s3.completeMultipartUpload({ ...target, MultipartUpload: { Parts }, ...condition }, options),
+      exclusiveKey,
+    );
+    return bytes;
+  } catch (error) {
+    // Abort the upload, or its parts would remain and be billed.
+    await request(`DELETE ${Key}`, (s3) => s3.abortMultipartUpload(target)).catch(() => {});
+    throw error;
+  }
+}
+
+/**
+ * Buckets with Object Lock require a checksum, and Content-MD5 is the one that all stores support. It is omitted in FIPS
+ * mode, where other buckets still work.
+ */
+function withChecksum(Body: Uint8Array): { readonly Body: Uint8Array; readonly ContentMD5?: string } {
+  return getFips() === 1 ? { Body } : { Body, ContentMD5: createHash('md5').update(Body).digest('base64') };
+}
+
 /** Throws unless the listing is complete and has each key once, because retention deletes files by it. */
-async function* listPages(account: S3Account, filter: Readonly<Record<string, string>>): AsyncGenerator<string> {
+async function* listPages(
+  { Bucket, request }: Bucket,
+  filter: { readonly Prefix: string; readonly Delimiter?: string },
+): AsyncGenerator<ListObjectsV2Output> {
   const failure = (why: string): CodedError =>
-    new CodedError('invalid', `the store's listing of '${filter['prefix']}' ${why}`);
+    new CodedError('invalid', `the store's listing of '${filter.Prefix}' ${why}`);
   const [keys, tokens] = [new Set<string>(), new Set<string>()];
   const addOnce = (seen: Set<string>, value: string): void => {
     if (seen.has(value)) throw failure('repeats itself');
     seen.add(value);
   };
   for (let token = ''; tokens.size < PAGES_MAX; addOnce(tokens, token)) {
-    const query = { 'list-type': '2', ...filter, ...(token !== '' && { 'continuation-token': token }) };
-    const text = String((await requestS3(account, { method: 'GET', key: '', query })).body);
-    if (!LISTING_END.test(text)) throw failure('is incomplete');
-    for (const key of elementsOf(text, 'Key')) addOnce(keys, key);
-    yield text;
-    token = elementsOf(text, 'NextContinuationToken')[0] ?? '';
-    const truncated = elementsOf(text, 'IsTruncated')[0]?.trim().toLowerCase();
-    if (truncated === 'false' || (truncated === undefined && token === '')) return;
+    const input = { Bucket, ...filter, ...(token !== '' && { ContinuationToken: token }) };
+    const page: ListObjectsV2Output = await request('GET the bucket', (s3) => s3.listObjectsV2(input));
+    for (const { Key = '' } of page.Contents ?? []) addOnce(keys, Key);
+    yield page;
+    token = page.NextContinuationToken ?? '';
+    if (!(page.IsTruncated ?? token !== '')) return;
     if (token === '') throw failure('is incomplete: it has no continuation token');
   }
   throw failure(`has more than ${PAGES_MAX} pages`);
@@ -128,15 +151,16 @@ export async function* readS3File(
   environment: NodeJS.ProcessEnv,
   readBytes = READ_BYTES,
 ): AsyncGenerator<Uint8Array> {
-  const { account, path: key } = parseS3Location(location, environment);
-  let same = {};
+  const { Bucket, path: Key, request } = openBucket(location, environment);
+  let IfMatch: string | undefined;
   for (let from = 0, size = 1; from < size;) {
-    const headers = { Range: `bytes=${from}-${from + readBytes - 1}`, ...same };
-    const { headers: responseHeaders, body } = await requestS3(account, { method: 'GET', key, headers });
-    yield body;
-    from += body.length;
-    size = Number(responseHeaders['content-range']?.split('/')[1] ?? from);
-    if (responseHeaders.etag !== undefined) same = { 'If-Match': responseHeaders.etag };
+    const input = { Bucket, Key, IfMatch, Range: `bytes=${from}-${from + readBytes - 1}` };
+    const { Body, ContentRange, ETag } = await request(`GET ${Key}`, (s3) => s3.getObject(input));
+    const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array(0);
+    yield bytes;
+    from += bytes.length;
+    size = Number(ContentRange?.split('/')[1] ?? from);
+    IfMatch = ETag ?? IfMatch;
   }
 }
 
@@ -155,31 +179,14 @@ async function* inParts(bytes: AsyncIterable<Uint8Array>, partBytes: number): As
   return undefined;
 }
 
-function parseS3Location(
-  location: string,
-  environment: NodeJS.ProcessEnv,
-): { readonly account: S3Account; readonly path: string } {
-  const missing = missingForS3(location, environment);
-  if (missing.length > 0) throw new CodedError('invalid', `S3 needs ${missing.join(' and ')} in the environment`);
-  const [, bucket = '', path = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/i.exec(location) ?? [];
-  const {
-    AWS_ACCESS_KEY_ID: accessKeyId = '',
-    AWS_SECRET_ACCESS_KEY: secretAccessKey = '',
-    AWS_SESSION_TOKEN: sessionToken = '',
-    AWS_REGION,
-    AWS_DEFAULT_REGION,
-    AWS_ENDPOINT_URL_S3,
-    AWS_ENDPOINT_URL,
-  } = environment;
-  const region = AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1';
-  const endpoint = (AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || '').replace(/\/+$/, '');
-  // Use path-style URLs for custom endpoints and for dotted bucket names, which Amazon's certificates do not cover.
-  const ownHost = bucket.includes('.') ? '' : `${bucket}.`;
-  const amazon = `https://${ownHost}s3.${region}.amazonaws.com${ownHost === '' ? `/${bucket}` : ''}`;
-  const account = {
-    url: endpoint === '' ? amazon : `${endpoint}/${bucket}`,
-    ...{ region, accessKeyId, secretAccessKey },
-    ...(sessionToken === '' ? {} : { sessionToken }),
+function openBucket(location: string, environment: NodeJS.ProcessEnv): Bucket {
+  const missing = missingS3Package();
+  if (missing !== undefined) throw new CodedError('invalid', `S3 ${missing}`);
+  const [, Bucket = '', path = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/i.exec(location) ?? [];
+  return {
+    Bucket,
+    path,
+    request: async (what, send, exclusiveKey) =>
+      (await import('./system-s3-client.ts')).requestS3(environment, { what, send, exclusiveKey }),
   };
-  return { account, path };
 }

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import type { SsoConfig } from '../api/access/sso-config.ts';
-import { missingForS3 } from '../backup/system-s3-store.ts';
+import { isS3, missingS3Package } from '../backup/system-s3-store.ts';
 import { CodedError, messageOf, type ValidationError } from '../base/errors.ts';
 import { readProxyConfig } from '../base/net/system-proxy-settings.ts';
 import { decodeText, parseJsonText } from '../base/text/decode.ts';
@@ -53,7 +53,7 @@ export async function loadSettings<Read extends NodeSettings>(
     warnings: joinWarnings = [],
     ...token
   } = node === 'agent' ? await readJoinSettings(settings) : {};
-  const all = [...faults, ...ofFiles, ...ofJoin, ...checkS3Credentials(settings), ...checkArchive(settings)];
+  const all = [...faults, ...ofFiles, ...ofJoin, ...checkS3Package(settings), ...checkArchive(settings)];
   if (all.length > 0) throw settingsError(all);
   const { post, faults: ofMessages, warnings } = await loadNotificationSettings(settings as Read);
   if (ofMessages.length > 0) throw settingsError(ofMessages);
@@ -114,12 +114,10 @@ function checkArchive({
   ];
 }
 
-/** S3 credentials come from the standard AWS environment variables, not from settings. */
-function checkS3Credentials({ backupDir = '' }: Partial<NodeSettings>): readonly ValidationError[] {
-  const missing = missingForS3(backupDir, ENVIRONMENT);
-  if (missing.length === 0) return [];
-  const message = `needs ${missing.join(' and ')} in the environment of the node`;
-  return [{ field: 'backup-dir', value: backupDir, allowed: 'a directory, or s3://BUCKET/PREFIX with them', message }];
+function checkS3Package({ backupDir = '' }: Partial<NodeSettings>): readonly ValidationError[] {
+  const message = isS3(backupDir) ? missingS3Package() : undefined;
+  if (message === undefined) return [];
+  return [{ field: 'backup-dir', value: backupDir, allowed: 'a directory, or s3://BUCKET/PREFIX with it', message }];
 }
 
 /** Collects the raw values from flags, environment and settings file. Throws `settings` if the file cannot be read. */

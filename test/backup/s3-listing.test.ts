@@ -18,6 +18,7 @@ for (const token of ['', 'stale'])
 for (const [fault, pages, message] of [
   ['is truncated without a token', [page('a', true, '')], /is incomplete/],
   ['is cut off', [page('a', false, '').slice(0, -10)], /is incomplete/],
+  ['is empty', [''], /is incomplete/],
   ['is a web page', ['<html>Sign in</html>'], /is incomplete/],
   ['repeats a token', [page('a', true, '1'), page('b', true, '1')], /repeats itself/],
   ['repeats a key', [page('a', true, '1'), page('a', false, '')], /repeats itself/],

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { cp } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { after, beforeEach, describe } from 'node:test';
 import { NameTakenError } from '../../src/backup/backup-store.ts';
-import { missingForS3, openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
+import { openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
+import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { startS3Server } from '../helpers/s3-server.ts';
 import { test } from '../helpers/slow.ts';
 
@@ -165,10 +167,25 @@ describe('the S3 backup store', () => {
     await assert.rejects(download.next(), /PreconditionFailed/);
   });
 
-  test('an S3 backup location requires the AWS environment variables, but a local directory does not', () => {
-    assert.deepEqual(missingForS3('s3://bucket', {}), ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY']);
-    assert.deepEqual(missingForS3('s3://bucket', s3.variables), []);
-    assert.deepEqual(missingForS3('/backups', {}), []);
+  test('an aborted upload sends nothing, and is not retried', async () => {
+    const store = openS3Store('s3://bucket', s3.variables);
+
+    await assert.rejects(store.put('a.gz', chunks('hello'), AbortSignal.abort()), /aborted/);
+
+    assert.deepEqual(s3.requests, []);
+  });
+});
+
+test('without the AWS SDK, an S3 location is refused with the command that installs it', async () => {
+  const folder = await temporaryDirectory();
+  const installed = `${folder}/node_modules/carillon`;
+  await cp(new URL('../../../package.json', import.meta.url), `${installed}/package.json`);
+  for (const path of ['base', 'backup/system-s3-store.js'])
+    await cp(new URL(`../../src/${path}`, import.meta.url), `${installed}/${path}`, { recursive: true });
+  const copy = await import(`${installed}/backup/system-s3-store.js`);
+
+  assert.throws(() => copy.openS3Store('s3://bucket', s3.variables), {
+    message: `S3 needs the npm package @aws-sdk/client-s3: run npm install --prefix ${folder} @aws-sdk/client-s3`,
   });
 });
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { requestS3 } from '../../src/backup/system-s3-request.ts';
+import { requestS3 } from '../../src/backup/system-s3-client.ts';
 import { openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
-import { S3_VARIABLES } from '../helpers/s3-server.ts';
 import { type RealS3, startMoto, startVersity } from './s3-servers.ts';
 
 /** S3's minimum size for every part but the last. */
@@ -54,26 +53,15 @@ for (const [name, start] of Object.entries({ VersityGW: startVersity, moto: star
   });
 }
 
-function accountOf({ variables }: RealS3, bucket: string) {
-  const { AWS_REGION: region, AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = S3_VARIABLES;
-  return { url: `${variables['AWS_ENDPOINT_URL']}/${bucket}`, region, accessKeyId, secretAccessKey };
+async function createBucket({ variables }: RealS3, Bucket: string): Promise<void> {
+  const input = { Bucket, ObjectLockEnabledForBucket: Bucket === 'locked' };
+  await requestS3(variables, { what: 'PUT the bucket', send: (s3) => s3.createBucket(input) });
 }
 
-async function createBucket(server: RealS3, bucket: string): Promise<void> {
-  const headers = bucket === 'locked' ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
-  const { AWS_REGION: region } = S3_VARIABLES;
-  const body = Buffer.from(
-    `<CreateBucketConfiguration><LocationConstraint>${region}</LocationConstraint></CreateBucketConfiguration>`,
-  );
-  await requestS3(accountOf(server, bucket), { method: 'PUT', key: '', headers, body });
-}
-
-async function enableObjectLock(server: RealS3, bucket: string): Promise<void> {
-  const body = Buffer.from(
-    '<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>' +
-      '<Mode>GOVERNANCE</Mode><Days>30</Days></DefaultRetention></Rule></ObjectLockConfiguration>',
-  );
-  await requestS3(accountOf(server, bucket), { method: 'PUT', key: '', query: { 'object-lock': '' }, body });
+async function enableObjectLock({ variables }: RealS3, Bucket: string): Promise<void> {
+  const Rule = { DefaultRetention: { Mode: 'GOVERNANCE', Days: 30 } } as const;
+  const input = { Bucket, ObjectLockConfiguration: { ObjectLockEnabled: 'Enabled', Rule } } as const;
+  await requestS3(variables, { what: 'PUT the lock', send: (s3) => s3.putObjectLockConfiguration(input) });
 }
 
 async function read(location: string, { variables }: RealS3): Promise<Buffer> {

@@ -22,7 +22,12 @@ export function spawnCarillon(
   } = {},
 ): Promise<CommandResult> {
   const [program, ...programArgs] = MAIN_COMMAND;
-  const env = { PATH: process.env['PATH'], HOME: process.env['HOME'], ...options.env };
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: process.env['HOME'],
+    AWS_EC2_METADATA_DISABLED: 'true',
+    ...options.env,
+  };
   const child = spawn(program, [...programArgs, ...args], { env, stdio: 'pipe' });
   const out: Buffer[] = [];
   const error: Buffer[] = [];

@@ -225,6 +225,13 @@ interface RunningProcess {
   readonly ended: Promise<ProcessResult>;
 }
 
+/** Without keys, the AWS SDK would use the developer's profile, or ask the machine's metadata service for a role. */
+const NO_AWS_ACCOUNT = {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: '/dev/null',
+  AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
+};
+
 /** Spawns a process without nats-server on its PATH, so that a node starts none. Tests that need one pass its URL. */
 function run(
   program: string,
@@ -238,6 +245,7 @@ function run(
       PATH: '/usr/bin:/bin',
       HOME: process.env['HOME'] ?? '',
       DOCKER_HOST: INVALID_DOCKER_HOST,
+      ...NO_AWS_ACCOUNT,
       ...COMPILE_CACHE,
       ...environment,
     },

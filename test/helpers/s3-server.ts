@@ -1,7 +1,8 @@
 /**
  * A fake S3 server. It verifies each request's AWS Signature Version 4 with an independent implementation, and accepts
- * single and multipart uploads. Like a bucket with Object Lock, it rejects files without a checksum. Errors use S3's
- * codes. `test/brokers/s3.test.ts` tests the store against real servers.
+ * single and multipart uploads. Like a bucket with Object Lock, it rejects files without a checksum, and like
+ * many compatible stores, it knows only Content-MD5. Errors use S3's codes.
+ * `test/brokers/s3.test.ts` tests the store against real servers.
  */
 import { createHash, createHmac } from 'node:crypto';
 import { once } from 'node:events';
@@ -71,9 +72,9 @@ export async function startS3Server(): Promise<S3Server> {
       return [200, '', { ETag: etagOf(body) }];
     }
     if (method === 'POST' && upload !== undefined) {
-      const listedParts = [...body.toString().matchAll(/<PartNumber>(\d+)<\/PartNumber><ETag>([^<]+)<\/ETag>/g)];
-      const partBodies = listedParts.map(([, number, etag]) => {
-        const part = upload.get(Number(number));
+      const partBodies = [...body.toString().matchAll(/<Part>.*?<\/Part>/g)].map(([listed]) => {
+        const part = upload.get(Number(/<PartNumber>(\d+)</.exec(listed)?.[1]));
+        const etag = /<ETag>([^<]+)</.exec(listed)?.[1]?.replaceAll('&quot;', '"');
         return part !== undefined && etagOf(part) === etag ? part : undefined;
       });
       if (partBodies.length === 0 || partBodies.includes(undefined)) return [400, errorText('InvalidPart')];
@@ -171,6 +172,7 @@ function validateRequest({ method, headers }: IncomingMessage, url: URL, body: B
   );
   const expected = hmac(key, ['AWS4-HMAC-SHA256', time, scope, sha256(canonical)].join('\n')).toString('hex');
   if (signature !== expected) return 'SignatureDoesNotMatch';
+  if (Object.keys(headers).some((name) => /^(x-amz-(sdk-)?checksum|expect$)/.test(name))) return 'NotImplemented';
   if (method !== 'PUT') return undefined;
   const checksum = headers['content-md5'];
   if (checksum === undefined) return 'InvalidRequest';

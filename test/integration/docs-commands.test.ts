@@ -339,6 +339,7 @@ async function runPage(page: string, script: string, folder: string): Promise<st
     MAIN,
     NATS_TOOL: compiledPath('../helpers/nats-tool.js'),
     JOB: job,
+    AWS_EC2_METADATA_DISABLED: 'true',
     ...COMPILE_CACHE,
   };
   const { code, output } = await new Promise<{ code: unknown; output: string }>((resolve) => {

@@ -1,11 +1,11 @@
 /** Loads and calls the client that a job needs, such as Kafka's. Runs on a thread in a child process of the node. */
 import { fileURLToPath } from 'node:url';
+import { installCommand, isInstalled } from '../../base/process/system-packages.ts';
 import { kindOf } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import { outgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext, ClientWork } from './common/client-context.ts';
-import { installCommand, isInstalled } from './common/system-packages.ts';
 import { omitIpServerNames } from './common/system-server-name.ts';
 
 // Node hides the deprecation warnings of `node_modules`, but not of bundled libraries. They would become the run's output.

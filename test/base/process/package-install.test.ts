@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { installCommand } from '../../../../src/executors/clients/common/system-packages.ts';
+import { installCommand } from '../../../src/base/process/system-packages.ts';
 
 const cases: readonly (readonly [folder: string, command: string])[] = [
   ['/usr/local/lib/node_modules/carillon', 'npm install --global --prefix /usr/local amqplib'],
