@@ -1,4 +1,4 @@
-/** A small `fetch` on top of `openRequest`. Node's own cannot use the outbound proxy or the system's CAs. */
+/** A small `fetch` on top of `openRequest`. Node's own lacks our bypass rules, and takes secrets along on redirects. */
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream';
 import { createBrotliDecompress, createUnzip } from 'node:zlib';
