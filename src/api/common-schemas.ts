@@ -61,7 +61,7 @@ export const JOB_PROBLEM = PROBLEM as Shape<
 >;
 
 export const REASONS_OF_WARNINGS = optional(
-  listOf(orNull(word(WARNING_REASONS)), 'the reason of each item of `warnings`, or null; absent if none has one'),
+  listOf(orNull(word(WARNING_REASONS)), 'the reason of each item of `warnings`, or null'),
 );
 
 export const PAUSE = object(

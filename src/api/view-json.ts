@@ -1,8 +1,9 @@
 /** Serialises runs, executions, schedule outcomes and nodes as Dkron does (with Go's zero values), plus our fields. */
+import { isResultOmitted } from '../jobs/stored-wording.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
-import { type ExecutionState, isResultOmitted } from '../jobs/execution.ts';
+import { type ExecutionState } from '../jobs/execution.ts';
 import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';

@@ -1,8 +1,8 @@
 /** Builds a run's context from its row. */
 
+import { isResultOmitted } from '../jobs/stored-wording.ts';
 import type { Writable } from '../base/defined-fields.ts';
 import type { AttemptWorkflow, ParentRun, RunContext } from '../executors/run-context.ts';
-import { isResultOmitted } from '../jobs/execution.ts';
 import { attributesOf } from '../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';

@@ -26,14 +26,6 @@ export const RESULT_TOO_LARGE = 'result too large';
 /** The `reason` of a successful attempt whose result could not be kept. */
 export type OmissionReason = `result ${string}`;
 
-/** Whether an attempt returned a result that is not in `result`: it was omitted, or is stored in parts. */
-export function isResultOmitted(
-  attempt: (Pick<Finish, 'result' | 'reason' | 'resultParts'> & { readonly state: string }) | undefined,
-): boolean {
-  if (attempt?.state !== 'succeeded' || attempt.result !== null) return false;
-  return attempt.resultParts !== undefined || attempt.reason.startsWith('result ');
-}
-
 /** A piece of a large result's JSON text. */
 export interface ResultPart {
   readonly execution: string;

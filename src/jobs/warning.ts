@@ -33,14 +33,13 @@ export function joinWarnings(warnings: readonly Warning[]): string {
   return warnings.map((warning) => fieldsOfWarning(warning).message).join(SEPARATOR);
 }
 
-/** The fields of a response body. `warning_reasons` is absent unless a warning has a reason. */
+/** The fields of a response body. */
 export function warningLists(warnings: readonly Warning[]): {
   readonly warnings: readonly string[];
-  readonly warning_reasons?: readonly (WarningReason | null)[];
+  readonly warning_reasons: readonly (WarningReason | null)[];
 } {
   const all = warnings.map(fieldsOfWarning);
-  const reasons = all.map(({ reason }) => reason ?? null);
-  return { warnings: all.map(({ message }) => message), ...(reasons.some(Boolean) && { warning_reasons: reasons }) };
+  return { warnings: all.map(({ message }) => message), warning_reasons: all.map(({ reason }) => reason ?? null) };
 }
 
 /** Percent-encodes anything that is not printable ASCII. The second header has one item for each part of the text. */

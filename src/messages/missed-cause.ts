@@ -1,20 +1,21 @@
 /** Explains the stored error of a missed run, such as `missed: no-target`, to people. */
+import { missIn } from '../jobs/stored-wording.ts';
 import { describeReason } from '../jobs/runs/describe-outcome.ts';
 
-const MISSED = /\bmissed: ([a-z-]+)/;
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   ['no-target', 'Start or add workers or agents, or raise start_within. Then retry the runs, or discard them.'],
   ['limit', 'Raise the limit or start_within. Then retry the runs, or discard them.'],
 ]);
 
 export function explainMiss(text: string): string {
-  return text.replace(MISSED, (whole, code: string) => {
-    const words = code === 'no-target' ? 'no worker or node took the run within start_within' : describeReason(code);
-    return words === code ? whole : words;
-  });
+  const miss = missIn(text);
+  if (miss === undefined) return text;
+  const { error, code } = miss;
+  const words = code === 'no-target' ? 'no worker or node took the run within start_within' : describeReason(code);
+  return words === code ? text : text.replace(error, words);
 }
 
 /** For missed runs that are kept as failures. */
 export function remedyOfMiss(cause: string): string {
-  return REMEDIES.get(MISSED.exec(cause)?.[1] ?? '') ?? 'Retry the runs, or discard them.';
+  return REMEDIES.get(missIn(cause)?.code ?? '') ?? 'Retry the runs, or discard them.';
 }

@@ -18,4 +18,4 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
 ];
 
 /** Fixes and formats, which no field or request selects. */
-export const AUTOMATIC_FEATURES: readonly Feature[] = ['converted-backups', 'recorded-errors'];
+export const AUTOMATIC_FEATURES: readonly Feature[] = ['converted-backups', 'recorded-errors', 'recorded-reasons'];

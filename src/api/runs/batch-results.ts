@@ -1,5 +1,5 @@
 /** Reads the outcomes of a batch's runs in request order, a page at a time. */
-import { isResultOmitted } from '../../jobs/execution.ts';
+import { isResultOmitted } from '../../jobs/stored-wording.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem, type RunState } from '../../jobs/run.ts';
 import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';

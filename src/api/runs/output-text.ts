@@ -1,6 +1,7 @@
 /** Turns the raw output of executions into text. `OutputText` decodes chunks without splitting a character. */
 
 import { stripVTControlCharacters } from 'node:util';
+import { timeLimitOf } from '../../jobs/stored-wording.ts';
 import { continuationBytes, decodeOutput, unfinishedBytes } from '../../base/text/decode.ts';
 import type { StreamName } from '../../executors/streams.ts';
 import { exceptionMessage } from '../../jobs/runs/exception-message.ts';
@@ -118,8 +119,8 @@ export function withoutEndingLine(output: string, ended: Ended): string {
 export function endingLine({ outcome, reason }: Ended): string {
   if (typeof outcome !== 'string' || outcome === 'succeeded') return '';
   const why = typeof reason === 'string' ? reason : '';
-  const [, limitMs] = /^time limit of ([0-9]+) ms$/.exec(why) ?? [];
-  if (limitMs !== undefined) return `timed out after ${formatDuration(Number(limitMs))}\n`;
+  const limit = timeLimitOf(why);
+  if (limit?.detail === '') return `timed out after ${formatDuration(limit.limitMs)}\n`;
   if (why === '') return `${outcome}\n`;
   return outcome === 'failed' ? `${why}\n` : `${outcome}: ${why}\n`;
 }

@@ -2,6 +2,7 @@
  * Explains in words why a run is waiting, failed or was missed, so that the web UI, the CLI and `why` agree. Jobs and
  * the holders of shared limits are read once per response.
  */
+import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Units } from '../../jobs/placement/concurrency-limit.ts';
 import { shortageAmong } from '../../jobs/placement/live-shortage.ts';
@@ -16,7 +17,6 @@ import {
   HOLDERS_MAX,
   type WaitContext,
 } from '../../jobs/runs/describe-wait.ts';
-import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { describeExpiredRetry, describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';

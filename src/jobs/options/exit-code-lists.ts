@@ -54,11 +54,6 @@ export function withListedRetry<Ended extends Failure>(ended: Ended, lists: Exit
   return { ...ended, reason, retryInMs: null };
 }
 
-/** Returns what `withListedRetry` has added to a stored reason, or ''. */
-export function noRetrySuffix(reason: string): string {
-  return reason.endsWith(NOT_RETRIED) ? `, ${NOT_RETRIED}` : '';
-}
-
 function parseExitCodes(text: string): readonly number[] | undefined {
   const codes = new Set<number>();
   for (const item of new Set(text.match(/[^\s,]+/g))) {

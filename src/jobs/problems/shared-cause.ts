@@ -1,5 +1,5 @@
 /** Decides which problems of different jobs have the same cause. The overview and incidents both group by it. */
-import { redirectSuffix } from '../runs/redirected-output.ts';
+import { redirectSuffix, endingOfCause } from '../stored-wording.ts';
 
 interface CausedProblem {
   readonly kind: string;
@@ -14,8 +14,6 @@ interface CausedProblem {
 
 const OF_ERRORS: readonly string[] = ['failed-run', 'failing-attempts', 'unretried-failures'];
 const OF_PLACEMENT: readonly string[] = ['missed', 'unattended-backlog', 'growing-backlog', 'paused-backlog'];
-/** Unrelated jobs end like this too. */
-const BARE_ERROR = /^(|exit code -?\d+|ended by \S+|timed out|failed|not started|missed(: \S+)?|other errors)$/;
 
 /** If not, grouping need not read the problem's cause. */
 export function mayShareCause({ kind, lostNode }: Pick<CausedProblem, 'kind' | 'lostNode'>): boolean {
@@ -35,7 +33,8 @@ export function sharedCauseOf({
   const group = id && job?.httpHost ? `${id} ${job.httpHost}` : id;
   if (lostNode !== undefined) return `agent-down ${lostNode}`;
   if (!OF_ERRORS.includes(kind)) return placement;
-  // A host that hangs is a shared cause too.
-  const isBare = (BARE_ERROR.test(cause) && !(job?.httpHost && cause === 'timed out')) || redirectSuffix(cause) !== '';
+  // Unrelated jobs end in the same ways, but a host that hangs is a shared cause.
+  const ending = endingOfCause(cause);
+  const isBare = (ending !== undefined && !(job?.httpHost && ending === 'timed-out')) || redirectSuffix(cause) !== '';
   return group === undefined || isBare ? undefined : `error ${group}`;
 }

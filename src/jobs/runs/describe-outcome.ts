@@ -1,5 +1,6 @@
 /** Human-readable descriptions of outcomes, shared by the API, the command line and the web UI. */
 
+import { timeLimitOf } from '../stored-wording.ts';
 import type { ReasonCode } from '../execution.ts';
 import { BLACKOUT, NODE_STOPPED, SNOOZED } from '../execution.ts';
 import type { FireReason } from '../fire.ts';
@@ -76,7 +77,7 @@ export function describeEnding({ outcome, exit_code: code, signal, reason, reaso
     case 'lost':
       return describeLoss(reasonCode, reason, 'its node died');
     case 'timed-out':
-      return `timed out${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
+      return `timed out${timeLimitOf(reason)?.detail ?? ''}`;
     case 'cancelled':
       return reasonCode === SNOOZED ? 'was snoozed' : 'was stopped';
     case 'refused':

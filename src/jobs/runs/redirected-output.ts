@@ -5,7 +5,6 @@
 import { splitWords } from '../options/split-words.ts';
 
 const PREFIX = ', output redirected to ';
-const NOTE = new RegExp(`^exit (?:status|code) \\d+(${PREFIX}.*?)(?:, not retried .*)?$`);
 const TOKEN =
   /#.*|[\d&]?>[>&|]?|\|\||\(\((?:[^()]|\([^()]*\))*\)\)|[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`|\$\(\((?:[^()]|\([^()]*\))*\)\)|\$\([^()]*\)|\\.|[^\s;&|()>])+/g;
 /** The first group is the operator with the rest of its line. */
@@ -22,11 +21,6 @@ export function describeRedirect(words: readonly string[]): string {
   const targets = new Set(targetsInShell(words).filter((target) => target.length <= TARGET_CHARACTERS_MAX));
   if (targets.size > 1) targets.delete('/dev/null');
   return targets.size === 0 ? '' : PREFIX + [...targets].slice(-TARGETS_MAX).join(' and ').replace(/\s/g, ' ');
-}
-
-/** Returns what `describeRedirect` has added to a reason or cause, or ''. */
-export function redirectSuffix(reason: string): string {
-  return NOTE.exec(reason)?.[1] ?? '';
 }
 
 function targetsInShell(words: readonly string[]): readonly string[] {

@@ -1,4 +1,5 @@
 /** Words an incident report for people: what, how many, since when, the cause, a link and the next command. Nothing is escaped. */
+import { isMiss, isNodeDeath } from '../../jobs/stored-wording.ts';
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
@@ -40,7 +41,6 @@ export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
 }
 
 const LINE_CHARACTERS_MAX = 400;
-const NODE_DIED = 'its node died';
 const RESTORE_DETAIL =
   'Open incidents are reported again, unless they are acknowledged. Other incidents that opened after the restored state was saved get no further message: check their jobs, and close them yourself.';
 const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ', resolved: '' } as const;
@@ -125,8 +125,8 @@ export function footerOf(text: ReportText, shown: number = text.changes.length):
 function explained(change: IncidentChange): IncidentChange {
   const { kind, cause, host } = change;
   const node = lostNodeOf(change);
-  if (node !== undefined && cause === NODE_DIED) return { ...change, cause: `node ${node} died` };
-  const words = cause.startsWith('missed: ') ? explainMiss(cause) : cause;
+  if (node !== undefined && isNodeDeath(cause)) return { ...change, cause: `node ${node} died` };
+  const words = isMiss(cause) ? explainMiss(cause) : cause;
   if (node === undefined) return { ...change, cause: withHost(words, host) };
   return { ...change, cause: kind === 'unretried-failures' ? `${describeLostAgent(node)}; ${words}` : words };
 }
@@ -142,7 +142,7 @@ function lostNodeAdvice(change: IncidentChange): string {
   const check = change.isPast
     ? ''
     : ` Check the process and network of node ${node}, and restart it if it has stopped or hangs.`;
-  if (change.cause !== NODE_DIED) return check && `.${check}`;
+  if (!isNodeDeath(change.cause)) return check && `.${check}`;
   return `.${check} The failed runs may have done some or all of their work, and will not be retried automatically.`;
 }
 
@@ -204,7 +204,7 @@ function detailOf(change: IncidentChange): string {
   const { kind, jobs, count, cause, advice, isEscalated, isUndercounted, isPast, percent, runType } = change;
   if (kind === DROPPED_FAILURES)
     return `${formatCount(count)} dropped so far (${lifetimeOf(jobs)}). Dropped runs cannot be retried. ${advice}`;
-  if (kind === 'unretried-failures' && cause.startsWith('missed: ')) return remedyOfMiss(cause);
+  if (kind === 'unretried-failures' && isMiss(cause)) return remedyOfMiss(cause);
   if (!isFailing(change)) return advice || definitionOf(kind).remedy;
   const type = runType === undefined ? '' : ` (${count > 1 ? 'such as ' : ''}type ${runType})`;
   const share = percent === undefined ? '; most runs now fail' : `; ${percent}% of recent runs fail with this error`;

@@ -1,5 +1,6 @@
 /** Renders a notification from its row. `apply` must not do this, since rows must not depend on the build. */
 
+import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
 import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
@@ -10,7 +11,6 @@ import {
   describeWait,
   type WaitContext,
 } from '../../jobs/runs/describe-wait.ts';
-import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';

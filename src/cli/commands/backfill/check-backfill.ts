@@ -22,7 +22,7 @@ export async function checkBackfill(
 
 /** Throws unless the server knows, for every time, whether it has already run. */
 export function refuseUnknown(name: string, check: BackfillCheck | undefined): void {
-  if (check !== undefined && !check.warning_reasons?.includes('unknown-result')) return;
+  if (check?.warning_reasons?.includes('unknown-result') === false) return;
   const why = check === undefined ? 'the server could not check them' : 'its older runs are no longer retained';
   throw new CodedError(
     'conflict',

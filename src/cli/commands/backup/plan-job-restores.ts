@@ -1,4 +1,5 @@
 /** `carillon restore --job` and `--all-jobs`: checks the permissions, names and parents of all jobs before it changes any. */
+import { isRestorePlaceholder } from '../../../jobs/stored-wording.ts';
 import type { Version } from '../../../api/audit/schemas.ts';
 import type { Job } from '../../../api/job-schemas.ts';
 import type { Loss, WantedJob } from '../../../backup/archive/lost-runs.ts';
@@ -17,7 +18,6 @@ import { jobNamed, statusRow } from '../../../scheduler/state/core/apply-context
 import { readMeta } from '../../../scheduler/state/core/state.ts';
 import { payloadParts } from '../../../scheduler/state/events/payload-store.ts';
 import {
-  PLACEHOLDER_PREFIX,
   placeholderName,
   type RestoredRun,
   readSource,
@@ -109,7 +109,7 @@ async function readTarget(session: Session, name: string): Promise<Target> {
   const restoredStates = items.flatMap(({ source, done, backup_index: index, latest_payloads: isLatest = false }) =>
     done ? { origin: source.split('+')[0] ?? '', index, hasLatestPayloads: isLatest } : [],
   );
-  const hasRestore = items.length > 0 || live?.displayname.startsWith(PLACEHOLDER_PREFIX) === true;
+  const hasRestore = items.length > 0 || isRestorePlaceholder(live?.displayname ?? '');
   const progress = { hasRestore, restores: items, restoredStates, hasKeptPosition: restores?.kept_position === true };
   return { name, live, liveUid: live?.uid, deletions, deletedMs, ...progress };
 }

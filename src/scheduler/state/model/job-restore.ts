@@ -9,9 +9,8 @@ import type { KeptStatistics } from './statistics-rows.ts';
 
 export const RESTORED_RUNS_MAX = 75;
 export const UNKNOWN_RETRIES = -1;
+/** Servers below level 18 recognise the pause by this reason. */
 export const RESTORE_PAUSE = { untilMs: null, reason: 'restored from a backup', isHolding: true } as const;
-/** The reason of an earlier pause follows this. */
-export const KEPT_PAUSE_PREFIX = `${RESTORE_PAUSE.reason}, and paused before: `;
 
 export interface RestoreRuns {
   readonly type: 'restore-runs';
@@ -102,11 +101,9 @@ export function readSource(source: string): { readonly createdMs: number; readon
   return { createdMs: Number.parseInt(source.slice(source.indexOf('@') + 1), 10), isDeletion: !/[~^]/.test(source) };
 }
 
-export const PLACEHOLDER_PREFIX = 'unfinished restore of ';
-
 /** The display name until the runs are restored. It identifies the job if the command is interrupted after creating it. */
 export function placeholderName(row: JobRow): string {
-  return `${PLACEHOLDER_PREFIX}${restoreSourceOf(row)}`;
+  return `unfinished restore of ${restoreSourceOf(row)}`;
 }
 
 export function mayHaveRun({ phase, dueMs }: RestoredRun, reachesDeletion: boolean, nowMs: number): boolean {

@@ -1,5 +1,6 @@
 /** Enqueues requested runs: manual runs, event runs and backfills. */
 
+import { isRestorePlaceholder } from '../../../jobs/stored-wording.ts';
 import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
 import type { Job } from '../../../jobs/job.ts';
@@ -35,7 +36,6 @@ import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
-import { PLACEHOLDER_PREFIX } from '../model/job-restore.ts';
 import { hasUnknownRetry, isRerun, workOfRun, workOfTime } from '../model/owed-work.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -269,7 +269,7 @@ export function jobToRun(
   if (command.checkedIndex !== undefined && command.checkedIndex !== row.modifiedIndex)
     return refused('conflict', `job '${command.name}' has changed since the request was validated`);
   if (!row.job.disabled || !(command.isEvent === true || triggersOf(row.job).isScheduled)) return row;
-  if (row.job.displayName.startsWith(PLACEHOLDER_PREFIX))
+  if (isRestorePlaceholder(row.job.displayName))
     return refused('overloaded', `job '${command.name}' is being restored: try again when that is done`);
   return refused('not-found', `job '${command.name}' is disabled: enable it first`);
 }

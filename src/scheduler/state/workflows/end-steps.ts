@@ -1,6 +1,6 @@
 /** Ends steps. Their children are notified at the end of the entry, or by later entries (`runs/start-children.ts`). */
 
-import { isResultOmitted } from '../../../jobs/execution.ts';
+import { isResultOmitted } from '../../../jobs/stored-wording.ts';
 import type { RunOrder } from '../../../jobs/ids.ts';
 import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
 import { type LogicalTime, stepOutcomeOf } from '../../../jobs/workflows/workflow.ts';

@@ -125,6 +125,30 @@ test("runs whose start_within passes during the restore's pause are kept, whatev
   assert.equal(machine.status(uid).interruptedRuns, 2);
 });
 
+test("the restore's pause is recognised by a recorded fact whatever its reason, until another pause replaces it", () => {
+  const { machine, uid, send } = setup();
+  const pause = (reason: string, fields = {}) => {
+    machine.submit({
+      type: 'set-pause',
+      of: { type: 'job', name: 'job' },
+      pause: { untilMs: null, reason, ...fields },
+    });
+    return machine.status(uid).paused?.restore;
+  };
+  machine.put({ name: 'job', startWithinMs: MINUTE_MS, keepFailures: 1 });
+  send({ runs: [restoredRun(), restoredRun({ cause: 'e' })] });
+  assert.deepEqual(machine.status(uid).paused?.restore, { earlierReason: null });
+
+  pause('in other words', { restore: { earlierReason: 'audit' } });
+  assert.deepEqual(pause('in other words'), { earlierReason: 'audit' });
+  machine.nowMs += 2 * MINUTE_MS;
+  const waits = machine.openRuns(uid).map(({ id }) => ({ run: id, ordinal: null }));
+  machine.apply({ type: 'expire', nowMs: machine.nowMs, waits });
+
+  assert.equal(machine.status(uid).interruptedRuns, 2);
+  assert.equal(pause('maintenance'), undefined);
+});
+
 test("a restored failure does not trigger the job's children again", () => {
   const { machine, send, phases } = setup();
   machine.put({ name: 'alarm', after: ['job failed'] });
