@@ -81,10 +81,10 @@ async function loadSsoFile(
   const document = await files.read('sso-file', ssoFile, readDocument, 'public');
   if (document === undefined) throw settingsError(faults);
   const readSecret = async (field: string, path: string, kind: 'password' | 'token'): Promise<string | undefined> => {
-    const file = new SecretFileReader();
+    const file = new SecretFileReader(field);
     const secret = await file.read('sso-file', path, kind === 'token' ? readToken : readPassword);
     faults.push(...file.faults.map((fault) => ({ ...fault, field, allowed: 'a file' })));
-    warnings.push(...file.warnings.map((warning) => warning.replace('--sso-file', field)));
+    warnings.push(...file.warnings);
     return secret;
   };
   const { readSsoConfig } = await import('./settings/sso-file.ts');
@@ -184,11 +184,11 @@ async function resolveFileOptions(document: Json, faults: ValidationError[], war
       const options = await Promise.all(
         Object.entries(given).map(async ([option, value]) => {
           if (!option.endsWith('_file') || typeof value !== 'string') return [option, value] as const;
-          const files = new SecretFileReader();
-          const text = await files.read('messages-file', value, readPassword);
           const field = `notifications-file.receivers.${name}.${option}`;
+          const files = new SecretFileReader(field);
+          const text = await files.read('messages-file', value, readPassword);
           faults.push(...files.faults.map((fault) => ({ ...fault, field, allowed: 'a file' })));
-          warnings.push(...files.warnings.map((warning) => warning.replace('--notifications-file', field)));
+          warnings.push(...files.warnings);
           // Use a placeholder on failure, so that the error is not reported twice.
           return [option.slice(0, -'_file'.length), text ?? 'http://localhost/'] as const;
         }),
