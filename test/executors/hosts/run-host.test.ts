@@ -67,9 +67,13 @@ const HOST_WITHOUT_FILES = `
   await made(folder + '/began');
   const giveBack = takeAllFiles();
   start('first', 'true');
+  while (endings.first === undefined) await setTimeout(5);
+  // The failed start has closed its output pipe.
+  const giveBackRest = takeAllFiles();
   start('second', 'true');
-  while (endings.first === undefined || endings.second === undefined) await setTimeout(5);
+  while (endings.second === undefined) await setTimeout(5);
   giveBack();
+  giveBackRest();
   writeFileSync(folder + '/go-on', '');
   start('third', 'true');
   while (host.runCount > 0) await setTimeout(20);
