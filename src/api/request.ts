@@ -1,6 +1,5 @@
 /** The transport-independent types of the API: the handlers' context, requests, responses and streamed events. */
 
-import { readWarnings, type Warning, warningHeader } from '../jobs/warning.ts';
 import type { RestoreGate } from '../backup/restore-gate.ts';
 import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
@@ -18,6 +17,7 @@ import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { Gzip } from '../jobs/runs/stored-payload.ts';
 import type { WallClock } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
+import { readWarnings, type Warning, warningHeader } from '../jobs/warning.ts';
 import type { NotificationSubscription } from '../messages/subscriptions.ts';
 import type { DesiredJob } from '../scheduler/state/model/intent.ts';
 import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
@@ -88,11 +88,11 @@ export interface ApiContext {
   /** Throws `forbidden` if the caller's token may not save this job. Absent unless the token is restricted. */
   readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
   /** Throws `forbidden` if the caller's token may not use these overrides. Absent unless the token is restricted. */
-  readonly mayRun?: (job: Job, change: RunOverrides | undefined) => void;
+  readonly mayRun?: (job: Job, overrides: RunOverrides | undefined) => void;
   /** Marks an operator's jobs, or rejects with `forbidden` (`exposed-nodes.ts`). Absent for other roles. */
   readonly admitJobs?: ((jobs: readonly DesiredJob[]) => Promise<readonly DesiredJob[]>) | undefined;
   /** The same for the overrides of a run. */
-  readonly admitOverrides?: (job: Job, change: RunOverrides) => Promise<RunOverrides>;
+  readonly admitOverrides?: (job: Job, overrides: RunOverrides) => Promise<RunOverrides>;
   /** Rejects with `unauthorized` if the caller's token is revoked or expires first. Absent if it cannot be revoked. */
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */

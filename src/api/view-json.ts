@@ -113,8 +113,8 @@ export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
   return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
 }
 
-export function writePayload({ change }: RunView): Readonly<Record<string, JsonOut>> {
-  const [payload, stored] = [change && shownPayload(change), change?.storedPayload];
+export function writePayload({ change: overrides }: RunView): Readonly<Record<string, JsonOut>> {
+  const [payload, stored] = [overrides && shownPayload(overrides), overrides?.storedPayload];
   return {
     ...(payload === undefined ? {} : { payload: new RawJson(payload) }),
     ...(stored && { stored_payload: { bytes: stored.bytes, events: stored.count } }),
@@ -123,23 +123,23 @@ export function writePayload({ change }: RunView): Readonly<Record<string, JsonO
 
 /** The run's payload, and its overrides under their job field names. They can be large, so lists omit them. */
 export function writeOverrides(run: RunView, job: Job | undefined): Readonly<Record<string, JsonOut>> {
-  const { change } = run;
-  if (change === undefined) return {};
-  const { tags } = change;
-  const options = optionsOfRun(withExecutor(job, change.executor ?? change.acceptedFor ?? ''), change);
+  const { change: overrides } = run;
+  if (overrides === undefined) return {};
+  const { tags } = overrides;
+  const options = optionsOfRun(withExecutor(job, overrides.executor ?? overrides.acceptedFor ?? ''), overrides);
   const config = Object.keys(options).length === 0 ? {} : { executor_config: writeOptions(options) };
   return {
     ...writePayload(run),
-    ...(change.event === undefined ? {} : { event: change.event }),
+    ...(overrides.event === undefined ? {} : { event: overrides.event }),
     given: { ...config, ...(tags ? { tags } : {}) },
   };
 }
 
 /** A function's payload is shown with the run's inputs as fields. */
-export function shownPayload(change: RunOverrides): string | undefined {
-  const { payload, inputValues, acceptedFor = '' } = change;
+export function shownPayload(overrides: RunOverrides): string | undefined {
+  const { payload, inputValues, acceptedFor = '' } = overrides;
   if (payload === undefined || inputValues === undefined || !takesJson(acceptedFor)) return payload;
-  const options = optionsOfRun(withExecutor(undefined, acceptedFor), change);
+  const options = optionsOfRun(withExecutor(undefined, acceptedFor), overrides);
   return inputText(options['input'] ?? null, options[WRITTEN_INPUT]);
 }
 

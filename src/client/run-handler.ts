@@ -46,7 +46,7 @@ export async function runHandler<Payload, Result>(
   const { signal, run = 'run-1', attempt: number = 1, timeout = null, isLastAttempt = false, ...others } = options;
   const { retriesUsed, enqueuedAt, checkpoint = null, ...facts } = others;
   let saved: unknown = JSON.parse(losslessJson(checkpoint, 'checkpoint'));
-  const task: AttemptSpec = {
+  const spec: AttemptSpec = {
     job: 'test',
     run,
     execution: `${run}-${number}`,
@@ -69,7 +69,7 @@ export async function runHandler<Payload, Result>(
     saved = (JSON.parse(body) as { readonly checkpoint: unknown }).checkpoint;
   };
   const open: OpenCheckpoints = (own, warn) => new CheckpointWriter(own, send, new SystemClock(), warn);
-  const attempt = new Attempt(task, () => {}, undefined, open);
+  const attempt = new Attempt(spec, () => {}, undefined, open);
   const progress: WorkProgress[] = [];
   let thrown: unknown;
   await attempt.run(async (input, context) => {
@@ -83,7 +83,7 @@ export async function runHandler<Payload, Result>(
       thrown = error;
       throw error;
     }
-  }, task);
+  }, spec);
   const {
     result = null,
     error,

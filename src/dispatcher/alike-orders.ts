@@ -21,7 +21,7 @@ export function alikeOrders(
   executions: readonly string[],
   build: (execution: string) => AttemptOrder | undefined,
 ): readonly AttemptOrder[] {
-  const items: AttemptOrder[] = [];
+  const orders: AttemptOrder[] = [];
   let model: { readonly rows: AttemptRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
   for (const execution of executions) {
     const rows = rowsOf(state, execution);
@@ -45,9 +45,9 @@ export function alikeOrders(
     }
     const item = build(execution);
     model = item && rows && payload !== undefined ? { rows, alike: [], characters: 0 } : undefined;
-    if (item !== undefined) items.push(model === undefined ? item : Object.assign(item, { alike: model.alike }));
+    if (item !== undefined) orders.push(model === undefined ? item : Object.assign(item, { alike: model.alike }));
   }
-  return items;
+  return orders;
 }
 
 /** Returns the payload if an `AlikeOrder` can hold all that the run adds to the order for its first attempt. */

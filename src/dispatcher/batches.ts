@@ -27,14 +27,14 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
   return parts;
 }
 
-export function executeBatches(items: readonly AttemptOrder[]): readonly (readonly AttemptOrder[])[] {
+export function executeBatches(orders: readonly AttemptOrder[]): readonly (readonly AttemptOrder[])[] {
   const size = (item: AttemptOrder) => {
     const { config, secrets, input = '', checkpoint = '', alike = [] } = item;
     const ownBytes = 600 + 3 * (input.length + checkpoint.length);
     const alikeBytes = alike.reduce((bytes, order) => bytes + 70 + 3 * textLengthOf(order), 0);
     return ownBytes + alikeBytes + Buffer.byteLength(JSON.stringify([config, secrets, contextOf(item)]));
   };
-  return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
+  return batches(orders, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }
 
 function finishBatches(finishes: Iterable<Finish>): readonly (readonly Finish[])[] {

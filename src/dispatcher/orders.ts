@@ -112,10 +112,10 @@ export function startByMsOf({ startByMs, assignedMs }: ExecutionRow, expiryMs = 
 }
 
 export function orderWithPayload(state: State, execution: string): AttemptOrder | undefined {
-  const item = attemptOrder(state, execution);
-  if (item?.payload === undefined) return undefined;
-  const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
-  return { ...item, payload: { ...item.payload, parts } };
+  const order = attemptOrder(state, execution);
+  if (order?.payload === undefined) return undefined;
+  const parts = payloadParts(state, partsOfRun(order.run)[0], order.payload.id);
+  return { ...order, payload: { ...order.payload, parts } };
 }
 
 /** Returns the encrypted secrets. The node decrypts them and reports any that are missing. */

@@ -63,10 +63,10 @@ export class Outgoing {
     for (const [execution, node] of this.#deferred) {
       if (this.#payloadBytes >= PAYLOAD_BYTES_PER_BEAT) break;
       this.#deferred.delete(execution);
-      const item = orders.isUndelivered(execution) ? undefined : this.#build(node, execution, orderWithPayload);
-      if (item?.payload === undefined) continue;
-      this.#payloadBytes += item.payload.parts.reduce((sum, part) => sum + part.length, 0);
-      toNode(node, { type: 'execute', leader, items: [item] }, onUnheard(node, [execution]));
+      const order = orders.isUndelivered(execution) ? undefined : this.#build(node, execution, orderWithPayload);
+      if (order?.payload === undefined) continue;
+      this.#payloadBytes += order.payload.parts.reduce((sum, part) => sum + part.length, 0);
+      toNode(node, { type: 'execute', leader, items: [order] }, onUnheard(node, [execution]));
     }
     for (const [node, executions] of this.#cancels) {
       for (const execution of executions) this.#sendCancel(node, execution);
@@ -110,10 +110,10 @@ export class Outgoing {
    */
   #build(node: string, execution: string, itemOf: typeof attemptOrder): AttemptOrder | undefined {
     const { state, quarantine, toNode } = this.#options;
-    const item = quarantine.contain(uidOfAttempt(execution), 'dispatch', () => itemOf(state, execution) ?? null);
-    const session = item === undefined ? rowsOf(state, execution)?.row.session : undefined;
+    const order = quarantine.contain(uidOfAttempt(execution), 'dispatch', () => itemOf(state, execution) ?? null);
+    const session = order === undefined ? rowsOf(state, execution)?.row.session : undefined;
     if (session !== undefined) toNode(node, { type: 'reconcile', executions: [{ execution, session }] });
-    return item ?? undefined;
+    return order ?? undefined;
   }
 
   /** Sends `reconcile` first: a node that never received the order reports that, and rejects the order from then on. */

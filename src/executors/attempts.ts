@@ -100,7 +100,7 @@ export class Attempts {
 
   /** True if a running attempt would be retried elsewhere should this node become unreachable. */
   get isTriedAgain(): boolean {
-    return [...this.#running.values()].some(({ item }) => item.isTriedAgain === true);
+    return [...this.#running.values()].some(({ item: order }) => order.isTriedAgain === true);
   }
 
   get running(): readonly string[] {
@@ -113,21 +113,21 @@ export class Attempts {
     const deferred = this.#deferred;
     this.#deferred = [];
     for (const take of deferred) take();
-    this.refuseWaiting('session', (item) => item.session !== session);
+    this.refuseWaiting('session', (order) => order.session !== session);
   }
 
   /** Queues an attempt. It starts no earlier than the next `startDue`. */
-  execute(item: AttemptOrder): void {
+  execute(order: AttemptOrder): void {
     const { outbox, executors } = this.#options;
-    const { execution, session } = item;
-    if (this.#isAlreadyHandled(execution, session, () => this.execute(item))) return;
-    const refusal = this.#refusal(item);
+    const { execution, session } = order;
+    if (this.#isAlreadyHandled(execution, session, () => this.execute(order))) return;
+    const refusal = this.#refusal(order);
     if (refusal !== null) return outbox.owe(refusedFinish(execution, refusal, this.#context.clock.now()));
-    const executor = executors.get(item.executor);
+    const executor = executors.get(order.executor);
     // The job has changed its executor since the attempt was assigned, so the run needs another node.
     if (executor === undefined) return this.#refuse(execution, 'no-executor');
-    if (item.isByOperator && this.#options.isExposed) return this.#fail(item, EXPOSED_REASON);
-    this.#waiting.set(execution, { item, executor, sinceMs: this.#context.clock.monotonic() });
+    if (order.isByOperator && this.#options.isExposed) return this.#fail(order, EXPOSED_REASON);
+    this.#waiting.set(execution, { item: order, executor, sinceMs: this.#context.clock.monotonic() });
   }
 
   cancel(execution: string, graceMs: number, isBlackout = false): void {
@@ -185,14 +185,14 @@ export class Attempts {
   refuseOverdue(): void {
     const fromMs = this.#context.clock.monotonic() - SLOT_WAIT_MS;
     const isFull = this.#running.size >= this.#options.slots;
-    for (const [execution, { item, sinceMs }] of this.#waiting) {
-      if (this.#isTooLate(item)) this.#refuse(execution, 'start-by');
+    for (const [execution, { item: order, sinceMs }] of this.#waiting) {
+      if (this.#isTooLate(order)) this.#refuse(execution, 'start-by');
       else if (isFull && sinceMs <= fromMs) this.#refuse(execution, 'no-slot');
     }
   }
 
-  refuseWaiting(reason: RefusalReason, matches: (item: AttemptOrder) => boolean): void {
-    for (const [execution, { item }] of this.#waiting) if (matches(item)) this.#refuse(execution, reason);
+  refuseWaiting(reason: RefusalReason, matches: (order: AttemptOrder) => boolean): void {
+    for (const [execution, { item: order }] of this.#waiting) if (matches(order)) this.#refuse(execution, reason);
   }
 
   /**
@@ -218,9 +218,9 @@ export class Attempts {
   endRunning(): number {
     this.#isShuttingDown = true;
     let longestMs = 0;
-    for (const [execution, { item, executor }] of this.#running) {
-      executor.cancel(execution, item.graceMs);
-      longestMs = Math.max(longestMs, item.graceMs);
+    for (const [execution, { item: order, executor }] of this.#running) {
+      executor.cancel(execution, order.graceMs);
+      longestMs = Math.max(longestMs, order.graceMs);
     }
     return longestMs;
   }
@@ -229,7 +229,7 @@ export class Attempts {
     const running = this.#running.get(execution);
     if (running === undefined) throw new Error(`executor ended ${execution}, which was not running`);
     this.#running.delete(execution);
-    const { item, startedAtMs, executor } = running;
+    const { item: order, startedAtMs, executor } = running;
     const times = {
       startedAtMs: mayHaveStarted(ending.outcome) ? startedAtMs : null,
       finishedAtMs: this.#context.clock.now(),
@@ -245,7 +245,7 @@ export class Attempts {
       : isLost
         ? { ...ended, outcome: 'lost', ...why }
         : ended;
-    logEnd(this.#context.log, finish, item.job, item.run);
+    logEnd(this.#context.log, finish, order.job, order.run);
     this.#options.writes.undo(startRecordKey(execution));
     this.#options.outbox.owe(finish, ending.output);
     this.#unstored.add(execution, executor);
@@ -278,10 +278,10 @@ export class Attempts {
   }
 
   /** Returns the reason to refuse the attempt outright, or null to queue it. */
-  #refusal(item: AttemptOrder): RefusalReason | null {
+  #refusal(order: AttemptOrder): RefusalReason | null {
     const { membership, outbox, slots, queueMax = QUEUE_MAX } = this.#options;
-    if (item.session !== membership.session) return 'session';
-    if (this.#isTooLate(item)) return 'start-by';
+    if (order.session !== membership.session) return 'session';
+    if (this.#isTooLate(order)) return 'start-by';
     if (membership.isDraining) return 'draining';
     if (!membership.hasDiskSpace) return 'storage-low';
     if (!outbox.makeRoom()) return 'outbox-full';
@@ -297,16 +297,16 @@ export class Attempts {
     return this.#options.unpacker?.prepare(payload, () => this.#context.self.send({ type: 'unpacked' })) ?? true;
   }
 
-  #start({ item, executor }: Waiting): void {
-    const { execution, fence, job, run } = item;
+  #start({ item: order, executor }: Waiting): void {
+    const { execution, fence, job, run } = order;
     const startedAtMs = this.#context.clock.now();
     this.#waiting.delete(execution);
-    const task = specOfOrder(item, this.#options);
-    if (typeof task === 'string') return this.#fail(item, task);
-    this.#running.set(execution, { item, executor, startedAtMs });
-    const elsewhere = executor.livesElsewhere === true ? { item } : {};
+    const spec = specOfOrder(order, this.#options);
+    if (typeof spec === 'string') return this.#fail(order, spec);
+    this.#running.set(execution, { item: order, executor, startedAtMs });
+    const elsewhere = executor.livesElsewhere === true ? { item: order } : {};
     this.#options.writes.put(putStartRecord({ execution, fence, startedAtMs, job, run, ...elsewhere }));
-    executor.start(task, (ending) => this.#context.self.send({ type: 'ended', execution, ending }));
+    executor.start(spec, (ending) => this.#context.self.send({ type: 'ended', execution, ending }));
   }
 
   /** Fails an attempt that cannot run on this node at all. */

@@ -63,7 +63,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
       case 'left':
         return this.#membership.left(message);
       case 'execute':
-        for (const item of message.items) this.#attempts.execute(item);
+        for (const order of message.items) this.#attempts.execute(order);
         return this.#attempts.startDue();
       case 'cancel':
         for (const execution of message.executions)

@@ -123,7 +123,7 @@ export interface Executor {
   /** True if the work is remote: after a restart, the node resumes an attempt by passing its spec with `begunAtMs`. */
   readonly livesElsewhere?: boolean;
   /** Starts immediately and calls `ended` exactly once, never synchronously. Never throws for invalid config. */
-  start(task: AttemptSpec, ended: (ending: Ending) => void): void;
+  start(spec: AttemptSpec, ended: (ending: Ending) => void): void;
   /** Sends TERM to the process group (or aborts a function), then KILL after `graceMs`. Ignores unknown attempts. */
   cancel(execution: string, graceMs: number): void;
   /** Calls `answer` exactly once; with null if the attempt is not running here and has no output from that offset. */

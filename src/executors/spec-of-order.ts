@@ -21,17 +21,17 @@ export interface SpecOptions {
 
 /** Returns the spec for an executor, or an error message about a secret that is unavailable. */
 export function specOfOrder(
-  item: AttemptOrder,
+  order: AttemptOrder,
   { secretBox, unpacker, isTraced = false }: SpecOptions,
 ): AttemptSpec | string {
-  const { session: _session, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
-  const opened = openSecrets(item, secretBox);
+  const { session: _session, startByMs: _startBy, secrets: _secrets, payload, ...rest } = order;
+  const opened = openSecrets(order, secretBox);
   if (typeof opened === 'string') return opened;
-  const filled = payload && withPayload(item.executor, opened.config, payload, unpacker?.take(payload));
+  const filled = payload && withPayload(order.executor, opened.config, payload, unpacker?.take(payload));
   if (typeof filled === 'string') return filled;
   const stored = filled && { ...filled, hasStoredPayload: true as const };
-  const outputBytesMax = Math.min(OUTPUT_BYTES_MAX, item.keepOutputBytes ?? OUTPUT_BYTES_MAX);
-  const traceparent = attemptTraceparent(item.execution, item.headers, isTraced);
+  const outputBytesMax = Math.min(OUTPUT_BYTES_MAX, order.keepOutputBytes ?? OUTPUT_BYTES_MAX);
+  const traceparent = attemptTraceparent(order.execution, order.headers, isTraced);
   const trace = traceparent === undefined ? {} : { traceparent };
   return { ...rest, ...opened, ...stored, ...trace, outputBytesMax };
 }
@@ -62,13 +62,13 @@ export function openSecrets(
  * Decrypts an order's secrets for an agent that has no cluster key; TLS protects them on the way. A secret that cannot
  * be decrypted stays sealed, and the agent reports that.
  */
-export function withUnsealedSecrets(item: AttemptOrder, box: SecretOpener): AttemptOrder {
-  if (item.secrets === undefined) return item;
-  const secrets = Object.entries(item.secrets).map(([name, sealed]) => {
+export function withUnsealedSecrets(order: AttemptOrder, box: SecretOpener): AttemptOrder {
+  if (order.secrets === undefined) return order;
+  const secrets = Object.entries(order.secrets).map(([name, sealed]) => {
     const value = box.open(name, sealed);
     return [name, value === undefined ? sealed : UNSEALED + Buffer.from(value).toString('base64')];
   });
-  return { ...item, secrets: Object.fromEntries(secrets) };
+  return { ...order, secrets: Object.fromEntries(secrets) };
 }
 
 /** No sealed value starts with this, because it is not base64. */

@@ -157,7 +157,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     const { secretBox } = options;
     if (message.type !== 'execute' || secretBox === undefined) return message;
     if (!message.items.some(({ secrets }) => secrets !== undefined) || !state.has(keys.agent(node))) return message;
-    return { ...message, items: message.items.map((item) => withUnsealedSecrets(item, secretBox)) };
+    return { ...message, items: message.items.map((order) => withUnsealedSecrets(order, secretBox)) };
   };
   let configuration: ConfigurationMessage | null = null;
   const time = new ClusterTime({ node: self.node, voters: self.voters, clock, log, metrics });

@@ -183,13 +183,13 @@ async function resumeWork(
 
 /** Reattaches to an attempt that runs outside the node. Returns undefined for any other, or if that fails. */
 function resumeRemote(
-  { item, startedAtMs }: StartRecord,
+  { item: order, startedAtMs }: StartRecord,
   options: Pick<WorkOptions, 'executors' | 'secretBox' | 'isTraced'>,
 ): Resumed | undefined {
-  const executor = options.executors.get(item?.executor ?? '');
-  if (item === undefined || startedAtMs === null || executor?.livesElsewhere !== true) return undefined;
-  const task = specOfOrder(item, options);
-  if (typeof task === 'string') return undefined;
-  const ending = new Promise<Ending>((resolve) => executor.start({ ...task, begunAtMs: startedAtMs }, resolve));
-  return { ...item, graceMs: task.graceMs, startedAtMs, ending, executor };
+  const executor = options.executors.get(order?.executor ?? '');
+  if (order === undefined || startedAtMs === null || executor?.livesElsewhere !== true) return undefined;
+  const spec = specOfOrder(order, options);
+  if (typeof spec === 'string') return undefined;
+  const ending = new Promise<Ending>((resolve) => executor.start({ ...spec, begunAtMs: startedAtMs }, resolve));
+  return { ...order, graceMs: spec.graceMs, startedAtMs, ending, executor };
 }

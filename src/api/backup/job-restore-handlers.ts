@@ -30,7 +30,7 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     return restoresOf({});
   }
   const { runs, isLast, backupMs } = step.restore;
-  if (runs.some(({ change }) => change?.isByOperator !== undefined))
+  if (runs.some(({ change: overrides }) => overrides?.isByOperator !== undefined))
     await requireFeatureLevel(context, "restoring an operator's overrides", levelOf('corrected-defaults'));
   const intent = { type: 'restore-runs', name, ...step.restore, runs: runs.map(withRecordedError) } as const;
   const result = await submit(context, request, intent, { body });

@@ -1,6 +1,5 @@
 /** Handlers that report recently failed jobs (`failures`) and scheduled times that did not run (`missed`). */
 
-import type { Warning } from '../../jobs/warning.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
@@ -9,6 +8,7 @@ import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob, writePause } from '../job-json.ts';
@@ -83,7 +83,18 @@ function readFailuresQuery(query: Query, clock: WallClock): FailureFilter {
 }
 
 function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOut {
-  const { view, run, execution, failed, missed, isLasting, lastMs, missReason, countedFromMs, intervalMs } = item;
+  const {
+    view,
+    run,
+    execution: attempt,
+    failed,
+    missed,
+    isLasting,
+    lastMs,
+    missReason,
+    countedFromMs,
+    intervalMs,
+  } = item;
   const {
     displayname = '',
     next = null,
@@ -101,9 +112,9 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
     last_at: writeInstant(lastMs),
     reason,
     last_line: '',
-    ...writeErrorLines(execution),
+    ...writeErrorLines(attempt),
     run: run?.id ?? null,
-    node_name: execution?.nodeName ?? null,
+    node_name: attempt?.nodeName ?? null,
     outcome: missReason === '' ? (run?.phase ?? 'failed') : 'missed',
     counted_from: writeInstantOrNull(countedFromMs),
     interval_ms: Math.round(intervalMs),
@@ -114,12 +125,12 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
 }
 
 async function reasonOf({ backend }: ApiContext, words: RunExplainer, item: JobFailures): Promise<string> {
-  const { view, run, execution, missReason, lastMs } = item;
+  const { view, run, execution: attempt, missReason, lastMs } = item;
   const name = view.job.name;
   if (missReason === '') {
     if (run === null && item.isRunKept) return 'an attempt of an earlier run failed';
     if (run === null) return 'an attempt failed, and its run is no longer kept';
-    return words.why({ run: runView(run), telling: execution ?? undefined });
+    return words.why({ run: runView(run), telling: attempt ?? undefined });
   }
   // A time that was missed for lack of a node still has a run, which records the nodes that were available.
   const missed = run ?? (missReason === 'no-target' ? (await backend.fires.at(name, lastMs))?.run?.run : undefined);

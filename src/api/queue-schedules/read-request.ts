@@ -88,8 +88,8 @@ export function readSchedules(
       if (keys.has(key)) throw invalidField('key', key, 'each key once in a request', 'occurs twice');
       keys.add(key);
       const timing = timingOf(key, pick(withInherit(queue, item), [...Object.keys(TIMING), 'inherit']));
-      const change = readPayload(queue.job, item, texts[at] ?? '{}');
-      const terms = readEnqueueOptions(
+      const overrides = readPayload(queue.job, item, texts[at] ?? '{}');
+      const options = readEnqueueOptions(
         rawEnqueueOptions(pick(item, Object.keys(INHERITED_OPTIONS))),
         clock,
         queue.job,
@@ -98,8 +98,8 @@ export function readSchedules(
       return {
         key,
         timing,
-        ...overridesField(change),
-        ...(Object.keys(terms).length > 0 && { terms }),
+        ...overridesField(overrides),
+        ...(Object.keys(options).length > 0 && { terms: options }),
       };
     } catch (error) {
       if (!(error instanceof CodedError && error.faults?.length)) throw error;
@@ -198,8 +198,8 @@ function readTiming(
 
 /** `text` is the schedule as it was written, since parsing may round numbers. */
 function readPayload(job: Job, item: JsonMap, text: string): RunOverrides {
-  const change = withLiteralInputs(parseOverrides(job, pick(item, ['payload']), membersOf(text).get('payload')));
-  const inline = inlinePayload(job, change);
+  const overrides = withLiteralInputs(parseOverrides(job, pick(item, ['payload']), membersOf(text).get('payload')));
+  const inline = inlinePayload(job, overrides);
   if (inline !== undefined) return inline;
   throw invalidField('payload', null, `${RUN_OVERRIDES_BYTES_MAX} bytes in a schedule`, 'is too large');
 }

@@ -132,7 +132,7 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
 
 function retryWarnings({ found, runs }: RunList): readonly Warning[] {
   const job = fullJobOf(found);
-  for (const { terms } of runs.values()) if (hasUnusedRetry(job, terms)) return [UNUSED_RETRY_WARNING];
+  for (const { terms: options } of runs.values()) if (hasUnusedRetry(job, options)) return [UNUSED_RETRY_WARNING];
   return [];
 }
 

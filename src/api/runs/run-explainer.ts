@@ -91,14 +91,14 @@ export class RunExplainer {
   }
 
   async lacking(run: Waiting): Promise<WaitContext> {
-    const { lack, change, state } = run;
+    const { lack, change: overrides, state } = run;
     const { nodes } = this.#backend.cluster.facts(0);
     const view = await this.#job(run.job);
-    if (view === undefined) return { lack, tags: change?.tags ?? null, nodes };
+    if (view === undefined) return { lack, tags: overrides?.tags ?? null, nodes };
     const { job } = view;
     const blocker = this.#blocker(run);
-    const tags = change?.tags ?? job.tags;
-    const pin = change?.node === undefined ? {} : { node: change.node };
+    const tags = overrides?.tags ?? job.tags;
+    const pin = overrides?.node === undefined ? {} : { node: overrides.node };
     const type = run.options?.type === undefined ? {} : { runType: run.options.type };
     const isUnplaceable = nodes !== null && (blocker === 'node' || blocker === 'executor');
     // The recorded shortage may be outdated: since then a node may have come that only lacks a slot.

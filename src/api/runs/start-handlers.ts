@@ -114,12 +114,12 @@ async function runWithOverrides(
       'scheduled_at without enqueue options',
       'cannot be used together with at, delay, priority or a key',
     );
-  const terms = hasOptions ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
+  const options = hasOptions ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
   const job = fullJobOf(view);
-  const { parsed, change } = prepareRun(job, { fields, payload, source: bodySource(request) });
+  const { parsed, change: overrides } = prepareRun(job, { fields, payload, source: bodySource(request) });
   // A plain enqueue must not wait here, or later requests could overtake it.
-  const isPlain = (change.executorConfig ?? change.tags) === undefined;
-  const stored = { change: isPlain ? change : await admitOwnCommand(context, job, change) };
+  const isPlain = (overrides.executorConfig ?? overrides.tags) === undefined;
+  const stored = { change: isPlain ? overrides : await admitOwnCommand(context, job, overrides) };
   await storeInOrder(context, job, [stored]);
   const response = await awaitRun(
     context,
@@ -129,13 +129,13 @@ async function runWithOverrides(
       name,
       ...overridesField(stored.change),
       ...time,
-      ...terms,
+      ...options,
       ...version,
       ...(isMissingOnly && { isMissingOnly }),
     },
     { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
-  return withWarnings(response, hasUnusedRetry(job, terms.terms) ? [UNUSED_RETRY_WARNING] : []);
+  return withWarnings(response, hasUnusedRetry(job, options.terms) ? [UNUSED_RETRY_WARNING] : []);
 }
 
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
@@ -275,7 +275,7 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
   }
   const run = { fields: { command, ...rest }, payload: payloadText(request) };
   const { parsed, change: given } = prepareRun(EXEC_JOB, run);
-  const change = await admitOwnCommand(context, EXEC_JOB, given);
+  const overrides = await admitOwnCommand(context, EXEC_JOB, given);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };
@@ -283,10 +283,10 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     // The caller has not chosen this definition, which admins use too.
     expectResult(await submit({ ...context, admitJobs: undefined }, first, put), 'job');
   }
-  const tags = parseTags(change.tags ?? null);
+  const tags = parseTags(overrides.tags ?? null);
   // Without a count in the tags, run on one node rather than on all that match.
   const targets = tags.type === 'tags' && tags.count !== null ? null : 1;
-  const stored = await storePayload(context, EXEC_JOB, { ...change, targets });
+  const stored = await storePayload(context, EXEC_JOB, { ...overrides, targets });
   // This job is never edited, so the hash of `released-requests.ts` is stable.
   const body = releasedBody(EXEC_JOB, { ...parsed, targets });
   return awaitRun(context, own, { type: 'run-job', name: EXEC_JOB.name, change: stored }, { body });

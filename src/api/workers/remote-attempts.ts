@@ -162,20 +162,20 @@ export class RemoteAttempts {
   }
 
   /** Reads a spec's options once, for all attempts that are like it. */
-  prepare(task: AttemptSpec): StartAttempt {
-    const read = readWorkerOptions(task.config, attemptInputBytesMax(task));
+  prepare(spec: AttemptSpec): StartAttempt {
+    const read = readWorkerOptions(spec.config, attemptInputBytesMax(spec));
     if (read.type === 'faults') {
-      const text = formatOptionErrors('worker', read.faults, task.masked);
+      const text = formatOptionErrors('worker', read.faults, spec.masked);
       return (_variant, ended) => ended(failedEnding('bad configuration', text));
     }
-    const { job, attempt, scheduledAtMs, parents = [], isTriedAgain = false, leaseMs = null } = task;
-    const { checkpoint, retries, isLastAttempt, retriesUsed } = task;
+    const { job, attempt, scheduledAtMs, parents = [], isTriedAgain = false, leaseMs = null } = spec;
+    const { checkpoint, retries, isLastAttempt, retriesUsed } = spec;
     const { timeoutMs } = read.options;
-    const graceMs = this.#kills ? task.graceMs : undefined;
+    const graceMs = this.#kills ? spec.graceMs : undefined;
     const shared = definedFields({ checkpoint, retries, isLastAttempt, retriesUsed, graceMs });
-    const settings = { ...task, timeoutMs };
+    const settings = { ...spec, timeoutMs };
     return (variant, ended) => {
-      const { execution, run, fence, input = task.input ?? read.options.input, enqueuedMs = task.enqueuedMs } = variant;
+      const { execution, run, fence, input = spec.input ?? read.options.input, enqueuedMs = spec.enqueuedMs } = variant;
       const work = {
         execution,
         run,
@@ -190,13 +190,13 @@ export class RemoteAttempts {
         leaseMs,
         ...(enqueuedMs !== undefined && { enqueuedMs }),
       };
-      const isOwn = execution === task.execution;
+      const isOwn = execution === spec.execution;
       // The attempts that are like the spec have no headers, so each has a trace of its own.
-      const trace = isOwn || task.traceparent === undefined ? null : { traceparent: traceparentOf(execution) };
+      const trace = isOwn || spec.traceparent === undefined ? null : { traceparent: traceparentOf(execution) };
       this.#add(
         execution,
         settings,
-        Object.assign(work, shared, isOwn ? contextOf(task) : variant.context, trace),
+        Object.assign(work, shared, isOwn ? contextOf(spec) : variant.context, trace),
         ended,
       );
     };

@@ -196,7 +196,7 @@ export class WorkerLease implements OrderHolder {
       case 'welcome':
         return this.renew(message, this.#host.awakeSinceMs, nowMs);
       case 'execute':
-        for (const item of message.items) this.#orders.execute(item, nowMs);
+        for (const order of message.items) this.#orders.execute(order, nowMs);
         return this.onChange();
       case 'reconcile':
         for (const order of message.executions) this.#orders.reconcile(order);

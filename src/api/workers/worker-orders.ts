@@ -201,9 +201,9 @@ export class WorkerOrders {
     if (item.expires === true) this.#holder.runs.offerWithin(execution, order.startByMs - clusterMs);
   }
 
-  #prepare(item: AttemptOrder): StartAttempt | string {
-    const task = specOfOrder(item, this.#services.options);
-    return typeof task === 'string' ? task : this.#holder.runs.prepare(task);
+  #prepare(order: AttemptOrder): StartAttempt | string {
+    const spec = specOfOrder(order, this.#services.options);
+    return typeof spec === 'string' ? spec : this.#holder.runs.prepare(spec);
   }
 
   #onEnded(attempt: Attempt, startedAtMs: number, ending: Ending): void {

@@ -18,7 +18,7 @@ import type { AttemptSpec } from './port.ts';
 
 /** Runs attempts in other processes. It sets their `onStop`, and calls their `update`. */
 export interface Launcher {
-  launch(attempt: Attempt, task: AttemptSpec): void;
+  launch(attempt: Attempt, spec: AttemptSpec): void;
 }
 
 export type StopReason = HandBack | 'stop';
@@ -89,12 +89,12 @@ export class Attempt {
   }
 
   /** Never rejects. `onException` gets a report of what the handler throws, unless it was deliberate or follows an abort. */
-  async run(work: Handler, task: AttemptSpec, onException?: (text: string) => void): Promise<void> {
+  async run(work: Handler, spec: AttemptSpec, onException?: (text: string) => void): Promise<void> {
     let end: string;
     try {
-      const returned = await work(task.input ?? undefined, this.#contextOf(task));
+      const returned = await work(spec.input ?? undefined, this.#contextOf(spec));
       const { result, note, why } =
-        returned === undefined ? NO_RESULT : keepResult(() => losslessJson(returned, 'result'), task.max_result_bytes);
+        returned === undefined ? NO_RESULT : keepResult(() => losslessJson(returned, 'result'), spec.max_result_bytes);
       this.#print(note);
       end = result !== null ? WITH_RESULT + result : why === undefined ? SUCCEEDED : omittedEnd(why);
     } catch (error) {
@@ -104,7 +104,7 @@ export class Attempt {
         this.#handBack ??
         this.#failureOf(error, (description) => {
           if (this.#controller?.signal.aborted !== true)
-            onException?.(`attempt ${task.attempt} of run ${task.run} of ${task.job} failed: ${description}`);
+            onException?.(`attempt ${spec.attempt} of run ${spec.run} of ${spec.job} failed: ${description}`);
         });
     }
     return this.#finish(this.#handBack ?? end);
@@ -205,8 +205,8 @@ export class Attempt {
     },
   };
 
-  #contextOf(task: AttemptSpec): HandlerContext {
-    const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = task;
+  #contextOf(spec: AttemptSpec): HandlerContext {
+    const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = spec;
     const context: { -readonly [Name in keyof HandlerContext]?: HandlerContext[Name] } = {
       execution,
       run,
@@ -215,10 +215,10 @@ export class Attempt {
       fence,
       scheduled_at,
       parents,
-      timeout: task.timeout_ms,
-      isLastAttempt: task.last_attempt === true,
-      retriesUsed: task.retries_used ?? 0,
-      enqueuedAt: new Date(task.enqueued_ms),
+      timeout: spec.timeout_ms,
+      isLastAttempt: spec.last_attempt === true,
+      retriesUsed: spec.retries_used ?? 0,
+      enqueuedAt: new Date(spec.enqueued_ms),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);
@@ -232,15 +232,15 @@ export class Attempt {
       fail: failWork,
       snooze: snoozeWork,
     };
-    for (const name of ATTRIBUTE_NAMES) if (task[name] !== undefined) context[name] = task[name];
-    if (task.checkpoint !== undefined) context.checkpoint = task.checkpoint;
+    for (const name of ATTRIBUTE_NAMES) if (spec[name] !== undefined) context[name] = spec[name];
+    if (spec.checkpoint !== undefined) context.checkpoint = spec.checkpoint;
     if (event !== undefined) context.event = event;
     if (workflow !== undefined) context.workflow = workflow;
     if (batch !== undefined) context.batch = batch;
-    if (task.schedule_key !== undefined) context.schedule_key = task.schedule_key;
+    if (spec.schedule_key !== undefined) context.schedule_key = spec.schedule_key;
     if (headers !== undefined) context.headers = headers;
-    if (task.retries !== undefined) context.retries = task.retries;
-    const traceparent = task.traceparent ?? headers?.['traceparent'];
+    if (spec.retries !== undefined) context.retries = spec.retries;
+    const traceparent = spec.traceparent ?? headers?.['traceparent'];
     if (traceparent !== undefined) context.traceparent = traceparent;
     Object.defineProperty(context, OWNER, { value: this });
     return Object.defineProperty(context, 'signal', Attempt.#signal) as HandlerContext;

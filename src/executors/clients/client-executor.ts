@@ -28,12 +28,12 @@ export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvi
 /** The Kubernetes library uses 60 MB per thread. */
 const THREAD_BYTES = 64 * 1024 * 1024;
 
-function callOf(task: AttemptSpec): FunctionCall | string {
-  const { executor, config } = task;
+function callOf(spec: AttemptSpec): FunctionCall | string {
+  const { executor, config } = spec;
   const read = readOptions(executor, config);
-  if (read.type === 'faults') return formatOptionErrors(executor, read.faults, task.masked);
+  if (read.type === 'faults') return formatOptionErrors(executor, read.faults, spec.masked);
   const { timeout = null } = read.options as { readonly timeout?: number | null };
-  const context = callContextOf(task);
+  const context = callContextOf(spec);
   const work: ClientWork = { executor, config, task: context };
   return {
     ...context,

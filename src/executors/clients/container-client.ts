@@ -122,11 +122,11 @@ interface Created {
 async function create(
   engine: ContainerEngine,
   options: Options,
-  { task, execution, log }: ClientContext,
+  { task: spec, execution, log }: ClientContext,
   labels: Readonly<Record<string, string>>,
 ): Promise<string> {
   const { image, command, env, volumes, entrypoint, user, cwd, network, mem_limit: memory } = options;
-  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...task, execution });
+  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...spec, execution });
   const response = await engine.ask('POST', `/containers/create?name=carillon-${clusterOf(process.env)}-${execution}`, {
     Image: image.trim(),
     Env: Object.entries({ ...variables, CARILLON_REPORT: reportPath(execution), ...env }).map(

@@ -108,11 +108,14 @@ function withHeaders(own: ClientContext['headers']): { readonly headers?: MsgHdr
   return Object.keys(own).length === 0 ? {} : { headers };
 }
 
-async function open({ url, userName, password }: Options, { task, signal }: ClientContext): Promise<NatsConnection> {
+async function open(
+  { url, userName, password }: Options,
+  { task: spec, signal }: ClientContext,
+): Promise<NatsConnection> {
   const hasCredentials = url.user !== undefined || url.token !== undefined || userName === '';
   const endpoint = hasCredentials ? url : { ...url, user: userName, password };
   try {
-    return await abortable(signal, dialNats(endpoint, `carillon job ${task.job}`, signal), (late) => late.close());
+    return await abortable(signal, dialNats(endpoint, `carillon job ${spec.job}`, signal), (late) => late.close());
   } catch (error) {
     throw new AttemptFailure('no connection', `nats: ${url.servers.join(', ')}: ${messageOf(error)}`);
   }

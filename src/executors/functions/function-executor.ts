@@ -17,7 +17,7 @@ export interface FunctionExecutorOptions extends UserWorkOptions {
   /** Name for log messages. Default: `function host`. */
   readonly name?: string;
   /** Converts a spec to a call, or returns an error message. Default: read the options of a `function` job. */
-  readonly callOf?: (task: AttemptSpec) => FunctionCall | string;
+  readonly callOf?: (spec: AttemptSpec) => FunctionCall | string;
   /** The directory that contains the modules. If empty, every call fails with an explanation. */
   readonly directory: string;
   /** Maximum concurrent calls. Default: 16 per core, like slots, capped by the host's memory limit. */
@@ -69,8 +69,8 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
         ...environmentForChildren(options.environment, options.inheritEnvironment),
       },
       residentBytesMax: REPLACE_FACTOR * residentBytesMax,
-      workOf: (task) => {
-        const call = (options.callOf ?? functionCallOf)(task);
+      workOf: (spec) => {
+        const call = (options.callOf ?? functionCallOf)(spec);
         if (typeof call === 'string' || directory !== '') return call;
         return 'function: this node has no functions directory: start it with --functions-dir';
       },
@@ -80,18 +80,18 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 }
 
 /** Returns an error message if the job's options are invalid. */
-export function functionCallOf(task: AttemptSpec): FunctionCall | string {
-  const read = readFunctionOptions(task.config, attemptInputBytesMax(task));
-  if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
-  return { ...callContextOf(task), ...read.options, input: task.input ?? read.options.input };
+export function functionCallOf(spec: AttemptSpec): FunctionCall | string {
+  const read = readFunctionOptions(spec.config, attemptInputBytesMax(spec));
+  if (read.type === 'faults') return formatOptionErrors('function', read.faults, spec.masked);
+  return { ...callContextOf(spec), ...read.options, input: spec.input ?? read.options.input };
 }
 
-export function callContextOf(task: AttemptSpec): CallContext {
-  const { execution, run, job, attempt, fence, scheduledAtMs, graceMs, outputBytesMax } = task;
-  const { isTriedAgain, masked, begunAtMs, livesElsewhere } = task;
+export function callContextOf(spec: AttemptSpec): CallContext {
+  const { execution, run, job, attempt, fence, scheduledAtMs, graceMs, outputBytesMax } = spec;
+  const { isTriedAgain, masked, begunAtMs, livesElsewhere } = spec;
   return {
     ...{ execution, run, job, attempt, fence, scheduledAtMs, graceMs, outputBytesMax },
     ...definedFields({ isTriedAgain, masked, begunAtMs, livesElsewhere }),
-    ...contextOf(task),
+    ...contextOf(spec),
   };
 }

@@ -24,18 +24,18 @@ export function environmentForChildren(
   return passed;
 }
 
-export function attemptEnvironment(task: AttemptContext): Readonly<Record<string, string>> {
-  const { parents = [], scheduleKey } = task;
+export function attemptEnvironment(spec: AttemptContext): Readonly<Record<string, string>> {
+  const { parents = [], scheduleKey } = spec;
   const parent = parents.at(-1);
-  const subject = task.headers?.[SUBJECT_HEADER];
+  const subject = spec.headers?.[SUBJECT_HEADER];
   return {
-    ENV_JOB_NAME: task.job,
-    CARILLON_JOB: task.job,
-    CARILLON_RUN: task.run,
-    CARILLON_EXECUTION: task.execution,
-    CARILLON_ATTEMPT: String(task.attempt),
-    CARILLON_SCHEDULED_AT: task.scheduledAtMs === null ? '' : new Date(task.scheduledAtMs).toISOString(),
-    CARILLON_FENCE: String(task.fence),
+    ENV_JOB_NAME: spec.job,
+    CARILLON_JOB: spec.job,
+    CARILLON_RUN: spec.run,
+    CARILLON_EXECUTION: spec.execution,
+    CARILLON_ATTEMPT: String(spec.attempt),
+    CARILLON_SCHEDULED_AT: spec.scheduledAtMs === null ? '' : new Date(spec.scheduledAtMs).toISOString(),
+    CARILLON_FENCE: String(spec.fence),
     CARILLON_NODE_PID: String(process.pid),
     ...(parent === undefined
       ? {}
@@ -47,14 +47,14 @@ export function attemptEnvironment(task: AttemptContext): Readonly<Record<string
           ...(parent.result_omitted && { CARILLON_PARENT_RESULT_OMITTED: 'true' }),
           CARILLON_PARENTS: `[${parents.map(parentText).join()}]`,
         }),
-    ...(task.workflow && workflowVariables(task.workflow)),
-    ...(task.batch && batchVariables(task.batch)),
-    ...(task.headers && { CARILLON_HEADERS: JSON.stringify(task.headers) }),
+    ...(spec.workflow && workflowVariables(spec.workflow)),
+    ...(spec.batch && batchVariables(spec.batch)),
+    ...(spec.headers && { CARILLON_HEADERS: JSON.stringify(spec.headers) }),
     ...(subject === undefined || subject.includes('\0') ? {} : { CARILLON_SUBJECT: subject }),
     ...(scheduleKey === undefined || scheduleKey.includes('\0') ? {} : { CARILLON_SCHEDULE_KEY: scheduleKey }),
-    ...renamedAttributes(task, (name) => RUN_ATTRIBUTES[name].variable),
-    ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
-    ...Object.fromEntries(Object.entries(outgoingTrace(task)).map(([name, value]) => [name.toUpperCase(), value])),
+    ...renamedAttributes(spec, (name) => RUN_ATTRIBUTES[name].variable),
+    ...(spec.event === undefined ? {} : { CARILLON_EVENT: spec.event }),
+    ...Object.fromEntries(Object.entries(outgoingTrace(spec)).map(([name, value]) => [name.toUpperCase(), value])),
   };
 }
 

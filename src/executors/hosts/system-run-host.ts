@@ -38,7 +38,7 @@ export interface RunHostOptions<Work> {
   /** The host runs as the job user, so it shares no descriptor with the node and cannot have processes killed. */
   readonly isUnprivileged?: boolean;
   /** Converts a spec to the host's work item, or returns an error message. */
-  readonly workOf: (task: AttemptSpec) => Work | string;
+  readonly workOf: (spec: AttemptSpec) => Work | string;
   readonly log: Log;
 }
 
@@ -94,12 +94,12 @@ export class RunHost<Work extends object> implements Executor {
     return [...this.#groups.keys()];
   }
 
-  start(task: AttemptSpec, ended: (ending: Ending) => void): void {
-    const work = this.#options.workOf(task);
+  start(spec: AttemptSpec, ended: (ending: Ending) => void): void {
+    const work = this.#options.workOf(spec);
     if (typeof work === 'string') return this.#refuse(ended, 'bad configuration', work);
     if (this.#isClosed) return this.#refuse(ended, 'run host closed');
     if (this.#running.size >= WAITING_MAX) return this.#refuse(ended, 'run host overloaded');
-    this.#running.set(task.execution, ended);
+    this.#running.set(spec.execution, ended);
     // Start each batch with the node's session deadline, so that the host has it before the work.
     if (this.#outgoing.length === 0 && this.#kept !== null) this.#send(this.#kept);
     this.#send({ type: 'work', work });

@@ -42,24 +42,24 @@ export class HttpExecutor implements Executor {
     this.#agents = new HttpAgents(options);
   }
 
-  start(task: AttemptSpec, ended: (ending: Ending) => void): void {
-    const read = readHttpOptions(task.config);
+  start(spec: AttemptSpec, ended: (ending: Ending) => void): void {
+    const read = readHttpOptions(spec.config);
     if (read.type === 'faults') {
       return queueMicrotask(() =>
-        ended(failedEnding('bad configuration', formatOptionErrors('http', read.faults, task.masked))),
+        ended(failedEnding('bad configuration', formatOptionErrors('http', read.faults, spec.masked))),
       );
     }
-    const secrets = task.masked ?? [];
+    const secrets = spec.masked ?? [];
     const exchange = new Exchange(
-      { ...read.options, headers: withOutgoingTrace(read.options.headers, outgoingTrace(task)), secrets },
+      { ...read.options, headers: withOutgoingTrace(read.options.headers, outgoingTrace(spec)), secrets },
       this.#agents,
-      { outputBytesMax: task.outputBytesMax, mask: new Mask(secrets), clock: this.#clock },
+      { outputBytesMax: spec.outputBytesMax, mask: new Mask(secrets), clock: this.#clock },
       (ending) => {
-        this.#running.delete(task.execution);
+        this.#running.delete(spec.execution);
         ended(ending);
       },
     );
-    this.#running.set(task.execution, exchange);
+    this.#running.set(spec.execution, exchange);
   }
 
   cancel(execution: string): void {

@@ -76,14 +76,14 @@ export interface Program extends ProgramManifest {
 
 /** Builds the child process, which gets one line of JSON on stdin. Returns an error message for invalid options. */
 export function programWorkOf(
-  task: AttemptSpec,
+  spec: AttemptSpec,
   { words, user, kind, directory }: Program,
   nodeEnvironment: Readonly<Record<string, string>>,
   kept: KeptOutput | null,
 ): ChildWork | string {
-  const { execution, run, job, attempt, fence, scheduledAtMs, executor, graceMs, outputBytesMax } = task;
-  const read = readByTable(executor, kind, task.config);
-  if (read.type === 'faults') return formatOptionErrors(executor, read.faults, task.masked);
+  const { execution, run, job, attempt, fence, scheduledAtMs, executor, graceMs, outputBytesMax } = spec;
+  const read = readByTable(executor, kind, spec.config);
+  if (read.type === 'faults') return formatOptionErrors(executor, read.faults, spec.masked);
   const { timeout: timeoutMs, mem_limit: memoryBytesMax, payload, ...own } = read.options as ProgramValues;
   const options = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null && value !== ''));
   const scheduledAt = scheduledAtMs === null ? null : writeInstant(scheduledAtMs);
@@ -94,25 +94,25 @@ export function programWorkOf(
     attempt,
     fence,
     scheduled_at: scheduledAt,
-    schedule_key: task.scheduleKey,
-    ...attributesOf(task),
+    schedule_key: spec.scheduleKey,
+    ...attributesOf(spec),
     options,
     payload,
   };
   const inherited = user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
   return {
     ...{ execution, outputBytesMax, kept },
-    isTriedAgain: task.isTriedAgain === true,
-    endsBackground: task.endsBackground === true,
-    waitsForOutput: task.waitsForOutput === true,
+    isTriedAgain: spec.isTriedAgain === true,
+    endsBackground: spec.endsBackground === true,
+    waitsForOutput: spec.waitsForOutput === true,
     hasMessages: true,
-    ...(task.masked === undefined ? {} : { masked: task.masked }),
+    ...(spec.masked === undefined ? {} : { masked: spec.masked }),
     command: {
       ...{ words, user, directory, timeoutMs, memoryBytesMax, graceMs },
       interpreter: null,
       isPipefail: false,
       processesMax: JOB_DEFAULTS.processes,
-      environment: { ...inherited, ...attemptEnvironment(task) },
+      environment: { ...inherited, ...attemptEnvironment(spec) },
       payload: Buffer.from(`${JSON.stringify(start)}\n`),
       // Keep stderr from interleaving with messages.
       isSplit: true,

@@ -70,11 +70,11 @@ export class ShellExecutor extends RunHost<ChildWork> {
       // The host keeps only bounded output in memory, and must not be killed while it has children.
       residentBytesMax: null,
       outlives,
-      workOf: (task) => {
-        const program = options.programs?.get(task.executor);
-        const directory = kept?.directoryOf(task.execution);
-        if (program === undefined) return childWorkOf(task, environment, directory, options.jobDirectory);
-        return programWorkOf(task, program, environment, keptOutputOf(task, directory));
+      workOf: (spec) => {
+        const program = options.programs?.get(spec.executor);
+        const directory = kept?.directoryOf(spec.execution);
+        if (program === undefined) return childWorkOf(spec, environment, directory, options.jobDirectory);
+        return programWorkOf(spec, program, environment, keptOutputOf(spec, directory));
       },
       log: options.log,
     });
@@ -83,12 +83,12 @@ export class ShellExecutor extends RunHost<ChildWork> {
     this.#kept = kept;
   }
 
-  override start(task: AttemptSpec, ended: (ending: Ending) => void): void {
-    const bytesMax = keptBytesOf(task);
-    if (task.isTriedAgain === true) this.#leased.add(task.execution);
-    super.start(task, (ending) => {
-      this.#leased.delete(task.execution);
-      if (bytesMax > 0) this.#kept?.ended(task.execution, Math.min(bytesMax, ending.outputBytes));
+  override start(spec: AttemptSpec, ended: (ending: Ending) => void): void {
+    const bytesMax = keptBytesOf(spec);
+    if (spec.isTriedAgain === true) this.#leased.add(spec.execution);
+    super.start(spec, (ending) => {
+      this.#leased.delete(spec.execution);
+      if (bytesMax > 0) this.#kept?.ended(spec.execution, Math.min(bytesMax, ending.outputBytes));
       ended(ending);
     });
   }
@@ -164,30 +164,30 @@ function keptBytesOf({ outputBytesMax, keepOutputBytes = outputBytesMax, isSplit
   return isSplit || keepOutputBytes > outputBytesMax ? keepOutputBytes : 0;
 }
 
-function keptOutputOf(task: AttemptSpec, directory: string | undefined): KeptOutput | null {
-  const bytesMax = keptBytesOf(task);
+function keptOutputOf(spec: AttemptSpec, directory: string | undefined): KeptOutput | null {
+  const bytesMax = keptBytesOf(spec);
   return bytesMax === 0 || directory === undefined ? null : { directory, bytesMax };
 }
 
 /** Returns an error message if the job's options are invalid. */
 export function childWorkOf(
-  task: AttemptSpec,
+  spec: AttemptSpec,
   nodeEnvironment: Readonly<Record<string, string>>,
   outputDirectory?: string,
   jobDirectory?: string,
 ): ChildWork | string {
-  const { execution, outputBytesMax, graceMs, isSplit = false } = task;
-  const read = readShellOptions(task.config);
-  if (read.type === 'faults') return formatOptionErrors('shell', read.faults, task.masked);
+  const { execution, outputBytesMax, graceMs, isSplit = false } = spec;
+  const read = readShellOptions(spec.config);
+  if (read.type === 'faults') return formatOptionErrors('shell', read.faults, spec.masked);
   const { options } = read;
   // The launcher adds the user's variables after looking up the user.
   const inherited = options.user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
-  const environment = { ...inherited, ...options.environment, ...attemptEnvironment(task) };
+  const environment = { ...inherited, ...options.environment, ...attemptEnvironment(spec) };
   const base = jobDirectory ?? replacementDirectory();
   const directory = base === null ? options.directory : resolve(base, options.directory);
-  const { isTriedAgain = false, endsBackground = false, waitsForOutput = false } = task;
-  const kept = keptOutputOf(task, outputDirectory);
+  const { isTriedAgain = false, endsBackground = false, waitsForOutput = false } = spec;
+  const kept = keptOutputOf(spec, outputDirectory);
   const command = { ...options, environment, directory, graceMs, isSplit };
-  const masked = task.masked === undefined ? {} : { masked: task.masked };
+  const masked = spec.masked === undefined ? {} : { masked: spec.masked };
   return { execution, outputBytesMax, kept, isTriedAgain, endsBackground, waitsForOutput, ...masked, command };
 }

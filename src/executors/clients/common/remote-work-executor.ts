@@ -8,7 +8,7 @@ import { Tail } from '../../tail.ts';
 export interface RemoteWorkOptions {
   /** Runs the client, on a thread that may end before the remote work does. */
   readonly clients: Executor;
-  readonly remove: (task: AttemptSpec) => Promise<void>;
+  readonly remove: (spec: AttemptSpec) => Promise<void>;
   /** Removes the remote resources left from before this node restarted. By default, later attempts do that. */
   readonly removeOld?: () => Promise<void>;
   /** The work continues while the node is down and can be resumed. By default it ends with the node. */
@@ -19,8 +19,8 @@ export interface RemoteWorkOptions {
 export const REMOVAL = '-removal';
 
 export function removeByClient(clients: Executor): RemoteWorkOptions['remove'] {
-  return (task) =>
-    new Promise((resolve) => clients.start({ ...task, execution: `${task.execution}${REMOVAL}` }, () => resolve()));
+  return (spec) =>
+    new Promise((resolve) => clients.start({ ...spec, execution: `${spec.execution}${REMOVAL}` }, () => resolve()));
 }
 
 /** Timeout for removal. Anything that remains is left until the node's next start. */
@@ -49,9 +49,9 @@ export class RemoteWorkExecutor implements Executor {
     this.livesElsewhere = options.livesElsewhere ?? false;
   }
 
-  start(task: AttemptSpec, ended: (ending: Ending) => void): void {
-    this.#running.set(task.execution, { task, ended });
-    this.#call(this.livesElsewhere ? { ...task, livesElsewhere: true } : task, CLOCK.now(), FOLLOWS_MAX);
+  start(spec: AttemptSpec, ended: (ending: Ending) => void): void {
+    this.#running.set(spec.execution, { task: spec, ended });
+    this.#call(this.livesElsewhere ? { ...spec, livesElsewhere: true } : spec, CLOCK.now(), FOLLOWS_MAX);
   }
 
   /** During shutdown, the work keeps running and the next attempt takes it over. */
@@ -78,17 +78,17 @@ export class RemoteWorkExecutor implements Executor {
   leave(): readonly string[] {
     if (!this.livesElsewhere) return [];
     this.#isLeaving = true;
-    const left = [...this.#running.values()].filter(({ task }) => task.isRetried !== true);
-    for (const { task } of left) this.#running.delete(task.execution);
-    return left.map(({ task }) => task.execution);
+    const left = [...this.#running.values()].filter(({ task: spec }) => spec.isRetried !== true);
+    for (const { task: spec } of left) this.#running.delete(spec.execution);
+    return left.map(({ task: spec }) => spec.execution);
   }
 
   stored(executions: readonly string[]): void {
     for (const execution of executions) {
-      const task = this.#unstored.get(execution);
+      const spec = this.#unstored.get(execution);
       this.#unstored.delete(execution);
       // If removal fails, the next attempt finds the Job, or Kubernetes deletes it once it has finished.
-      if (task !== undefined) this.#options.remove(task).catch(() => {});
+      if (spec !== undefined) this.#options.remove(spec).catch(() => {});
     }
   }
 
@@ -97,19 +97,19 @@ export class RemoteWorkExecutor implements Executor {
     return this.#options.clients.close();
   }
 
-  #call(task: AttemptSpec, begunAtMs: number, follows: number): void {
-    const { execution } = task;
-    this.#options.clients.start(task, (ending) => {
+  #call(spec: AttemptSpec, begunAtMs: number, follows: number): void {
+    const { execution } = spec;
+    this.#options.clients.start(spec, (ending) => {
       // The attempt was detached, and the node resumes it after its restart.
       if (!this.#running.has(execution)) return;
       if (this.livesElsewhere && !this.#isLeaving && follows > 0 && ending.reasonCode === 'host-failed')
-        return this.#call({ begunAtMs, ...task }, begunAtMs, follows - 1);
+        return this.#call({ begunAtMs, ...spec }, begunAtMs, follows - 1);
       // An exit code means that the work exited by itself, unless the client was killed for using too much memory.
       const hasEnded = ending.exitCode !== null && ending.reasonCode !== MEMORY_STOP.reasonCode;
       const isOver = ending.outcome === 'succeeded' || hasEnded;
-      if (isOver && this.livesElsewhere) this.#unstored.set(execution, task);
+      if (isOver && this.livesElsewhere) this.#unstored.set(execution, spec);
       if (isOver || this.#isLeaving) this.#end(execution, ending);
-      else void this.#remove(task).then(() => this.#end(execution, ending));
+      else void this.#remove(spec).then(() => this.#end(execution, ending));
     });
   }
 
@@ -120,11 +120,11 @@ export class RemoteWorkExecutor implements Executor {
   }
 
   /** Always resolves within `REMOVE_MS`. Anything that could not be removed is found after the next restart. */
-  #remove(task: AttemptSpec): Promise<void> {
+  #remove(spec: AttemptSpec): Promise<void> {
     return new Promise((resolve) => {
       const timer = CLOCK.after(REMOVE_MS, resolve);
       this.#options
-        .remove(task)
+        .remove(spec)
         .catch(() => {})
         .finally(() => {
           timer.cancel();

@@ -38,8 +38,8 @@ export function targetSelector(context: JobContext): string {
 }
 
 /** Filters out objects of other clusters and later attempts. A Job without a cluster label counts as this cluster's. */
-export function isOwn(labels: Labels = {}, { cluster, task }: JobContext): boolean {
-  return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= task.attempt;
+export function isOwn(labels: Labels = {}, { cluster, task: spec }: JobContext): boolean {
+  return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= spec.attempt;
 }
 
 /** Whether an earlier attempt's Job was created with the same options. */
@@ -56,13 +56,13 @@ function labelFrom(cluster: string): string {
   return cluster.replace(/^[-_]+|[-_]+$/g, '');
 }
 
-function targetOf({ execution, task }: JobContext): string {
-  return execution.replace(REMOVAL, '').slice(0, -`-${task.attempt}`.length);
+function targetOf({ execution, task: spec }: JobContext): string {
+  return execution.replace(REMOVAL, '').slice(0, -`-${spec.attempt}`.length);
 }
 
 /** Deterministic per attempt, so that a retried request cannot create a second Job. */
-function nameOf({ cluster, execution, task }: JobContext): string {
-  return `${slugOf(task.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
+function nameOf({ cluster, execution, task: spec }: JobContext): string {
+  return `${slugOf(spec.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
 }
 
 export function jobManifest(

@@ -28,8 +28,8 @@ import { joinGroup, leaveGroup } from './error-groups.ts';
 import { noteKeptError } from './new-errors.ts';
 
 /** Whether a caller or an event submitted the run as work for the job. A run with another command is only a trial. */
-export function isSubmitted({ cause, change }: RunRow): boolean {
-  return isRequestedCause(cause) && isOwnWork(change);
+export function isSubmitted({ cause, change: overrides }: RunRow): boolean {
+  return isRequestedCause(cause) && isOwnWork(overrides);
 }
 
 /** Whether the run has failed, and holds something that running the job again would not bring back. */

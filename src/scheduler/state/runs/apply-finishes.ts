@@ -114,17 +114,17 @@ function wasCancelled(run: RunRow, { outcome }: Finish): boolean {
 }
 
 /** As in Dkron, the counters count attempts, except those that never started. */
-function countOutcome(applying: ApplyContext, uid: string, { change }: RunRow, finish: Finish): void {
+function countOutcome(applying: ApplyContext, uid: string, { change: overrides }: RunRow, finish: Finish): void {
   const { state, loggedMs } = applying;
   tallyAttempt(applying, uid, finish);
   const status = state.editStatus(uid, statusRow(state, uid));
   if (finish.outcome === 'succeeded') {
     status.successCount += 1;
-    if (status.trend !== null && isOwnWork(change)) status.trend = trendAfterSuccess(status);
+    if (status.trend !== null && isOwnWork(overrides)) status.trend = trendAfterSuccess(status);
     status.lastSuccessMs = finish.finishedAtMs;
   } else {
     status.errorCount += 1;
-    if (isOwnWork(change)) status.trend = trendAfterFailure(status, loggedMs);
+    if (isOwnWork(overrides)) status.trend = trendAfterFailure(status, loggedMs);
     status.lastErrorMs = finish.finishedAtMs;
   }
 }

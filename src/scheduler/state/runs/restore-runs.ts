@@ -152,14 +152,14 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
   const { state, loggedMs } = applying;
   const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, ...rest } = given;
   const { original, checkpoint, checkpointMayHaveSecret, ...request } = rest;
-  const { cause, change, key } = request;
+  const { cause, change: overrides, key } = request;
   const order = nextRunOrder(applying, row.uid);
   const requested: Run = {
     type: 'run',
     ...{ id: orderedRunIdOf(row.uid, cause, order), job: row.job.name, group: groupOf(order), targets: 0, attempts: 0 },
     ...requestOf(applying, row, cause),
     ...request,
-    ...(change && { change: completePayload(applying, row.uid, change) }),
+    ...(overrides && { change: completePayload(applying, row.uid, overrides) }),
   };
   const run = withCheckpoint(state, requested, checkpoint, checkpointMayHaveSecret);
   holdPayload(state, run);
