@@ -1,9 +1,9 @@
 /** Serialises runs, executions, schedule outcomes and nodes as Dkron does (with Go's zero values), plus our fields. */
-import { isResultOmitted } from '../jobs/stored-wording.ts';
+
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
-import { type ExecutionState } from '../jobs/execution.ts';
+import { type AttemptState } from '../jobs/execution.ts';
 import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
@@ -16,6 +16,7 @@ import { retryParts } from '../jobs/runs/retry.ts';
 import { attributesOf } from '../jobs/runs/run-attributes.ts';
 import { formatDuration } from '../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
+import { isResultOmitted } from '../jobs/stored-wording.ts';
 import { inputText, WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
@@ -23,11 +24,11 @@ import { type JsonOut, RawJson, shorten } from './json.ts';
 import { writeOptions } from './raw-options.ts';
 import { writeErrorLines } from './runs/output-text.ts';
 
-/** An execution's output for a response: all of it, or only its last bytes if `isTruncated`. */
+/** An attempt's output for a response: all of it, or only its last bytes if `isTruncated`. */
 export interface OutputText {
   readonly text: string;
   readonly isTruncated: boolean;
-  /** A leftover process that holds the output pipe open, which keeps the execution from finishing. */
+  /** A leftover process that holds the output pipe open, which keeps the attempt from finishing. */
   readonly waitsFor?: OutputHolder | undefined;
   readonly progress?: WorkProgress | undefined;
 }
@@ -190,7 +191,7 @@ export function writeFire(view: FireView): Readonly<Record<string, JsonOut>> {
   };
 }
 
-export function isOpen(state: ExecutionState): boolean {
+export function isOpen(state: AttemptState): boolean {
   return state === 'assigned' || state === 'started';
 }
 
@@ -259,7 +260,7 @@ function splitAddress(address: string): { readonly host: string; readonly port: 
   return match === null ? { host: address, port: 0 } : { host: match[1] as string, port: Number(match[2]) };
 }
 
-/** Go's zero time. It means "never", as in the `finished_at` of an active execution. */
+/** Go's zero time. It means "never", as in the `finished_at` of an active attempt. */
 const ZERO_TIME = '0001-01-01T00:00:00Z';
 /** The end of year 9999, the last that RFC 3339 allows. */
 const LAST_MS = 253_402_300_799_999;

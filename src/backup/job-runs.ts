@@ -6,7 +6,7 @@ import { CAUSE, isRequestedCause } from '../jobs/run.ts';
 import { statusRow } from '../scheduler/state/core/apply-context.ts';
 import { isPurged } from '../scheduler/state/core/purged-runs.ts';
 import { keptFailure } from '../scheduler/state/failures/kept-failures.ts';
-import { lastExecutions } from '../scheduler/state/history/large-run.ts';
+import { lastAttemptRows } from '../scheduler/state/history/large-run.ts';
 import type { RestoredRun } from '../scheduler/state/model/job-restore.ts';
 import { padded } from '../scheduler/state/model/key-parts.ts';
 import { RESTORED } from '../scheduler/state/model/meta-fields.ts';
@@ -145,7 +145,7 @@ function expiryFields(run: RunRow): Pick<RestoredRun, 'options' | 'expiryFromMs'
 }
 
 function lastAttempt(state: BackupState, run: RunRow): Pick<RestoredRun, 'attempt'> {
-  const row = findAttempt(state, lastExecutions(state, run, 1)[0]?.id ?? '')?.row;
+  const row = findAttempt(state, lastAttemptRows(state, run, 1)[0]?.id ?? '')?.row;
   if (row === undefined) return {};
   const {
     node,

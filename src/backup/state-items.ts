@@ -14,7 +14,7 @@ import { isPartial } from '../scheduler/state/model/meta-fields.ts';
 import { decodeRow, metaForBackup } from '../scheduler/state/model/row-bytes.ts';
 import { keys, prefixOf } from '../scheduler/state/model/row-keys.ts';
 import { KIND_NAMES, ROW_KINDS } from '../scheduler/state/model/row-kinds.ts';
-import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
+import type { AttemptRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { RunRow } from '../scheduler/state/model/run-row.ts';
 import { RowSum } from '../scheduler/storage/row-sum.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
@@ -107,7 +107,7 @@ async function readHead(snapshot: StorageSnapshot, source: StateSource): Promise
 /** Reads the full output of each attempt whose row holds only the end of it, a few at a time. */
 async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGenerator<readonly BackupOutput[]> {
   const executions = rows
-    .map(({ value }) => decodeRow<ExecutionRow | RunRow>(value))
+    .map(({ value }) => decodeRow<AttemptRow | RunRow>(value))
     .flatMap((row) => (row.type === 'run' ? (row.attempt ?? []) : row))
     .filter(({ storedBytes, outputTail }) => storedBytes > Buffer.byteLength(outputTail))
     .map(({ id }) => id);

@@ -1,7 +1,7 @@
 /** A watcher is a client that waits for a run to finish. Watchers are limited in number, and each has a timeout. */
 import { parseRunId, partsOfRun } from '../jobs/ids.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { isLarge, lastExecutions } from '../scheduler/state/history/large-run.ts';
+import { isLarge, lastAttemptRows } from '../scheduler/state/history/large-run.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { FinishedRun } from '../scheduler/state/model/intent.ts';
 import { finishedRun, finishedRunOf } from '../scheduler/state/model/reader.ts';
@@ -96,7 +96,7 @@ export class Watchers {
     if (row === undefined) return undefined;
     const [uid] = partsOfRun(run);
     return isLarge(row)
-      ? finishedRun(this.#state, uid, row, lastExecutions(this.#state, row, TARGETS_MAX))
+      ? finishedRun(this.#state, uid, row, lastAttemptRows(this.#state, row, TARGETS_MAX))
       : finishedRun(this.#state, uid, row);
   }
 }

@@ -22,7 +22,7 @@ import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/payload-store.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
+import type { AttemptRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
 import { expiryOf } from '../scheduler/state/model/run-expiry.ts';
 import { checkpointOf, findAttempt } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
@@ -107,7 +107,7 @@ function httpConfigFor(node: NodeRow | undefined, config: ExecutorConfig): Execu
   return { ...config, expectCode, redirectToGet: given('redirectToGet') || 'false' };
 }
 
-export function startByMsOf({ startByMs, assignedMs }: ExecutionRow, expiryMs = startByMs): number {
+export function startByMsOf({ startByMs, assignedMs }: AttemptRow, expiryMs = startByMs): number {
   return Math.max(Math.min(startByMs, expiryMs), assignedMs + START_WINDOW_MS_MIN);
 }
 
@@ -137,7 +137,7 @@ export function isTriedAgain(state: State, execution: string): boolean {
 }
 
 export interface AttemptRows {
-  readonly row: ExecutionRow;
+  readonly row: AttemptRow;
   readonly run: RunRow;
   readonly job: JobRow;
   readonly attempt: number;

@@ -6,7 +6,7 @@
  *   execute ──► executor actor ──► executor (shell, http, function) ──► run host, own process
  *      finish ◄── outbox ◄──────── ended ◄────────────┘
  */
-import type { Excuse, ExecutionOutcome, ReasonCode, RetryHint } from '../jobs/execution.ts';
+import type { AttemptOutcome, Excuse, ReasonCode, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { AttemptContext } from './run-context.ts';
@@ -58,7 +58,7 @@ export interface AttemptSpec extends AttemptContext {
 
 export interface Ending {
   /** `refused` only for an attempt that never reached its worker. */
-  readonly outcome: ExecutionOutcome;
+  readonly outcome: AttemptOutcome;
   /** A short explanation such as `exit status 3`, `memory limit` or `run host died`; may be empty. */
   readonly reason: string;
   /** If absent, as in a result that a shell host stored without one, `reasonCodeOf` supplies it. */

@@ -6,7 +6,7 @@
 
 import { DAY_MS } from '../base/time-units.ts';
 import type { AgentIdentity } from '../cluster/agents/agent-registry.ts';
-import { EXECUTION_OUTCOMES, type Finish, REASON_CODES } from '../jobs/execution.ts';
+import { ATTEMPT_OUTCOMES, type Finish, REASON_CODES } from '../jobs/execution.ts';
 import { parseAttemptId } from '../jobs/ids.ts';
 import { selectableExecutors } from '../jobs/placement/node-executors.ts';
 import { ERROR_LENGTH_MAX } from '../jobs/runs/failure-cause.ts';
@@ -121,7 +121,7 @@ function readState({ isDraining, sentAtMs, wallMs, shortage, executors }: Fields
 function readFinish(value: unknown, reporter: string): readonly Finish[] {
   const fields: Fields = Object(value);
   const { execution, startedAtMs, exitCode, signal, result, retryInMs, excuse } = fields;
-  const outcome = EXECUTION_OUTCOMES.find((known) => known === fields['outcome']);
+  const outcome = ATTEMPT_OUTCOMES.find((known) => known === fields['outcome']);
   if (!isAttemptId(execution) || outcome === undefined) return [];
   const kept = typeof result === 'string' ? keepRawResult(result, INLINE_RESULT_BYTES_MAX) : NO_RESULT;
   const reasonCode = REASON_CODES.find((known) => known === fields['reasonCode']);

@@ -1,15 +1,15 @@
 /**
- * An execution is one attempt of a run on one node. Its states:
+ * An attempt is one try of a run on one node; the API calls it an execution. Its states:
  *
  *   assigned ──► started ──► succeeded · failed · timed-out · cancelled · refused · lost
  *      └───────► refused · lost · cancelled
  *
  * `started` is never replicated: the row stays `assigned` until `finish` reports the start time.
  */
-export type ExecutionState = 'assigned' | 'started' | ExecutionOutcome;
+export type AttemptState = 'assigned' | 'started' | AttemptOutcome;
 
-export const EXECUTION_OUTCOMES = ['succeeded', 'failed', 'timed-out', 'cancelled', 'refused', 'lost'] as const;
-export type ExecutionOutcome = (typeof EXECUTION_OUTCOMES)[number];
+export const ATTEMPT_OUTCOMES = ['succeeded', 'failed', 'timed-out', 'cancelled', 'refused', 'lost'] as const;
+export type AttemptOutcome = (typeof ATTEMPT_OUTCOMES)[number];
 
 /** Finish reason: the node terminated the attempt because it was shutting down. */
 export const NODE_STOPPED = 'node-stopped';
@@ -40,7 +40,7 @@ export const WARNING_PREFIX = 'carillon: warning: ';
 export const REASON_CHARACTERS_MAX = 200;
 
 /** Whether the attempt may have had side effects. A refused attempt never started, so it can safely be reassigned. */
-export function mayHaveStarted(outcome: ExecutionOutcome): boolean {
+export function mayHaveStarted(outcome: AttemptOutcome): boolean {
   return outcome !== 'refused';
 }
 
@@ -61,12 +61,12 @@ export interface RecordedError {
   readonly fingerprint?: string;
 }
 
-/** The result of an execution, as written to the Raft log. The leader adds the error if the node has not. */
+/** The result of an attempt, as written to the Raft log. The leader adds the error if the node has not. */
 export interface Finish extends RecordedError {
   readonly execution: string;
   /** Set by the leader if the reporting node is not trusted. The finish then counts only if that node ran the attempt. */
   readonly reporter?: string;
-  readonly outcome: ExecutionOutcome;
+  readonly outcome: AttemptOutcome;
   readonly reason: string;
   /** Absent if `reason` is empty. An outbox may have stored a result without it, so the leader adds it (`reason-code.ts`). */
   readonly reasonCode?: ReasonCode;

@@ -6,7 +6,7 @@
  *                 row is deleted or records the error ◄── settle-messages ◄──┘
  */
 import type { AttentionKind } from '../jobs/attention.ts';
-import type { ExecutionOutcome } from '../jobs/execution.ts';
+import type { AttemptOutcome } from '../jobs/execution.ts';
 import type { Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { ClusterNews } from '../jobs/problems/cluster-events.ts';
@@ -107,7 +107,7 @@ export interface OutputDue {
   readonly node: string;
   readonly startedMs: number | null;
   readonly finishedMs: number;
-  readonly outcome: ExecutionOutcome;
+  readonly outcome: AttemptOutcome;
   readonly exitCode: number | null;
   /** The last 4 KiB of output, as stored in the state. */
   readonly output: string;

@@ -152,7 +152,7 @@ describe('docker compose', { skip: skipReason !== undefined }, () => {
   });
 
   test('no run is lost when agents are scaled down', async () => {
-    const executions = await executionsOf(cluster, 's1');
+    const executions = await attemptViewsOf(cluster, 's1');
 
     assert.deepEqual(
       executions.filter(({ outcome }) => outcome === 'lost'),
@@ -166,7 +166,7 @@ describe('docker compose', { skip: skipReason !== undefined }, () => {
       const server = victim === 'the leader' ? leader : (SERVERS.find((name) => name !== leader) as Server);
       const other = SERVERS.find((name) => name !== server) as Server;
       const [id = ''] = await cluster.containers(server);
-      const before = (await executionsOf(cluster, other)).filter(isSuccess).length;
+      const before = (await attemptViewsOf(cluster, other)).filter(isSuccess).length;
       const killedMs = performance.now();
 
       process.kill(await nodePid(daemon, id), 'SIGKILL');
@@ -183,14 +183,14 @@ describe('docker compose', { skip: skipReason !== undefined }, () => {
   }
 
   test('the cluster keeps jobs and runs when all containers are recreated', async () => {
-    const before = await executionsOf(cluster, 's1');
+    const before = await attemptViewsOf(cluster, 's1');
     const scale = ['--scale', 'agent=2'];
     await cluster.compose('up', '--no-build', '--detach', '--force-recreate', ...scale);
     await untilReady(cluster, 60_000);
 
     await untilRun(cluster, 's1', before.filter(isSuccess).length + 2);
 
-    const ids = new Set((await executionsOf(cluster, 's1')).map(({ id }) => id));
+    const ids = new Set((await attemptViewsOf(cluster, 's1')).map(({ id }) => id));
     assert.deepEqual(
       before.filter(({ id }) => !ids.has(id)),
       [],
@@ -254,7 +254,7 @@ function untilRun(cluster: ComposeCluster, server: Server, count: number) {
   return until(
     `${count} runs have succeeded`,
     async () => {
-      const executions = await executionsOf(cluster, server).catch(() => []);
+      const executions = await attemptViewsOf(cluster, server).catch(() => []);
       const successes = executions.filter(isSuccess);
       return successes.length >= count ? successes : undefined;
     },
@@ -266,7 +266,7 @@ function isSuccess({ success }: Item): boolean {
   return success === true;
 }
 
-async function executionsOf(cluster: ComposeCluster, server: Server) {
+async function attemptViewsOf(cluster: ComposeCluster, server: Server) {
   return itemsOf(await cluster.call(server, `/v1/jobs/${JOB.name}/executions?_start=0&_end=1000`));
 }
 

@@ -3,7 +3,7 @@
  * request's enqueue options, and `change` its overrides, such as the payload.
  */
 import assert from 'node:assert/strict';
-import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
@@ -38,7 +38,7 @@ export function keyQueue(fields: Partial<Job> = {}, { slots = 8 } = {}) {
     const activeAttempts = machine.openAttempts();
     return runs.filter((run) => activeAttempts.some((attempt) => attempt.startsWith(run)));
   };
-  const finish = (runs: readonly string[], outcome: ExecutionOutcome = 'succeeded'): void => {
+  const finish = (runs: readonly string[], outcome: AttemptOutcome = 'succeeded'): void => {
     const attemptsToFinish = machine.openAttempts().filter((attempt) => runs.some((run) => attempt.startsWith(run)));
     server.from({
       type: 'finish',

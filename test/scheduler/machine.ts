@@ -6,7 +6,7 @@
 import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { Attributed } from '../../src/jobs/caller.ts';
-import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
+import type { AttemptOutcome, Finish } from '../../src/jobs/execution.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 import { withError } from '../../src/jobs/runs/fingerprint.ts';
 import { withReasonCode } from '../../src/jobs/runs/reason-code.ts';
@@ -32,7 +32,7 @@ import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result, Submission, WriteCall } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, FireRow, JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import type { AttemptRow, FireRow, JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { openRunIds } from '../../src/scheduler/state/model/run-index.ts';
 import { findAttempt, findRun, waitOf } from '../../src/scheduler/state/model/run-lookup.ts';
 import {
@@ -69,7 +69,7 @@ export function makeJob(changes: Partial<Job> = {}): Job {
   });
 }
 
-export function makeFinish(execution: string, outcome: ExecutionOutcome, changes: Partial<Finish> = {}): Finish {
+export function makeFinish(execution: string, outcome: AttemptOutcome, changes: Partial<Finish> = {}): Finish {
   return {
     execution,
     outcome,
@@ -244,7 +244,7 @@ export class Machine {
     this.apply({ type: 'fire', nowMs: this.nowMs, items });
   }
 
-  finish(execution: string, outcome: ExecutionOutcome, changes: Partial<Finish> = {}): void {
+  finish(execution: string, outcome: AttemptOutcome, changes: Partial<Finish> = {}): void {
     const finishes = [
       withError(withReasonCode(makeFinish(execution, outcome, { finishedAtMs: this.nowMs, ...changes }))),
     ];
@@ -274,7 +274,7 @@ export class Machine {
     return row && withState(row);
   }
 
-  execution(run: string, ordinal: number, attempt: number): ExecutionRow | undefined {
+  execution(run: string, ordinal: number, attempt: number): AttemptRow | undefined {
     return findAttempt(this.state, `${run}-${ordinal}-${attempt}`)?.row;
   }
 

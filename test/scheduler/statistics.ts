@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { DAY_MS } from '../../src/base/time-units.ts';
-import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../src/jobs/execution.ts';
 import { dayOf, type Statistics, type StatisticsBegin } from '../../src/jobs/statistics.ts';
 import { dueSchedules } from '../../src/scheduler/leader/due-schedules.ts';
 import { readStatistics, statisticsBeginMs } from '../../src/scheduler/state/history/read-statistics.ts';
@@ -17,7 +17,7 @@ export function machineWithNode(): Machine {
 }
 
 /** Starts a run and ends its first attempt. Returns its ID. */
-export function runOnce(machine: Machine, name: string, outcome: ExecutionOutcome, durationMs: number): string {
+export function runOnce(machine: Machine, name: string, outcome: AttemptOutcome, durationMs: number): string {
   const result = machine.submit({ type: 'run-job', name });
   assert.ok(result.type === 'run');
   machine.finish(`${result.run.id}-0-1`, outcome, { startedAtMs: machine.nowMs - durationMs });

@@ -17,7 +17,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { keepRawResult } from '../../executors/result-limits.ts';
-import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
+import { ATTEMPT_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import { CAUSE, RUN_STATE_NAMES, type RunOverrides } from '../../jobs/run.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../jobs/runs/checkpoint.ts';
@@ -114,7 +114,7 @@ const OVERRIDES = shapeOf<RunOverrides>({
 
 const ATTEMPT = shapeOf<Required<RestoredRun>['attempt']>({
   ...{ node: TEXT, nodeName: TEXT, assignedMs: NUMBER, startedMs: orNull(NUMBER), finishedMs: orNull(NUMBER) },
-  ...{ state: word(EXECUTION_OUTCOMES), reason: TEXT, reasonCode: optional(word(REASON_CODES)) },
+  ...{ state: word(ATTEMPT_OUTCOMES), reason: TEXT, reasonCode: optional(word(REASON_CODES)) },
   ...{ exitCode: orNull(INTEGER), signal: orNull(TEXT), outputTail: TEXT, outputBytes: INTEGER },
 });
 

@@ -19,7 +19,7 @@ import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { activeBackfills, timesLeft } from '../../scheduler/state/model/backfill-lookup.ts';
 import { RESTORED } from '../../scheduler/state/model/meta-fields.ts';
 import { workOfRun, workOfTime } from '../../scheduler/state/model/owed-work.ts';
-import { executionsOf } from '../../scheduler/state/model/reader.ts';
+import { attemptViewsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
@@ -240,6 +240,6 @@ async function readRuns(reader: DiskReader, row: JobRow, fromMs: number, toMs: n
 /** Whether an attempt was lost on some node and not retried there. */
 function isLost(reader: DiskReader, run: RunRow): boolean {
   if (!hasFailed(stateOf(run))) return false;
-  const attempts = executionsOf(reader, run);
+  const attempts = attemptViewsOf(reader, run);
   return attempts.some(({ state }, position) => state === 'lost' && (attempts[position + 1]?.attempt ?? 1) === 1);
 }

@@ -6,7 +6,7 @@ import { pause } from '../../base/system-clock.ts';
 import { parseRunId } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
-import { executionsOf, jobView } from '../../scheduler/state/model/reader.ts';
+import { attemptViewsOf, jobView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionView, JobView } from '../../scheduler/state/model/views.ts';
 import { endedRuns } from '../runs/list-runs.ts';
@@ -84,7 +84,7 @@ export async function listFailures(
     .flatMap(({ uid, ...failures }): JobFailures[] => {
       const row = source.get(keys.job(uid));
       if (row === undefined || source.get(keys.status(uid)) === undefined) return [];
-      const attempts = failures.run === null ? [] : executionsOf(source, failures.run);
+      const attempts = failures.run === null ? [] : attemptViewsOf(source, failures.run);
       return [
         {
           ...failures,

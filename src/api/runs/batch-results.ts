@@ -1,9 +1,10 @@
 /** Reads the outcomes of a batch's runs in request order, a page at a time. */
-import { isResultOmitted } from '../../jobs/stored-wording.ts';
+
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem, type RunState } from '../../jobs/run.ts';
+import { isResultOmitted } from '../../jobs/stored-wording.ts';
 import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
-import { executionsOf } from '../../scheduler/state/model/reader.ts';
+import { attemptViewsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
@@ -56,7 +57,7 @@ function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): re
     const state = stateOf(run);
     // A large result starts a page, so that the page fits in a NATS message whenever the result does.
     if (run.resultRows !== undefined && outcomes.length > 0) break;
-    const executions = executionsOf(source, run).map((view) => withStoredResult(source, run, view));
+    const executions = attemptViewsOf(source, run).map((view) => withStoredResult(source, run, view));
     const success = executions.findLast((one) => one.state === 'succeeded');
     const error = executions.findLast((one) => one.state !== 'succeeded')?.reason || reasonOf(run);
     const outcome = {

@@ -5,7 +5,7 @@ import { executorsOf } from '../../jobs/placement/node-executors.ts';
 import { lastOfTarget } from '../../scheduler/state/history/large-run.ts';
 import { attemptView, type RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, NodeRow } from '../../scheduler/state/model/rows.ts';
+import type { AttemptRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, findAttempt, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
@@ -95,7 +95,7 @@ function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): E
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
       const row = isRowNeeded ? attemptOf(source, run, ordinal, attempt) : undefined;
       if (isRowNeeded && row === undefined) break;
-      refs.push({ run, ordinal, attempt, sortKey: sortKeyOf(sort, attempt, () => row as ExecutionRow) });
+      refs.push({ run, ordinal, attempt, sortKey: sortKeyOf(sort, attempt, () => row as AttemptRow) });
     }
   }
   return refs.reverse();
@@ -156,7 +156,7 @@ export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   return attempts.sort((left, right) => left.assignedMs - right.assignedMs);
 }
 
-export async function eachAssigned(reader: DiskReader, visit: (run: RunRow, row: ExecutionRow) => void): Promise<void> {
+export async function eachAssigned(reader: DiskReader, visit: (run: RunRow, row: AttemptRow) => void): Promise<void> {
   let rows = 0;
   for await (const uid of reader.activeJobs())
     for (const { run: id } of idsIn(reader, uid, { prefix: SECTION.running })) {

@@ -8,7 +8,7 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { isFinished, RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
-import { executionsOf } from '../../scheduler/state/model/reader.ts';
+import { attemptViewsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
@@ -266,7 +266,7 @@ function listedUnlessDeleted(reader: DiskReader, row: RunRow): ReadRun | undefin
 }
 
 export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
-  const attempts = executionsOf(reader, row);
+  const attempts = attemptViewsOf(reader, row);
   const starts = attempts.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);
   const startedMs = starts.length === 0 ? null : Math.min(...starts);
   const endedMs = hasEnded(row) ? Math.max(...attempts.map(({ finishedMs }) => finishedMs ?? 0)) : null;

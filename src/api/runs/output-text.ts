@@ -1,12 +1,12 @@
-/** Turns the raw output of executions into text. `OutputText` decodes chunks without splitting a character. */
+/** Turns the raw output of attempts into text. `OutputText` decodes chunks without splitting a character. */
 
 import { stripVTControlCharacters } from 'node:util';
-import { timeLimitOf } from '../../jobs/stored-wording.ts';
 import { continuationBytes, decodeOutput, unfinishedBytes } from '../../base/text/decode.ts';
 import type { StreamName } from '../../executors/streams.ts';
 import { exceptionMessage } from '../../jobs/runs/exception-message.ts';
 import { type FailedAttempt, failureCause } from '../../jobs/runs/failure-cause.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { timeLimitOf } from '../../jobs/stored-wording.ts';
 import { shorten } from '../json.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -58,9 +58,9 @@ const LINE_MAX = 64 * 1024;
 /** Formats a run's output for people. With several nodes, each line is prefixed with its node. */
 export class OutputLines {
   readonly #isShared: boolean;
-  /** The unterminated line of each execution, if there are several nodes. */
+  /** The unterminated line of each attempt, if there are several nodes. */
   readonly #partial = new Map<string, string>();
-  /** The execution that wrote last, and whether it ended with a newline. */
+  /** The attempt that wrote last, and whether it ended with a newline. */
   #last = { execution: '', isEnded: true };
 
   constructor(isShared: boolean) {
@@ -81,7 +81,7 @@ export class OutputLines {
     return [...lines, ...(isLong ? [last] : [])].map((line) => `${node} | ${line}\n`).join('');
   }
 
-  /** Flushes the unterminated line of a finished execution. */
+  /** Flushes the unterminated line of a finished attempt. */
   rest({ execution, node_name: node }: Omit<Printed, 'text'>): string {
     const partial = this.#partial.get(execution) ?? '';
     this.#partial.delete(execution);
@@ -95,7 +95,7 @@ export function gapText({ bytes }: { readonly bytes: number }): string {
 
 /** Execution fields, as they appear in responses. */
 export interface Ended {
-  /** Null while the execution is active. */
+  /** Null while the attempt is active. */
   readonly outcome?: unknown;
   readonly reason?: unknown;
 }
@@ -115,7 +115,7 @@ export function withoutEndingLine(output: string, ended: Ended): string {
   return output.endsWith(line) ? output.slice(0, output.length - line.length) : output;
 }
 
-/** Returns '' for an active or successful execution. */
+/** Returns '' for an active or successful attempt. */
 export function endingLine({ outcome, reason }: Ended): string {
   if (typeof outcome !== 'string' || outcome === 'succeeded') return '';
   const why = typeof reason === 'string' ? reason : '';

@@ -1,4 +1,4 @@
-/** Handlers that read runs and their executions. */
+/** Handlers that read runs and their attempts. */
 
 import { CodedError } from '../../base/errors.ts';
 import { MASK } from '../../base/text/mask-sign.ts';

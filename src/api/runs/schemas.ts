@@ -14,7 +14,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
+import { ATTEMPT_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
@@ -125,7 +125,7 @@ export const EXECUTION = object(
     attempt: integer('the attempt number, from 1 on each node'),
     output_truncated: optional(bool('whether the start of `output` was cut off')),
     scheduled_at: orNull(time('the scheduled time of the run')),
-    outcome: orNull(word(EXECUTION_OUTCOMES, 'the outcome; null while it is running')),
+    outcome: orNull(word(ATTEMPT_OUTCOMES, 'the outcome; null while it is running')),
     reason: text('the reason for the outcome; may be empty'),
     reason_code: REASON_CODE,
     exit_code: orNull(integer('the exit code of its process, or the HTTP response status')),

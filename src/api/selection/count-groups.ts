@@ -5,7 +5,7 @@ import { MINUTE_MS } from '../../base/time-units.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, NodeRow } from '../../scheduler/state/model/rows.ts';
+import type { AttemptRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { CountBy } from './definitions.ts';
 import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, ROW_VALUES, timeOf } from './run-fields.ts';
@@ -56,7 +56,7 @@ export class CountGroups {
     return [...this.#groups.values()].sort((left, right) => right.count - left.count);
   }
 
-  #count(value: string | null, match: Match, attempts: readonly ExecutionRow[]): void {
+  #count(value: string | null, match: Match, attempts: readonly AttemptRow[]): void {
     let group = this.#groups.get(value);
     if (group === undefined) {
       const description = value && this.#describe(value, match, attempts.at(-1));
@@ -68,7 +68,7 @@ export class CountGroups {
     group.failed_attempts += attempts.filter(isFailedAttempt).length;
   }
 
-  #describe(value: string, { reader, job, row }: Match, attempt: ExecutionRow | undefined): string | undefined {
+  #describe(value: string, { reader, job, row }: Match, attempt: AttemptRow | undefined): string | undefined {
     if (this.#field === 'node') return describeNode(attempt && reader.get(keys.node(attempt.node)));
     if (this.#field !== 'group') return undefined;
     const stored = groupsOf(reader, job.uid).find(({ id }) => id === value);
@@ -85,8 +85,8 @@ function describeNode(node: NodeRow | undefined): string | undefined {
     .join(' ');
 }
 
-function byNode(attempts: readonly ExecutionRow[]): ReadonlyMap<string, readonly ExecutionRow[]> {
-  const nodes = new Map(attempts.map(({ nodeName }): [string, ExecutionRow[]] => [nodeName, []]));
+function byNode(attempts: readonly AttemptRow[]): ReadonlyMap<string, readonly AttemptRow[]> {
+  const nodes = new Map(attempts.map(({ nodeName }): [string, AttemptRow[]] => [nodeName, []]));
   for (const attempt of attempts) nodes.get(attempt.nodeName)?.push(attempt);
   return nodes;
 }

@@ -8,7 +8,7 @@ import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
+import type { AttemptRow } from '../../scheduler/state/model/rows.ts';
 import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { IndexSource } from '../../scheduler/state/model/sorted-index.ts';
@@ -84,8 +84,8 @@ export function headerOf({ options }: RunRow, name: string, visible: Visibility)
   return undefined;
 }
 
-export function attemptsOf(source: RowLookup, row: RunRow): readonly ExecutionRow[] {
-  const attempts: ExecutionRow[] = [];
+export function attemptsOf(source: RowLookup, row: RunRow): readonly AttemptRow[] {
+  const attempts: AttemptRow[] = [];
   for (let ordinal = 0; ordinal < row.targets; ordinal += 1)
     for (let number = 1; number <= row.attempts; number += 1) {
       const attempt = attemptOf(source, row, ordinal, number);
@@ -95,7 +95,7 @@ export function attemptsOf(source: RowLookup, row: RunRow): readonly ExecutionRo
   return attempts;
 }
 
-export function isFailedAttempt({ state }: ExecutionRow): boolean {
+export function isFailedAttempt({ state }: AttemptRow): boolean {
   return state === 'failed' || state === 'timed-out' || state === 'lost';
 }
 

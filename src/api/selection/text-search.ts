@@ -5,7 +5,7 @@ import { decodeOutput } from '../../base/text/decode.ts';
 import { type Excerpt, type TextMatcher, textMatcher } from '../../base/text/text-matcher.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
 import { attemptView } from '../../scheduler/state/model/reader.ts';
-import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
+import type { AttemptRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
 import { endingLine } from '../runs/output-text.ts';
@@ -62,7 +62,7 @@ export class TextSearch {
     return hit;
   }
 
-  async inAttempt(row: RunRow, attempt: ExecutionRow): Promise<TextHit | undefined> {
+  async inAttempt(row: RunRow, attempt: AttemptRow): Promise<TextHit | undefined> {
     const { id, state, reason, outputTail, outputBytes, storedBytes } = attempt;
     // Responses show an error in both forms, which differ for a timeout.
     const inRows =
@@ -77,7 +77,7 @@ export class TextSearch {
     return hit;
   }
 
-  #inResult(row: RunRow, attempt: ExecutionRow): TextHit | undefined {
+  #inResult(row: RunRow, attempt: AttemptRow): TextHit | undefined {
     const { result } = withStoredResult(this.#sources.reader, row, attemptView(row, attempt));
     return result === null ? undefined : this.#find('result', this.#visible.result(result));
   }

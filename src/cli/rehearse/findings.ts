@@ -2,7 +2,7 @@
  * Collects the findings of a rehearsal (a simulation of the cluster): runs that were missed, skipped, late, overlapping
  * or cut off, and missed deadlines. Reasons are worded as in `carillon job why`.
  */
-import { BLACKOUT, type ExecutionState } from '../../jobs/execution.ts';
+import { type AttemptState, BLACKOUT } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseAttemptId, partsOfRun } from '../../jobs/ids.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
@@ -38,7 +38,7 @@ const TIMES_MAX = 1_000;
 /** Intentional skips, which are not findings. */
 const INTENDED_REASONS: ReadonlySet<FireReason> = new Set<FireReason>(['calendar', 'disabled', 'expired', 'not-yet']);
 
-const CUT_OFF: ReadonlySet<ExecutionState> = new Set<ExecutionState>(['lost', 'timed-out', 'cancelled']);
+const CUT_OFF: ReadonlySet<AttemptState> = new Set<AttemptState>(['lost', 'timed-out', 'cancelled']);
 
 export class Findings {
   readonly #state: State;

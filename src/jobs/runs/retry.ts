@@ -2,7 +2,7 @@
 import { definedFields } from '../../base/defined-fields.ts';
 import { unreachable, type ValidationError } from '../../base/errors.ts';
 import { crc32OfText, mix32 } from '../../base/portable-hash.ts';
-import type { Excuse, ExecutionOutcome, Finish, RetryHint } from '../execution.ts';
+import type { AttemptOutcome, Excuse, Finish, RetryHint } from '../execution.ts';
 import { parseStoredDuration } from '../schedule/time/duration.ts';
 import { hasAmbiguousUnit } from '../schedule/time/months.ts';
 import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from '../values/field-types.ts';
@@ -70,7 +70,7 @@ export function describeExpiredRetry({ hasExpiredRetry }: { readonly hasExpiredR
 }
 
 interface EndedAttempt extends RetryFields, Partial<Pick<Finish, 'execution' | 'retryInMs' | 'isExact'>> {
-  readonly outcome: ExecutionOutcome;
+  readonly outcome: AttemptOutcome;
   /** The number of attempts on this target that may have started, so refused attempts do not count. */
   readonly attempt: number;
 }

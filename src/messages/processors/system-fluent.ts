@@ -34,7 +34,7 @@ async function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent,
 
 const PORT = 24_224;
 
-/** The record has Dkron's fields plus the execution ID. */
+/** The record has Dkron's fields plus the attempt ID. */
 export async function sendToFluent(
   _options: unknown,
   { execution, output }: Result,

@@ -3,6 +3,8 @@
  * accumulates in memory while the collector is down. A new leader starts with the last few seconds of runs: some traces
  * are then sent twice with the same IDs, and an older backlog is never sent.
  */
+
+import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -10,10 +12,9 @@ import { oneLine } from '../../messages/plain-text.ts';
 import { type AskPost, askPost, HttpStatusError } from '../../messages/system-webhook.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
-import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
+import { attemptViewsOf, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
-import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { attributesOf, type Span, spansOf } from './run-spans.ts';
 
 export interface TracesOptions {
@@ -225,7 +226,7 @@ export async function readEnded(reader: DiskReader, cursor: ExportCursor, runsMa
     read.add(id);
     const [uid, own] = partsOfRun(id);
     const row = reader.get(keys.run(uid, own));
-    if (row !== undefined) runs.push({ run: runView(row), executions: executionsOf(source, row) });
+    if (row !== undefined) runs.push({ run: runView(row), executions: attemptViewsOf(source, row) });
   }
   return { runs, next: { sinceMs, read }, hasMore: rows.length === runsMax + cursor.read.size };
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { stackOf } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
-import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
+import { ATTEMPT_OUTCOMES } from '../../jobs/execution.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import { causeOfRun, parseAttemptId, parseRunId } from '../../jobs/ids.ts';
 import { isFinished, isRequestedCause, RUN_STATE_NAMES } from '../../jobs/run.ts';
@@ -36,7 +36,7 @@ export class Report {
     this.#losses = rateLimited(log, clock, NOISY_LINES_PER_MINUTE);
     this.#errors = rateLimited(log, clock, NOISY_LINES_PER_MINUTE, 'error');
     // Initialise to 0 so that `increase()` sees the first occurrence.
-    for (const outcome of EXECUTION_OUTCOMES) metrics.count('carillon_executions_total', { outcome }, 0);
+    for (const outcome of ATTEMPT_OUTCOMES) metrics.count('carillon_executions_total', { outcome }, 0);
     metrics.count('carillon_late_finishes_total', {}, 0);
     this.#outcomes = new OutcomeCounter(metrics, { fires: 'carillon_fires_total', runs: 'carillon_runs_total' });
   }

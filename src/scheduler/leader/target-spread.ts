@@ -1,6 +1,6 @@
 /** A run has one target per node that it runs on. Tracks their nodes, so that a retry never puts two on one node. */
 
-import type { ExecutionState } from '../../jobs/execution.ts';
+import type { AttemptState } from '../../jobs/execution.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { runRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
@@ -50,7 +50,7 @@ export class TargetSpread {
     const stored = runRow(this.#state, run);
     for (let ordinal = 0; ordinal < stored.targets; ordinal += 1) {
       if (this.#reservations.has(keys.wait(run, ordinal))) return null;
-      let last: ExecutionState | null = null;
+      let last: AttemptState | null = null;
       for (let attempt = 1; ; attempt += 1) {
         const row = attemptOf(this.#state, stored, ordinal, attempt);
         if (row === undefined) break;

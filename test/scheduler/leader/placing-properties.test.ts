@@ -1,7 +1,7 @@
 /** Property test of placement, with a leader and four nodes that fill up, drain, crash and restart. */
 import assert from 'node:assert/strict';
 import { type Random, randomInteger, seededRandom } from '../../../src/base/random.ts';
-import type { ExecutionOutcome, RefusalReason } from '../../../src/jobs/execution.ts';
+import type { AttemptOutcome, RefusalReason } from '../../../src/jobs/execution.ts';
 import { fc } from '../../helpers/seed.ts';
 import { casesBySize } from '../../helpers/size.ts';
 import { test } from '../../helpers/slow.ts';
@@ -100,7 +100,7 @@ class Node {
     this.#restartAtMs = this.#nowMs + randomInteger(this.#random, 0, 30 * SECOND_MS);
   }
 
-  #finish(execution: string, outcome: ExecutionOutcome, reason: RefusalReason | '' = ''): void {
+  #finish(execution: string, outcome: AttemptOutcome, reason: RefusalReason | '' = ''): void {
     const finishes = [makeFinish(execution, outcome, { reason })];
     this.#server.from({ type: 'finish', node: this.name, boot: this.#boot, finishes });
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Random, randomInteger, seededRandom } from '../../../src/base/random.ts';
-import type { ExecutionOutcome } from '../../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../../src/jobs/execution.ts';
 import { HAPPENINGS, type Happening } from '../../../src/jobs/happening.ts';
 import { countInstants } from '../../../src/jobs/schedule/next.ts';
 import { LeaderCache } from '../../../src/scheduler/leader/cache/leader-cache.ts';
@@ -15,7 +15,7 @@ import { waitsIn } from '../row-lists.ts';
 
 const NAMES = ['ann', 'bob', 'cid'];
 const SCHEDULES = ['* * * * * *', '*/7 * * * * *', '@every 3s', '@minutely', '@manually', '@at 2026-01-01T12:00:30Z'];
-const OUTCOMES: readonly ExecutionOutcome[] = [
+const OUTCOMES: readonly AttemptOutcome[] = [
   'succeeded',
   'succeeded',
   'failed',

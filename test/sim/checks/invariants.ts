@@ -4,7 +4,7 @@
  */
 import { crc32Of } from '../../../src/base/hash.ts';
 import type { AttemptSpec } from '../../../src/executors/executor.ts';
-import type { ExecutionOutcome } from '../../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../../src/jobs/execution.ts';
 import { parseRunId, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Zones } from '../../../src/jobs/schedule/time/zone.ts';
 import type { Entry } from '../../../src/raft/model/raft-protocol.ts';
@@ -94,7 +94,7 @@ export class Invariants {
   /** The uid of each job name according to the committed log, and the entry that last changed it. */
   readonly names = new Map<string, { readonly uid: string | null; readonly index: number }>();
   readonly starts = new Map<string, Start>();
-  readonly finished = new Map<string, { readonly outcome: ExecutionOutcome; readonly index: number }>();
+  readonly finished = new Map<string, { readonly outcome: AttemptOutcome; readonly index: number }>();
   readonly lateFinishes = new Set<string>();
   readonly deletedJobs = new Set<string>();
   readonly voters = new Voters();

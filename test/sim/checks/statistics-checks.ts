@@ -6,7 +6,7 @@ import type { DayStatistics, Statistics } from '../../../src/jobs/statistics.ts'
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { readStatistics } from '../../../src/scheduler/state/history/read-statistics.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
-import { executionsOf } from '../../../src/scheduler/state/model/reader.ts';
+import { attemptViewsOf } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
 import { check } from './violation.ts';
@@ -90,7 +90,7 @@ function scheduledTimeOf(state: State, event: Extract<StateEvent, { readonly typ
 function figuresOfRun(state: State, event: Extract<StateEvent, { readonly type: 'run-ended' }>): Figures {
   if (event.state !== 'succeeded') return { [event.state === 'partially-failed' ? 'partiallyFailed' : event.state]: 1 };
   const run = event.rows?.run ?? findRun(state, event.run);
-  const attempts = event.finished?.executions ?? (run === undefined ? [] : executionsOf(state, run));
+  const attempts = event.finished?.executions ?? (run === undefined ? [] : attemptViewsOf(state, run));
   const durationsMs = attempts.flatMap(({ state: outcome, startedMs, finishedMs }) =>
     outcome === 'succeeded' && startedMs !== null && finishedMs !== null ? Math.round(finishedMs - startedMs) : [],
   );

@@ -7,7 +7,7 @@ import { isCandidate } from '../../../src/jobs/placement/placement.ts';
 import { jobOfRun } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, NodeRow } from '../../../src/scheduler/state/model/rows.ts';
+import type { AttemptRow, NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import { attemptOf, stateOfRun, waitOf } from '../../../src/scheduler/state/model/run-lookup.ts';
 import type { RunRow, Wait } from '../../../src/scheduler/state/model/run-row.ts';
 import { stateOf } from '../runtime/node-status.ts';
@@ -62,7 +62,7 @@ function isRunning(state: State, run: RunRow): boolean {
   return lastAttempts(state, run).some((row) => row.state === 'assigned');
 }
 
-function lastAttempts(state: State, run: RunRow): readonly ExecutionRow[] {
+function lastAttempts(state: State, run: RunRow): readonly AttemptRow[] {
   const { targets, attempts } = run;
   return Array.from({ length: targets }).flatMap((_, ordinal) => {
     for (let attempt = attempts; attempt > 0; attempt -= 1) {
@@ -74,7 +74,7 @@ function lastAttempts(state: State, run: RunRow): readonly ExecutionRow[] {
 }
 
 /** Attempts that may have started. Their nodes cannot take another target of the run. */
-function startedAttempts(state: State, run: RunRow): readonly ExecutionRow[] {
+function startedAttempts(state: State, run: RunRow): readonly AttemptRow[] {
   const { targets, attempts } = run;
   return Array.from({ length: targets * attempts }).flatMap((_, index) => {
     const [ordinal, attempt] = [Math.floor(index / attempts), (index % attempts) + 1];

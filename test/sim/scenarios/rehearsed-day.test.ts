@@ -7,7 +7,7 @@ import type { Job } from '../../../src/jobs/job.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import { executionsOf } from '../../../src/scheduler/state/model/reader.ts';
+import { attemptViewsOf } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { FireRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import { retainedRuns } from '../../../src/scheduler/state/model/run-history.ts';
@@ -106,7 +106,7 @@ function lineOf(job: string, kind: string, atMs: number): string {
 function runsOf(state: State, name: string) {
   const { uid } = state.get(keys.name(name)) as NameRow;
   const runs = [...retainedRuns(state, uid, statusRow(state, uid))].flatMap(({ run }) => run ?? []);
-  return runs.map((run) => ({ run, attempts: executionsOf(state, run) }));
+  return runs.map((run) => ({ run, attempts: attemptViewsOf(state, run) }));
 }
 
 /** Run durations, in the format of the run list. */

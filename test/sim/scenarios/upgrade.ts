@@ -7,7 +7,7 @@ import type { Random } from '../../../src/base/random.ts';
 import { statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, FireRow } from '../../../src/scheduler/state/model/rows.ts';
+import type { AttemptRow, FireRow } from '../../../src/scheduler/state/model/rows.ts';
 import { type HistoryEntry, historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { attemptOf } from '../../../src/scheduler/state/model/run-lookup.ts';
 import { type RunRow, reasonOf } from '../../../src/scheduler/state/model/run-row.ts';
@@ -155,7 +155,7 @@ function checkRuns(state: State, uid: string, uptimes: readonly Uptime[]): void 
     const { run: key } = historyEntry(state, uid, number) as HistoryEntry;
     const run = state.get(keys.run(uid, key)) as RunRow;
     check(run.phase === 'succeeded', () => `${run.id} was ${run.phase} ${reasonOf(run)} during the upgrade`);
-    const firstAttempts: ExecutionRow[] = [];
+    const firstAttempts: AttemptRow[] = [];
     for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
       const attempts = attemptsOf(state, run, ordinal);
       const [assigned] = attempts;
@@ -177,8 +177,8 @@ function checkRuns(state: State, uid: string, uptimes: readonly Uptime[]): void 
   }
 }
 
-function attemptsOf(state: State, run: RunRow, ordinal: number): readonly ExecutionRow[] {
-  const attempts: ExecutionRow[] = [];
+function attemptsOf(state: State, run: RunRow, ordinal: number): readonly AttemptRow[] {
+  const attempts: AttemptRow[] = [];
   for (;;) {
     const row = attemptOf(state, run, ordinal, attempts.length + 1);
     if (row === undefined) return attempts;

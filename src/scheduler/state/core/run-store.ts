@@ -5,7 +5,7 @@
 
 import { type AttemptIdParts, isOrderedRunId, parseAttemptId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
-import type { ExecutionRow } from '../model/rows.ts';
+import type { AttemptRow } from '../model/rows.ts';
 import { countRun } from '../model/run-counts.ts';
 import { historyEntry, historyText } from '../model/run-history.ts';
 import { type Listing, lanePrefix, listingsOfRun, listingsOfWait } from '../model/run-index.ts';
@@ -72,7 +72,7 @@ export function patchRun(state: State, uid: string, key: string, change: Patch):
 export function storeAttempt(
   state: State,
   run: Run,
-  row: ExecutionRow,
+  row: AttemptRow,
   { ordinal, attempt }: Omit<AttemptIdParts, 'run'> = parseAttemptId(row.id) as AttemptIdParts,
 ): Pick<Run, 'attempts' | 'attempt'> {
   const keyOf = (number: number): KeyOfKind<'execution'> => keys.execution(...partsOfRun(run.id), ordinal, number);
@@ -84,7 +84,7 @@ export function storeAttempt(
   }
   if (isNew) state.create(keyOf(attempt), row, hasUniqueId(run));
   else state.put(keyOf(attempt), row);
-  if (isNew && attempt > 1) state.put(keyOf(1), { ...(state.get(keyOf(1)) as ExecutionRow), attempts: attempt });
+  if (isNew && attempt > 1) state.put(keyOf(1), { ...(state.get(keyOf(1)) as AttemptRow), attempts: attempt });
   return { attempts };
 }
 

@@ -10,7 +10,7 @@ import type { ErrorGroup, FailureRow } from '../model/failure-rows.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow } from '../model/rows.ts';
+import type { AttemptRow } from '../model/rows.ts';
 import { hasEnded, type RunRow, reasonOf, stateOf } from '../model/run-row.ts';
 import { level17Error } from './level-17-errors.ts';
 
@@ -55,7 +55,7 @@ export function errorGroupOf(source: Source, run: RunRow): GroupedError {
 }
 
 /** Ignores the run's type, like `errorId`. */
-export function groupOfAttempt(state: State, attempt: ExecutionRow): string {
+export function groupOfAttempt(state: State, attempt: AttemptRow): string {
   return groupIdOf(errorInApply(state, { state: 'running', reason: '' }, attempt).pattern);
 }
 
@@ -63,12 +63,12 @@ export function groupIdOf(pattern: string, type?: string): string {
   return hashKey(type === undefined ? pattern : `${type}\n${pattern}`).slice(0, ID_LENGTH);
 }
 
-function errorInApply(state: State, outcome: Outcome, attempt: ExecutionRow | undefined): RunError {
+function errorInApply(state: State, outcome: Outcome, attempt: AttemptRow | undefined): RunError {
   return hasFeature(state, 'recorded-errors') ? recordedError(outcome, attempt) : level17Error(outcome, attempt);
 }
 
 /** Without a fingerprint, as for a missed run or a snoozed attempt, the ending is the error. */
-function recordedError(outcome: Outcome, attempt: ExecutionRow | undefined): RunError {
+function recordedError(outcome: Outcome, attempt: AttemptRow | undefined): RunError {
   const ending = failureEnding(outcome, attempt).slice(0, ERROR_LENGTH_MAX);
   const { error = ending, fingerprint: pattern = ending } = outcome.state === 'missed' ? {} : (attempt ?? {});
   return { error, pattern, coarsePattern: pattern.startsWith(ending) ? ending : pattern };

@@ -10,7 +10,7 @@ import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context
 import type { State } from '../core/state.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow } from '../model/rows.ts';
+import type { AttemptRow } from '../model/rows.ts';
 import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
@@ -71,7 +71,7 @@ export function noteAttemptError(
   { state, loggedMs }: ApplyContext,
   uid: string,
   run: RunRow,
-  failed: { readonly row: ExecutionRow; readonly ordinal: number; readonly attempt: number },
+  failed: { readonly row: AttemptRow; readonly ordinal: number; readonly attempt: number },
 ): void {
   const status = statusRow(state, uid);
   const { trend } = status;

@@ -1,13 +1,13 @@
 /** Builds a run's one row from its format-1 rows: the run, the latest attempt of its first target, and its wait. */
 
 import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
-import { type ExecutionRow, NEVER_MS } from '../model/rows.ts';
+import { type AttemptRow, NEVER_MS } from '../model/rows.ts';
 import { isBackoff, type Phase, type RunRow, type Wait } from '../model/run-row.ts';
 import { convertOverrides } from './convert-overrides.ts';
 import type { OldRun, OldWait } from './old-rows.ts';
 
 /** `attempt` is already converted. Follow with `withWait` if the run has a wait, or `asQueued` if it is queued. */
-export function convertRun(old: OldRun, attempt: ExecutionRow | undefined): RunRow {
+export function convertRun(old: OldRun, attempt: AttemptRow | undefined): RunRow {
   const {
     state,
     reason: _reason,
@@ -85,7 +85,7 @@ export function convertWait(old: OldWait): Wait {
   return wait;
 }
 
-export function convertAttempt(old: ExecutionRow): ExecutionRow {
+export function convertAttempt(old: AttemptRow): AttemptRow {
   const reasonCode = reasonCodeOf({ outcome: old.state, reason: old.reason });
   const row = reasonCode === undefined ? old : { ...old, reasonCode };
   if (row.attempts === undefined || !row.id.endsWith('-0-1')) return row;

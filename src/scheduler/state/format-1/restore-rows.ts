@@ -10,7 +10,7 @@ import type { Writing } from '../core/apply-context.ts';
 import { storeRun, storeTargetWait } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { afterPrefix, keys } from '../model/row-keys.ts';
-import type { ExecutionRow } from '../model/rows.ts';
+import type { AttemptRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { isFannedOut } from '../model/run-row.ts';
 import { reserveStatus, storeOldRow, uidInKey } from './convert-rows.ts';
@@ -30,7 +30,7 @@ export function restoreOldRow(state: State, key: string, old: OldRow): void {
   if (queued !== undefined && ordinalOfWait(queued) === null) storeRun(writing, asQueued(queued));
 }
 
-function takeLatestAttempt(state: State, { id, targets, attempts }: OldRun): ExecutionRow | undefined {
+function takeLatestAttempt(state: State, { id, targets, attempts }: OldRun): AttemptRow | undefined {
   for (let attempt = targets === 0 ? 0 : attempts; attempt > 0; attempt -= 1) {
     const key = keys.execution(...partsOfRun(id), 0, attempt);
     if (state.has(key)) return state.replace(key, null);

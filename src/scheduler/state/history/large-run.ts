@@ -5,7 +5,7 @@
  */
 
 import { attemptView, type RowSource } from '../model/reader.ts';
-import type { ExecutionRow } from '../model/rows.ts';
+import type { AttemptRow } from '../model/rows.ts';
 import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
 import { numberOfAttempt, type Run, type RunRow } from '../model/run-row.ts';
@@ -32,27 +32,27 @@ export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: Run, ordin
 }
 
 /** The last attempt of a target. While it is assigned, the target has no wait. */
-export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordinal: number): ExecutionRow | undefined {
+export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordinal: number): AttemptRow | undefined {
   const attempt = run.attempts === 1 ? 1 : attemptsOfTarget(source, run, ordinal);
   return attemptOf(source, run, ordinal, attempt);
 }
 
 /** Returns the deciding attempt, followed by the last attempt of each of the first `max` targets. */
-export function lastExecutions(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
+export function lastAttemptRows(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
   const ids = new Map<string, ExecutionView>();
-  const add = (row: ExecutionRow | undefined) => row && ids.set(row.id, attemptView(run, row));
+  const add = (row: AttemptRow | undefined) => row && ids.set(row.id, attemptView(run, row));
   if (run.judgedBy !== undefined) add(attemptOf(source, run, ...run.judgedBy));
   for (let ordinal = 0; ordinal < Math.min(run.targets, max); ordinal += 1) add(lastOfTarget(source, run, ordinal));
   return [...ids.values()];
 }
 
 /** The attempt that has the run's error. */
-export function decidingAttempt(source: Pick<RowSource, 'get'>, run: RunRow): ExecutionRow | undefined {
+export function decidingAttempt(source: Pick<RowSource, 'get'>, run: RunRow): AttemptRow | undefined {
   const judged = run.judgedBy && attemptOf(source, run, ...run.judgedBy);
   return judged ?? (run.targets > 0 ? lastOfTarget(source, run, 0) : undefined);
 }
 
-export function* assignedAttempts(source: Pick<RowSource, 'get'>, run: RunRow): Iterable<ExecutionRow> {
+export function* assignedAttempts(source: Pick<RowSource, 'get'>, run: RunRow): Iterable<AttemptRow> {
   for (let ordinal = 0; run.phase === 'running' && ordinal < run.targets; ordinal += 1) {
     const row = lastOfTarget(source, run, ordinal);
     if (row?.state === 'assigned') yield row;
@@ -60,7 +60,7 @@ export function* assignedAttempts(source: Pick<RowSource, 'get'>, run: RunRow): 
 }
 
 /** Yields the unfinished attempts of a job's runs. */
-export function* attemptsOfJob(source: IndexSource, uid: string): Iterable<ExecutionRow> {
+export function* attemptsOfJob(source: IndexSource, uid: string): Iterable<AttemptRow> {
   for (const { run: id } of idsIn(source, uid, { prefix: SECTION.running })) {
     const run = findRun(source, id);
     if (run !== undefined) yield* assignedAttempts(source, run);

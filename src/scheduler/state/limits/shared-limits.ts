@@ -12,7 +12,7 @@ import { patchRun, storeAttempt } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow } from '../model/rows.ts';
+import type { AttemptRow } from '../model/rows.ts';
 import { findAttempt } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 
@@ -95,7 +95,7 @@ function setLimits(state: State, limits: State['limits']): void {
 //   job deleted ──► purge reaches the run ──► held/<run>, open/<execution> ──► finishes ──► units are released
 
 /** Releases the units of a purged active run, or keeps them in a row while `attempts` are still running. */
-export function orphanUnits(state: State, { id, holds }: RunRow, attempts: readonly ExecutionRow[]): void {
+export function orphanUnits(state: State, { id, holds }: RunRow, attempts: readonly AttemptRow[]): void {
   if (holds === undefined || attempts.length === 0) return releaseUnits(state, holds);
   state.create(keys.held(id), { type: 'held', units: holds, attempts: attempts.length });
   for (const { id: execution, node, session, assignedMs } of attempts)

@@ -3,7 +3,7 @@
  * unfinished attempts or nodes needs an event. A new leader reads the rows instead of past events.
  */
 
-import type { ExecutionOutcome } from '../../../jobs/execution.ts';
+import type { AttemptOutcome } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { FinishedRun, Result } from './intent.ts';
@@ -49,7 +49,7 @@ export type StateEvent =
       readonly type: 'finished';
       readonly execution: string;
       readonly node: string;
-      readonly outcome: ExecutionOutcome;
+      readonly outcome: AttemptOutcome;
       readonly latenessMs: number | null;
       readonly reason: string;
     }

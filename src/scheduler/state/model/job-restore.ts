@@ -3,7 +3,7 @@
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
-import type { ExecutionRow, JobRow } from './rows.ts';
+import type { AttemptRow, JobRow } from './rows.ts';
 import type { Run } from './run-row.ts';
 import type { KeptStatistics } from './statistics-rows.ts';
 
@@ -75,7 +75,7 @@ export interface RestoredRun
   readonly checkpointMayHaveSecret?: boolean;
   /** The attempt that has a failure's error. */
   readonly attempt?: Pick<
-    ExecutionRow,
+    AttemptRow,
     | 'node'
     | 'nodeName'
     | 'assignedMs'

@@ -1,6 +1,6 @@
 /** Rows for notifications and output processing. They are self-contained, since the run or job may be deleted. */
 import type { AttentionKind } from '../../../jobs/attention.ts';
-import type { ExecutionOutcome, ReasonCode } from '../../../jobs/execution.ts';
+import type { AttemptOutcome, ReasonCode } from '../../../jobs/execution.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Tags } from '../../../jobs/placement/placement.ts';
 import type { ClusterNews, ClusterProblem, ProblemName } from '../../../jobs/problems/cluster-events.ts';
@@ -42,7 +42,7 @@ export interface NotifiedEvent extends Pick<JobNotification, 'kind' | 'isOutdate
 
 /** The added fields describe the attempt that decided the run's outcome. */
 export interface RunSummary extends NotificationRun {
-  readonly outcome: ExecutionOutcome | null;
+  readonly outcome: AttemptOutcome | null;
   readonly signal: string | null;
   readonly reason: string;
   readonly reasonCode?: ReasonCode;

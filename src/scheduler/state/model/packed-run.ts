@@ -3,7 +3,7 @@
  * between such runs, without their names, followed by whatever else is unusual. This format must never change.
  */
 import { causeOfRun } from '../../../jobs/ids.ts';
-import { type ExecutionRow, NEVER_MS } from './rows.ts';
+import { type AttemptRow, NEVER_MS } from './rows.ts';
 import type { EndedRun } from './run-row.ts';
 
 type RunValues = readonly [
@@ -24,11 +24,11 @@ type AttemptValues = readonly [
   finishedMs: number | null,
 ];
 
-export type PackedRun = readonly [RunValues, Partial<EndedRun>, AttemptValues, Partial<ExecutionRow>];
+export type PackedRun = readonly [RunValues, Partial<EndedRun>, AttemptValues, Partial<AttemptRow>];
 
 /** The run must have `isPacked`. Its only attempt has then started, and it has a number. */
 export function packRun(run: EndedRun): PackedRun {
-  const attempt = run.attempt as ExecutionRow;
+  const attempt = run.attempt as AttemptRow;
   const { id, node, nodeName, session, fence, assignedMs, startedMs, finishedMs } = attempt;
   const ofRun: RunValues = [run.id, run.job, run.group, run.createdMs, run.finishedMs, run.number as number];
   const ofAttempt: AttemptValues = [node, nodeName, session, fence, assignedMs, startedMs, finishedMs];
@@ -45,7 +45,7 @@ export function unpackRun([ofRun, restOfRun, ofAttempt, restOfAttempt]: PackedRu
   return Object.assign(usualRun(ofRun, attempt), restOfRun);
 }
 
-function usualRun([id, job, group, createdMs, finishedMs, number]: RunValues, attempt: ExecutionRow): EndedRun {
+function usualRun([id, job, group, createdMs, finishedMs, number]: RunValues, attempt: AttemptRow): EndedRun {
   return {
     type: 'run',
     id,
@@ -69,7 +69,7 @@ function usualRun([id, job, group, createdMs, finishedMs, number]: RunValues, at
 function usualAttempt(
   [node, nodeName, session, fence, assignedMs, startedMs, finishedMs]: AttemptValues,
   id: string,
-): ExecutionRow {
+): AttemptRow {
   return {
     type: 'execution',
     id,

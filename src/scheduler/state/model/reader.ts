@@ -5,7 +5,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import type { StateEvent } from './event.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, FireRow, JobRow, MetaRow } from './rows.ts';
+import type { AttemptRow, FireRow, JobRow, MetaRow } from './rows.ts';
 import { attemptOf } from './run-lookup.ts';
 import { numberOfAttempt, type RunRow, reasonOf, stateOf } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
@@ -163,7 +163,7 @@ export function runView(row: RunRow): RunView {
   return view;
 }
 
-export function attemptView(run: RunRow, row: ExecutionRow): ExecutionView {
+export function attemptView(run: RunRow, row: AttemptRow): ExecutionView {
   return {
     id: row.id,
     run: run.id,
@@ -192,7 +192,7 @@ export function finishedRun(
   source: RowSource,
   uid: string,
   run: RunRow,
-  attempts = executionsOf(source, run),
+  attempts = attemptViewsOf(source, run),
   job = viewOfJob(source, uid),
 ): FinishedRun {
   const whole = attempts.map((view) => withStoredResult(source, run, view));
@@ -206,7 +206,7 @@ export function finishedRunOf(
 ): FinishedRun | null {
   if (rows === null) return finished;
   const { run, job, status } = rows;
-  return finishedRun(source, job.uid, run, executionsOf(source, run), jobView(source, job, status));
+  return finishedRun(source, job.uid, run, attemptViewsOf(source, run), jobView(source, job, status));
 }
 
 function viewOfJob(source: RowSource, uid: string): JobView | null {
@@ -215,7 +215,7 @@ function viewOfJob(source: RowSource, uid: string): JobView | null {
 }
 
 /** Returns all attempts of a run, ordered by target and then by attempt. */
-export function executionsOf(source: RowSource, run: RunRow): readonly ExecutionView[] {
+export function attemptViewsOf(source: RowSource, run: RunRow): readonly ExecutionView[] {
   const attempts: ExecutionView[] = [];
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {

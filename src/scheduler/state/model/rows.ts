@@ -7,7 +7,7 @@
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { ExecutionState, ReasonCode, RecordedError } from '../../../jobs/execution.ts';
+import type { AttemptState, ReasonCode, RecordedError } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job.ts';
 import type { MachineStart } from '../../../jobs/machine-boot.ts';
@@ -147,7 +147,7 @@ export interface GenerationRow extends ScheduleSettings {
 }
 
 /** An attempt: in its run's row, or else in `execution/<uid>/<cause><key>/<ordinal>/<attempt>`. */
-export interface ExecutionRow extends RecordedError {
+export interface AttemptRow extends RecordedError {
   readonly type: 'execution';
   readonly id: string;
   readonly node: string;
@@ -166,7 +166,7 @@ export interface ExecutionRow extends RecordedError {
   readonly leaseMs?: number;
   /** On the first attempt of a further target: its attempt count. Absent if 1, and in rows stored before level 9. */
   readonly attempts?: number;
-  readonly state: ExecutionState;
+  readonly state: AttemptState;
   readonly reason: string;
   readonly reasonCode?: ReasonCode;
   readonly startedMs: number | null;

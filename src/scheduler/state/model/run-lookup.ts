@@ -4,7 +4,7 @@ import { parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { Checkpoint } from './checkpoint-rows.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow } from './rows.ts';
+import type { AttemptRow } from './rows.ts';
 import { isBackoff, isFannedOut, numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
 
@@ -32,7 +32,7 @@ export function* backoffsOf(source: RowLookup, run: RunRow, nowMs: number): Iter
 }
 
 /** A target's attempts are numbered from 1, without gaps. */
-export function attemptOf(source: RowLookup, run: Run, ordinal: number, attempt: number): ExecutionRow | undefined {
+export function attemptOf(source: RowLookup, run: Run, ordinal: number, attempt: number): AttemptRow | undefined {
   if (run.attempt === undefined || ordinal >= run.targets) return undefined;
   if (ordinal === 0 && numberOfAttempt(run.attempt) === attempt) return run.attempt;
   return source.get(keys.execution(...partsOfRun(run.id), ordinal, attempt));
@@ -42,7 +42,7 @@ export function attemptOf(source: RowLookup, run: Run, ordinal: number, attempt:
 export function findAttempt(
   source: RowLookup,
   id: string,
-): { readonly run: RunRow; readonly row: ExecutionRow } | undefined {
+): { readonly run: RunRow; readonly row: AttemptRow } | undefined {
   const parts = parseAttemptId(id);
   const run = parts && findRun(source, parts.run);
   if (run?.attempt?.id === id && run.targets > 0) return { run, row: run.attempt };

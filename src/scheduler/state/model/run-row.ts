@@ -11,7 +11,7 @@ import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
 import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
-import { type ExecutionRow, NEVER_MS } from './rows.ts';
+import { type AttemptRow, NEVER_MS } from './rows.ts';
 import type { ParentRunEnd } from './status-row.ts';
 
 export type RunRow = Run & Phase;
@@ -128,7 +128,7 @@ export interface Run extends RunRequest, RunNotes {
   /** The highest attempt number of any target. */
   readonly attempts: number;
   /** The latest attempt of the first target. */
-  readonly attempt?: ExecutionRow;
+  readonly attempt?: AttemptRow;
   /** An attempt may have started. */
   readonly hasStarted?: true;
   /** How often an attempt was lost together with others, and used up no retry. */
@@ -268,6 +268,6 @@ export function deadlineOf(wait: Wait): number | null {
   return isBackoff(wait) || wait.untilMs >= NEVER_MS ? null : wait.untilMs;
 }
 
-export function numberOfAttempt({ id }: Pick<ExecutionRow, 'id'>): number {
+export function numberOfAttempt({ id }: Pick<AttemptRow, 'id'>): number {
   return Number(id.slice(id.lastIndexOf('-') + 1));
 }

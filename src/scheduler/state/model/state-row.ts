@@ -22,8 +22,8 @@ import type {
 import type { RecordRow } from './record-rows.ts';
 import type { RequestRow } from './request-row.ts';
 import type {
+  AttemptRow,
   DueRow,
-  ExecutionRow,
   FinishedRow,
   FireRow,
   GenerationRow,
@@ -52,7 +52,7 @@ export type StateRow =
   | OrphansRow
   | GenerationRow
   | RunRow
-  | ExecutionRow
+  | AttemptRow
   | CheckpointRow
   | OpenRow
   | BackfillRows

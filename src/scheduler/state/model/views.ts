@@ -1,7 +1,7 @@
 /** Views: the state as presented to the API, which converts them to Dkron-style JSON. Times are in ms. */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { ExecutionState, ReasonCode } from '../../../jobs/execution.ts';
+import type { AttemptState, ReasonCode } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { Job, JobStatus } from '../../../jobs/job.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
@@ -150,7 +150,7 @@ export interface ExecutionView {
   readonly group: string;
   readonly node: string;
   readonly nodeName: string;
-  readonly state: ExecutionState;
+  readonly state: AttemptState;
   readonly reason: string;
   readonly reasonCode?: ReasonCode;
   readonly scheduledAtMs: number | null;

@@ -10,7 +10,7 @@ import { affectsStatus, isBefore } from '../history/job-status.ts';
 import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
 import { attemptView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow } from '../model/rows.ts';
+import type { AttemptRow, JobRow } from '../model/rows.ts';
 import { hasExpired } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
@@ -160,7 +160,7 @@ export function shortageFields(
 }
 
 /** Queues a finished attempt's output for its job's processors, like a notification. */
-export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, ended: ExecutionRow): void {
+export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, ended: AttemptRow): void {
   const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = attemptView(
     run,
     ended,

@@ -2,9 +2,9 @@
 
 import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import type { State } from '../core/state.ts';
-import { isLarge, lastExecutions } from '../history/large-run.ts';
+import { isLarge, lastAttemptRows } from '../history/large-run.ts';
 import type { RunSummary } from '../model/notification-rows.ts';
-import { attemptView, executionsOf } from '../model/reader.ts';
+import { attemptView, attemptViewsOf } from '../model/reader.ts';
 import { attemptOf } from '../model/run-lookup.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
 import type { ExecutionView } from '../model/views.ts';
@@ -48,11 +48,11 @@ export function endOfRun(state: State, run: RunRow): number {
 
 function attemptsOf(state: State, run: RunRow): Attempts {
   if (isLarge(run)) {
-    const last = lastExecutions(state, run, NODES_MAX);
+    const last = lastAttemptRows(state, run, NODES_MAX);
     const first = attemptOf(state, run, 0, 1);
     return { last, all: first === undefined ? last : [attemptView(run, first), ...last] };
   }
-  const all = executionsOf(state, run);
+  const all = attemptViewsOf(state, run);
   return { last: all.filter(({ attempt }, position) => all[position + 1]?.attempt !== attempt + 1), all };
 }
 

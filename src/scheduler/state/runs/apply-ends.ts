@@ -1,7 +1,7 @@
 /** Ends and cancels runs, then updates what depends on them: schedule history, queued runs, child jobs, retention. */
 
 import { noSuch } from '../../../base/errors.ts';
-import type { ExecutionOutcome } from '../../../jobs/execution.ts';
+import type { AttemptOutcome } from '../../../jobs/execution.ts';
 import type { FireReason, NotRun } from '../../../jobs/fire.ts';
 import { parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
@@ -28,7 +28,7 @@ import { releaseUnits } from '../limits/shared-limits.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import { workOfRun } from '../model/owed-work.ts';
-import { executionsOf, finishedRun, jobView, runView } from '../model/reader.ts';
+import { attemptViewsOf, finishedRun, jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import { EXPIRED, expiryOf, isStale } from '../model/run-expiry.ts';
@@ -57,13 +57,13 @@ import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
 import { isOpenFailure, markSettled, settleUnit } from './record-repairs.ts';
 import { retainRun } from './retention.ts';
 
-const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
+const COUNTED_ELSEWHERE: ReadonlySet<AttemptOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
 
 /** Records that one target (one node's share of the run) has made its final attempt. The last target ends the run. */
 export function settleTarget(
   applying: ApplyContext,
   before: RunRow,
-  outcome: ExecutionOutcome | 'left-out',
+  outcome: AttemptOutcome | 'left-out',
   last: RunRow['judgedBy'],
   job = jobRow(applying.state, partsOfRun(before.id)[0]) as JobRow,
 ): void {
@@ -149,7 +149,7 @@ function endEvent(state: State, row: JobRow, status: StatusRow, run: EndedRun): 
   const finished =
     rows !== null || isKept
       ? null
-      : finishedRun(state, uid, run, executionsOf(state, run), jobView(state, row, status));
+      : finishedRun(state, uid, run, attemptViewsOf(state, run), jobView(state, row, status));
   return { type: 'run-ended', run: run.id, job: job.name, state: run.phase, reason: run.reason, finished, rows };
 }
 

@@ -3,13 +3,13 @@
  * run is missed, and a target (one node's share of the run) fails or is skipped.
  */
 
-import { restoreOfPause } from '../../../jobs/stored-wording.ts';
 import type { RefusalReason } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isHoldingAt } from '../../../jobs/pause.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { isCandidate } from '../../../jobs/placement/placement.ts';
+import { restoreOfPause } from '../../../jobs/stored-wording.ts';
 import { type ApplyContext, jobOfRun, jobRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
@@ -17,7 +17,7 @@ import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { type AttemptRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunNotes, type RunRow, stateOf, type Wait, type WaitId } from '../model/run-row.ts';
 import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
@@ -138,7 +138,7 @@ function mayNodeTakeTarget(state: State, { run, wait }: FoundWait): boolean {
   const last = lastOfTarget(state, run, wait.ordinal as number);
   const node = last && state.get(keys.node(last.node));
   const mayReturn = wait.tries > 0 && !hasRunsBehind(state, run);
-  return node !== undefined && (mayReturn || !isIneligible(state, wait, last as ExecutionRow, node));
+  return node !== undefined && (mayReturn || !isIneligible(state, wait, last as AttemptRow, node));
 }
 
 /**
@@ -154,7 +154,7 @@ function isSkippedTarget({ state, loggedMs }: ApplyContext, { row, run, wait }: 
   return node.session !== last.session && loggedMs - (node.openedMs ?? 0) < RECONNECT_GRACE_MS;
 }
 
-function isIneligible(state: State, { run }: Wait, last: ExecutionRow, node: NodeRow): boolean {
+function isIneligible(state: State, { run }: Wait, last: AttemptRow, node: NodeRow): boolean {
   const job = jobOfRun(state, run);
   if (!node.isOpen || node.isDrained === true || job === undefined) return true;
   return !isCandidate(node, job) || (node.session === last.session && DEPARTURE_REASONS.has(last.reasonCode ?? ''));

@@ -12,7 +12,7 @@ import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { ExecutionRow, JobRow } from '../model/rows.ts';
+import type { AttemptRow, JobRow } from '../model/rows.ts';
 import type { RunRow, Wait } from '../model/run-row.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
@@ -51,7 +51,7 @@ export function applyFinish(applying: ApplyContext, reported: Finish): void {
 }
 
 /** Returns the run with the ended attempt. The next step stores it. */
-function recordAttempt(applying: ApplyContext, attempt: EndedAttempt, ended: ExecutionRow): RunRow {
+function recordAttempt(applying: ApplyContext, attempt: EndedAttempt, ended: AttemptRow): RunRow {
   const { state, events } = applying;
   const { job, run: before, parts, finish, hasStarted, isLate, free } = attempt;
   if (isLate) endTargetWait(applying, before, parts.ordinal);
@@ -80,7 +80,7 @@ function queueTarget(applying: ApplyContext, job: JobRow, run: RunRow, wait: Wai
   setWait(applying, job, wait.needsUnits ? withoutUnits : run, withRecheck(applying, job, run, wait));
 }
 
-function finishedRow(state: State, before: ExecutionRow, finish: Finish): ExecutionRow {
+function finishedRow(state: State, before: AttemptRow, finish: Finish): AttemptRow {
   const row = {
     ...before,
     state: finish.outcome,

@@ -14,7 +14,7 @@ import { tallyStart } from '../history/activity.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
-import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { type AttemptRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { expiryOf } from '../model/run-expiry.ts';
 import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
 import { unitNotes, unitOfJoin } from '../model/unit-index.ts';
@@ -143,7 +143,7 @@ function assignTarget(
   const attempt = attemptsOfTarget(state, run, ordinal) + 1;
   const id = attemptIdOf(run.id, ordinal, attempt);
   events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
-  const row: Mutable<ExecutionRow> = {
+  const row: Mutable<AttemptRow> = {
     type: 'execution',
     id,
     node,

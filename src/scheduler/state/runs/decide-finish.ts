@@ -1,7 +1,7 @@
 /** Decides what a reported result means for its attempt and its run. Writes nothing: `apply-finishes.ts` does. */
 
 import { definedFields } from '../../../base/defined-fields.ts';
-import { type ExecutionOutcome, type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
+import { type AttemptOutcome, type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
 import { type AttemptIdParts, parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
@@ -11,7 +11,7 @@ import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import { type ExecutionRow, type JobRow, NEVER_MS } from '../model/rows.ts';
+import { type AttemptRow, type JobRow, NEVER_MS } from '../model/rows.ts';
 import { findAttempt } from '../model/run-lookup.ts';
 import type { RunRow, Wait } from '../model/run-row.ts';
 import { isOnAllNodes, retryUntilMs } from '../queue/start-deadlines.ts';
@@ -22,7 +22,7 @@ export interface EndedAttempt {
   readonly type: 'ended';
   readonly job: JobRow;
   readonly run: RunRow;
-  readonly row: ExecutionRow;
+  readonly row: AttemptRow;
   readonly parts: AttemptIdParts;
   /** The result to record, which may differ from the reported one. */
   readonly finish: Finish;
@@ -37,7 +37,7 @@ type Unrecorded =
   { readonly type: 'stale' } | { readonly type: 'incomplete' } | { readonly type: 'orphaned'; readonly run: string };
 
 type NextStep =
-  | { readonly type: 'settle'; readonly outcome: ExecutionOutcome }
+  | { readonly type: 'settle'; readonly outcome: AttemptOutcome }
   | { readonly type: 'redeliver'; readonly fromMs: number; readonly untilMs: number }
   | { readonly type: 'retry' | 'place-again'; readonly wait: Wait };
 
@@ -118,7 +118,7 @@ function retryAfter({ job: row, run, finish }: EndedAttempt, reported: Finish, a
 }
 
 /** Returns the start deadline for reassigning a refused attempt, or null if it has passed. */
-function reassignDeadlineMs(applying: ApplyContext, run: RunRow, { tries, startByMs }: ExecutionRow): number | null {
+function reassignDeadlineMs(applying: ApplyContext, run: RunRow, { tries, startByMs }: AttemptRow): number | null {
   const { loggedMs } = applying;
   const { startByMs: runByMs = NEVER_MS } = run;
   // A target that waited for its node to return gets the run's full deadline back.

@@ -21,7 +21,7 @@ import { ATTEMPTS_PER_ENTRY_MAX, assignedAttempts, attemptsOfTarget, isLarge } f
 import { deletePages } from '../history/statistics-pages.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, PurgeRow } from '../model/rows.ts';
+import type { AttemptRow, JobRow, PurgeRow } from '../model/rows.ts';
 import { type HistoryEntry, historyEntry } from '../model/run-history.ts';
 import { firstIn, waitIdOfEntry } from '../model/run-index.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -199,8 +199,8 @@ function shrinkLargeRun(applying: ApplyContext, run: RunRow): number {
   dropCheckpoint(state, run, ordinal);
   for (let attempt = attempts; attempt > left; attempt -= 1) state.delete(keyOf(attempt));
   if (left === 0) patchRun(state, uid, key, { targets: ordinal });
-  else if (ordinal === 0) patchRun(state, uid, key, { attempt: state.replace(keyOf(left), null) as ExecutionRow });
-  else state.put(keyOf(1), { ...(state.get(keyOf(1)) as ExecutionRow), attempts: left });
+  else if (ordinal === 0) patchRun(state, uid, key, { attempt: state.replace(keyOf(left), null) as AttemptRow });
+  else state.put(keyOf(1), { ...(state.get(keyOf(1)) as AttemptRow), attempts: left });
   return attempts - left + 1;
 }
 

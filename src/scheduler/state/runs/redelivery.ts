@@ -11,7 +11,7 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow } from '../model/rows.ts';
+import type { AttemptRow, JobRow } from '../model/rows.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 import { requeue } from '../queue/job-queue.ts';
@@ -35,7 +35,7 @@ export interface FreeAttempt {
 }
 
 /** Returns null unless the attempt is repeated without using up a retry. */
-export function freeAttempt({ job }: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): FreeAttempt | null {
+export function freeAttempt({ job }: JobRow, run: RunRow, row: AttemptRow, finish: Finish): FreeAttempt | null {
   const { excuse } = finish;
   if (excuse === undefined) return null;
   const { sharedLosses = 0 } = run;
@@ -48,7 +48,7 @@ export function freeAttempt({ job }: JobRow, run: RunRow, row: ExecutionRow, fin
 }
 
 /** Whether no attempt of a single-target run has started, and the last one did not reach its worker. */
-export function isUndelivered(state: State, job: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): boolean {
+export function isUndelivered(state: State, job: JobRow, run: RunRow, row: AttemptRow, finish: Finish): boolean {
   return (
     !run.hasStarted &&
     run.targets === 1 &&
@@ -64,12 +64,12 @@ export function redeliver(applying: ApplyContext, job: JobRow, run: RunRow, back
 }
 
 /** Whether a worker's lost attempt can still succeed: its retry has not been assigned yet. */
-export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: ExecutionRow): boolean {
+export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: AttemptRow): boolean {
   const parts = row.state === 'lost' ? parseAttemptId(row.id) : undefined;
   if (parts === undefined || !isOnWorker(source, row)) return false;
   return waitOf(source, findRun(source, parts.run), parts.ordinal)?.attempt === parts.attempt + 1;
 }
 
-export function isOnWorker(source: Pick<RowSource, 'get'>, { node }: ExecutionRow): boolean {
+export function isOnWorker(source: Pick<RowSource, 'get'>, { node }: AttemptRow): boolean {
   return source.get(keys.node(node))?.via !== undefined;
 }

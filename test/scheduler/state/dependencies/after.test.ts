@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../../src/base/random.ts';
-import type { ExecutionOutcome } from '../../../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../../../src/jobs/execution.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { jobRow } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { jobView } from '../../../../src/scheduler/state/model/reader.ts';
@@ -21,7 +21,7 @@ function setup(changes: Partial<Job>) {
   machine.put({ name: 'load' });
   const child = machine.put({ name: 'report', schedule: '', ...changes });
   /** Runs the job a minute later, and finishes it with this outcome. */
-  const runToEnd = (name: string, outcome: ExecutionOutcome = 'succeeded') => {
+  const runToEnd = (name: string, outcome: AttemptOutcome = 'succeeded') => {
     machine.nowMs += MINUTE_MS;
     const result = machine.submit({ type: 'run-job', name });
     assert.equal(result.type, 'run');

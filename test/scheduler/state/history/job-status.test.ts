@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ExecutionOutcome } from '../../../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../../../src/jobs/execution.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import { Machine, makeFinish } from '../../machine.ts';
 
@@ -9,7 +9,7 @@ function setup() {
   const machine = new Machine();
   machine.node('n1', { tags: { role: 'db' } });
   const uid = machine.put({ pauseAfter: 2 });
-  const run = (outcome: ExecutionOutcome, change?: RunOverrides, isStopped = false) => {
+  const run = (outcome: AttemptOutcome, change?: RunOverrides, isStopped = false) => {
     const created = machine.submit({ type: 'run-job', name: 'job', ...(change === undefined ? {} : { change }) });
     const id = created.type === 'run' ? created.run.id : '';
     if (isStopped) machine.submit({ type: 'stop-run', run: id });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { readBlocker } from '../../../../src/api/runs/run-blocker.ts';
-import type { ExecutionOutcome } from '../../../../src/jobs/execution.ts';
+import type { AttemptOutcome } from '../../../../src/jobs/execution.ts';
 import { partsOfRun } from '../../../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
@@ -51,7 +51,7 @@ function startedRuns(server: Server): string[] {
 }
 
 /** Ends the newest attempt on the node, `times` times. */
-function finish(server: Server, times = 1, outcome: ExecutionOutcome = 'succeeded', node = 'n1'): void {
+function finish(server: Server, times = 1, outcome: AttemptOutcome = 'succeeded', node = 'n1'): void {
   for (let done = 0; done < times; done += 1) {
     server.from({
       type: 'finish',

@@ -1,7 +1,7 @@
 /** The life cycle of a run. A wait is the record of a run or retry that needs a slot. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ExecutionOutcome, UNKNOWN_FINISH } from '../../../../src/jobs/execution.ts';
+import { type AttemptOutcome, UNKNOWN_FINISH } from '../../../../src/jobs/execution.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { Target } from '../../../../src/scheduler/state/model/command.ts';
 import { finishedRunOf } from '../../../../src/scheduler/state/model/reader.ts';
@@ -62,7 +62,7 @@ test("a successful attempt completes its run, records the schedule outcome and u
 });
 
 test("the outcome of a run's only attempt determines the run state, job status and counters", () => {
-  const cases: [ExecutionOutcome, string, string, number, number][] = [
+  const cases: [AttemptOutcome, string, string, number, number][] = [
     ['succeeded', 'succeeded', 'success', 1, 0],
     ['failed', 'failed', 'failed', 0, 1],
     ['timed-out', 'failed', 'failed', 0, 1],
@@ -86,7 +86,7 @@ test("the outcome of a run's only attempt determines the run state, job status a
 });
 
 test("a multi-node run's state combines the outcomes on its nodes once all have finished", () => {
-  const cases: [ExecutionOutcome, ExecutionOutcome, string][] = [
+  const cases: [AttemptOutcome, AttemptOutcome, string][] = [
     ['succeeded', 'succeeded', 'succeeded'],
     ['succeeded', 'failed', 'partially-failed'],
     ['failed', 'failed', 'failed'],

@@ -1,7 +1,7 @@
 /** Attempts that a worker did not receive, snoozed or lost. `tries` counts the attempts that used up a retry. */
 import assert from 'node:assert/strict';
 import { abandonedFinish } from '../../../../src/dispatcher/orders.ts';
-import type { ExecutionOutcome, Finish } from '../../../../src/jobs/execution.ts';
+import type { AttemptOutcome, Finish } from '../../../../src/jobs/execution.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { FREE_ATTEMPTS_MAX } from '../../../../src/jobs/runs/retry.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
@@ -31,7 +31,7 @@ function assignedRun(changes: Partial<Job> = {}) {
     const ordinal = machine.run(run)?.state === 'pending' ? null : 0;
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal, targets: [target] }] });
   };
-  const finish = (attempt: number, outcome: ExecutionOutcome, overrides: Partial<Finish> = {}): void =>
+  const finish = (attempt: number, outcome: AttemptOutcome, overrides: Partial<Finish> = {}): void =>
     machine.finish(`${run}-0-${attempt}`, outcome, overrides);
   assign();
   return { machine, uid, run, target, assign, finish };
