@@ -68,4 +68,18 @@ for (const name of ATTRIBUTE_NAMES) {
     assert.match(listed.out, new RegExp(`^RUN +JOB +${name.toUpperCase()} .*\\n${id} +${job} +wanted .*\\n$`));
     assert.match(counted.out, /^wanted +1\b/m);
   });
+
+  test(`a queue's failures show their ${name}, and can be filtered by it`, async () => {
+    const job = `${name}-failing`;
+    await carillon.put({ ...MANUAL, name: job, command: 'false' });
+    const ids = await Promise.all(['wanted', 'other'].map((value) => carillon.start(job, { [name]: value })));
+    await Promise.all(ids.map((id) => carillon.wait(id)));
+
+    const { items } = await carillon.call('queue-failures', { name: job, query: { [name]: 'wanted' } });
+
+    assert.deepEqual(
+      items.map((item) => [item.run, item[name]]),
+      [[ids[0], 'wanted']],
+    );
+  });
 }

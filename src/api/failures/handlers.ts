@@ -67,13 +67,11 @@ async function listRetrying(context: ApiContext, request: ApiRequest): Promise<A
   const filter = readFilter(context, request, await jobOf(context, name));
   const page = await context.backend.failures.retrying(name, { filter, limit, isSample: sample === 'true' });
   if (page === undefined) throw unknownJob(name);
-  const items = page.items.map(
-    ({ run, group, error, attempts, atMs, retryMs, key, concurrencyKey, runType: type }) => ({
-      ...{ run, type, group, error, attempts, failed_at: writeInstant(atMs), retry_at: writeInstant(retryMs) },
-      key: key && unescapeKey(key),
-      concurrency_key: concurrencyKey,
-    }),
-  );
+  const items = page.items.map(({ run, group, error, attempts, atMs, retryMs, key, concurrencyKey, attributes }) => ({
+    ...{ run, ...attributes, group, error, attempts, failed_at: writeInstant(atMs), retry_at: writeInstant(retryMs) },
+    key: key && unescapeKey(key),
+    concurrency_key: concurrencyKey,
+  }));
   const { total, count, groups, isCut } = page;
   const body = { job: name, total, count, groups: groups.map(writeGroup), items, is_cut: isCut };
   return { status: 200, headers: indexHeader(page.index), body };
@@ -94,12 +92,12 @@ function writeGroup({ id, type, error, count, messages = {}, firstMs, lastMs }: 
 }
 
 function writeFailure(
-  { run, group, error = '', atMs, key, concurrencyKey, runType: type }: FoundFailure,
+  { run, group, error = '', atMs, key, concurrencyKey, attributes }: FoundFailure,
   forMs: number,
   obstacle?: string,
 ): JsonOut {
   return {
-    ...{ run, type, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
+    ...{ run, ...attributes, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
     retry_obstacle: obstacle,
     key: key && unescapeKey(key),
     concurrency_key: concurrencyKey,

@@ -1,7 +1,12 @@
 /** Reads a job's kept failures by filter. Only the listed page reads run rows. */
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
-import { ATTRIBUTE_NAMES, type AttributeName } from '../../jobs/runs/run-attributes.ts';
+import {
+  ATTRIBUTE_NAMES,
+  type AttributeName,
+  attributesOf,
+  type RunAttributes,
+} from '../../jobs/runs/run-attributes.ts';
 import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
 import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure-rows.ts';
@@ -25,6 +30,7 @@ export interface FoundFailure
   readonly number: number;
   readonly run: string;
   readonly error?: string;
+  readonly attributes?: RunAttributes | undefined;
 }
 
 export interface KeptFailuresPage {
@@ -57,7 +63,8 @@ export async function readKeptFailures(
     if (row.atMs < (filter.sinceMs ?? 0)) break;
     if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
     const run = reader.get(keys.run(uid, row.run));
-    items.push({ ...row, number, run: `${uid}-${row.run}`, ...(run && { error: errorGroupOf(reader, run).error }) });
+    const details = run && { error: errorGroupOf(reader, run).error, attributes: attributesOf(run.options) };
+    items.push({ ...row, number, run: `${uid}-${row.run}`, ...details });
     if (items.length % RUNS_PER_TURN === 0) await pause();
   }
   return { items, next: null, groups, status };

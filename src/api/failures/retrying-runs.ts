@@ -2,6 +2,7 @@
 
 import { definedFields } from '../../base/defined-fields.ts';
 import { pause } from '../../base/system-clock.ts';
+import { attributesOf } from '../../jobs/runs/run-attributes.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { countMessage, errorGroupOf, GROUPS_MAX } from '../../scheduler/state/failures/error-groups.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
@@ -69,6 +70,7 @@ export async function readRetrying(
       retryMs: run.wait.fromMs,
       ...keysOfRun(run),
       ...definedFields({ runType: type }),
+      attributes: attributesOf(run.options),
     };
     if (!matchesFailure(reader, id, found, filter)) continue;
     if (++count <= limit) items.push(found);

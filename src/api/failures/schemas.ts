@@ -10,6 +10,7 @@ import {
   time,
   type ValueOf,
 } from '../../base/json/shape.ts';
+import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { RESOLVED_UNTIL } from '../resolved-ends.ts';
 
 export const FAILURE_GROUP = object(
@@ -27,10 +28,12 @@ export const FAILURE_GROUP = object(
 );
 export type FailureGroup = ValueOf<typeof FAILURE_GROUP>;
 
+const ATTRIBUTES = mapAttributes((_, name) => optional(text(`its ${name}`)));
+
 export const KEPT_FAILURE = object(
   {
     run: text('the run ID'),
-    type: optional(text('its type')),
+    ...ATTRIBUTES,
     group: text('the ID of its error group'),
     error: text('its own error, without placeholders'),
     failed_at: time('when the run finished'),
@@ -66,7 +69,7 @@ export type KeptFailures = ValueOf<typeof KEPT_FAILURES>;
 export const RETRYING_RUN = object(
   {
     run: text('the run ID'),
-    type: optional(text('its type')),
+    ...ATTRIBUTES,
     group: text('the ID of its error group'),
     error: text('the error of its last attempt'),
     attempts: integer('its attempts so far'),

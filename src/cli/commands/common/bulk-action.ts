@@ -5,7 +5,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { type BulkResult, changeRuns, SAMPLE_MAX } from '../../../client/scans.ts';
-import { relativeTime, tableWithTypes } from './output.ts';
+import { relativeTime, tableWithAttributes } from './output.ts';
 import { withProgress } from './scan-progress.ts';
 import {
   addSelectorFlags,
@@ -150,7 +150,7 @@ export function printPreview(session: Session, action: Action, preview: Preview)
   const list =
     rows.length === 0
       ? ''
-      : tableWithTypes(
+      : tableWithAttributes(
           sample,
           'JOB',
           ['RUN', 'JOB', 'PHASE', 'KEY', 'WHEN', ...(hasDueTimes ? ['DUE'] : [])],

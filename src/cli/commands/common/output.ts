@@ -13,7 +13,7 @@ import { padToWidth, widthOf } from './display-width.ts';
 import { answerOf, cellText, type Session } from './session.ts';
 
 /** Like `table`, with one row for each item. Each attribute that an item has gets a column after the column `after`. */
-export function tableWithTypes(
+export function tableWithAttributes(
   items: readonly WithAttributes[],
   after: string,
   ...[header, rows, empty]: Parameters<typeof table>

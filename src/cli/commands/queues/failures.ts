@@ -18,7 +18,7 @@ import { retrying } from '../../../client/retry.ts';
 import { SAMPLE_MAX } from '../../../client/scans.ts';
 import { FAILURE_FIELDS, flagOfField } from '../../../jobs/runs/selector-fields.ts';
 import { AS_SCHEDULED, DRY_RUN, previewOfList, printPreview, retryQuery } from '../common/bulk-action.ts';
-import { oneLine, relativeTime, tableWithTypes } from '../common/output.ts';
+import { oneLine, relativeTime, tableWithAttributes } from '../common/output.ts';
 import { everyItem } from '../common/pages.ts';
 import { notingResolvedEnds } from '../common/resolved-ends.ts';
 import { type FlagsOf, type Query, queryOf } from '../common/selector-flags.ts';
@@ -177,7 +177,7 @@ function groupsText(groups: readonly FailureGroup[], countHeading: string, ifEmp
   const rows = groups.map(({ id, count, messages, has_more_messages: hasMore, last_at: at, error }) => {
     return [id, String(count), `${messages}${hasMore ? '+' : ''}`, relativeTime(at, nowMs), error];
   });
-  return tableWithTypes(groups, 'GROUP', ['GROUP', countHeading, 'MESSAGES', 'LAST', 'ERROR'], rows, ifEmpty);
+  return tableWithAttributes(groups, 'GROUP', ['GROUP', countHeading, 'MESSAGES', 'LAST', 'ERROR'], rows, ifEmpty);
 }
 
 function failuresText({ job, count, groups, items }: KeptFailures): string {
@@ -187,7 +187,7 @@ function failuresText({ job, count, groups, items }: KeptFailures): string {
   const rows = items.map(({ run, group, failed_at: at, key, concurrency_key: concurrencyKey, error }) => {
     return [run, group, relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
   });
-  const newest = tableWithTypes(items, 'GROUP', ['RUN', 'GROUP', 'FAILED', 'KEY', 'ERROR'], rows, '');
+  const newest = tableWithAttributes(items, 'GROUP', ['RUN', 'GROUP', 'FAILED', 'KEY', 'ERROR'], rows, '');
   return `${byError}\n${newest}${count > items.length ? `and ${count - items.length} more\n` : ''}`;
 }
 
@@ -198,7 +198,13 @@ function retryingText({ total, count, groups, items, is_cut: isCut }: RetryingRu
   const rows = items.map(({ run, group, attempts, retry_at: at, key, concurrency_key: concurrencyKey, error }) => {
     return [run, group, String(attempts), relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
   });
-  const newest = tableWithTypes(items, 'GROUP', ['RUN', 'GROUP', 'ATTEMPTS', 'NEXT ATTEMPT', 'KEY', 'ERROR'], rows, '');
+  const newest = tableWithAttributes(
+    items,
+    'GROUP',
+    ['RUN', 'GROUP', 'ATTEMPTS', 'NEXT ATTEMPT', 'KEY', 'ERROR'],
+    rows,
+    '',
+  );
   const more = count > items.length ? `and ${count - items.length} more\n` : '';
   return `\n${groupsText(groups, 'RETRYING', '')}\n${newest}${more}${cut}`;
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { shorten } from '../../../api/json.ts';
 import type { QueueSchedule } from '../../../api/queue-schedules/schemas.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
-import { oneLine, relativeTime, tableWithTypes } from '../common/output.ts';
+import { oneLine, relativeTime, tableWithAttributes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import {
   answerOf,
@@ -39,7 +39,7 @@ export function addQueueSchedules(queue: Command): void {
     session.print(
       session.isJson
         ? `${text}\n`
-        : tableWithTypes(items, 'KEY', ['KEY', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'PAYLOAD'], rowsOf(text), none),
+        : tableWithAttributes(items, 'KEY', ['KEY', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'PAYLOAD'], rowsOf(text), none),
     );
     if (next !== null) noteMore(session, 'there are more; --prefix and --limit show them', limit);
     return 0;

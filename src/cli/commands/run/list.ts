@@ -8,7 +8,7 @@ import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import { describeRepair } from '../../../jobs/runs/work-state.ts';
-import { duration, oneLine, relativeTime, table, tableWithTypes } from '../common/output.ts';
+import { duration, oneLine, relativeTime, table, tableWithAttributes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import { addSelectorFlags, hasFilterBeyond, noteNoMatch, selectorQuery, stateQuery } from '../common/selector-flags.ts';
@@ -98,7 +98,7 @@ function runTable(runs: readonly ListedRun[], nowMs: number): string {
     typeof run.took_ms === 'number' ? duration(run.took_ms) : '-',
     ...(hasRepairs ? [run.repair ? describeRepair(run.repair) : '-'] : []),
   ]);
-  return tableWithTypes(
+  return tableWithAttributes(
     runs,
     'JOB',
     ['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK', ...(hasRepairs ? ['REPAIR'] : [])],
