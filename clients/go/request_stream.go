@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"sync"
@@ -93,7 +94,7 @@ func (s *requestStream) send(ctx context.Context, call request, timeout time.Dur
 
 	header := fmt.Appendf(nil, `{"id":%d,"operation":"enqueue","name":%s,"key":"%s"}`+"\n", id, mustMarshal(call.queue), call.id)
 	// The write may block. If it fails, so does the reader.
-	go socket.write(opText, slices.Concat(header, call.body))
+	go socket.write(slices.Concat(header, call.body))
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -137,7 +138,7 @@ func (s *requestStream) run(ctx context.Context, cancel context.CancelCauseFunc)
 		err = s.readReplies(socket)
 	}
 	cancel(err)
-	if err = unavailable(context.Cause(ctx)); errors.Is(err, errClosedNormally) {
+	if err = unavailable(context.Cause(ctx)); isClosedNormally(err) {
 		// The server has answered every call that it started.
 		err = errNotStreamed
 	}
@@ -159,6 +160,10 @@ func (s *requestStream) readReplies(socket *socket) error {
 		reply := streamReply{body: body}
 		if err := json.Unmarshal(header, &reply); err != nil {
 			return err
+		}
+		// The library can mistake the end of the connection for the end of a message.
+		if reply.Status < 300 && !json.Valid(body) {
+			return io.ErrUnexpectedEOF
 		}
 		s.mu.Lock()
 		if call, found := s.calls[reply.ID]; found {
@@ -184,7 +189,7 @@ func (s *requestStream) watch(ctx context.Context, socket *socket, cancel contex
 		if isOver {
 			cancel(errSilence)
 		} else if ticks == pingTicks {
-			go socket.write(opPing, nil)
+			go socket.Ping(ctx)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package carillon
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -78,8 +79,12 @@ func TestAnUnansweredCallIsRepeatedWithItsKey(t *testing.T) {
 		end         func(*exchange)
 		seconds     int
 	}{
-		"closed":    {"a b", "a", (*exchange).closeNormally, 0},
-		"broken":    {"a b", "b", func(e *exchange) { e.stream.Close() }, 0},
+		"closed": {"a b", "a", (*exchange).closeNormally, 0},
+		"broken": {"a b", "b", func(e *exchange) { e.stream.Close() }, 0},
+		"cut off": {"a b", "b", func(e *exchange) {
+			io.WriteString(e.stream, "\x01\x17"+`{"id":1,"status":202}`+"\n{")
+			e.stream.Close()
+		}, 0},
 		"silent":    {"a b", "b", func(*exchange) {}, 1},
 		"timed out": {"a", "a", func(*exchange) {}, 15},
 		"slow": {"a b", "b", func(e *exchange) {

@@ -81,7 +81,7 @@ func (s *stream) readAnswers(place string) error {
 			err = json.Unmarshal(line, &answer)
 		}
 		switch {
-		case errors.Is(err, errClosedNormally) && hasAnswer:
+		case isClosedNormally(err) && hasAnswer:
 			return nil
 		case err != nil:
 			return unavailable(fmt.Errorf("reading the stream: %w", err))
@@ -129,7 +129,7 @@ func (s *stream) shouldMove(tasks int) bool {
 func (s *stream) writeLines(ctx context.Context, call workerCall) {
 	heartbeat := time.NewTimer(idleHeartbeatInterval)
 	defer heartbeat.Stop()
-	for admitted := false; s.socket.write(opText, mustMarshal(call)) == nil; call = s.session.nextCall() {
+	for admitted := false; s.socket.write(mustMarshal(call)) == nil; call = s.session.nextCall() {
 		sentAt, failure := time.Now(), s.client.servers.nextFailure(s.server)
 		for due, suspect := false, false; !due; {
 			switch {
@@ -144,7 +144,7 @@ func (s *stream) writeLines(ctx context.Context, call workerCall) {
 			case <-ctx.Done():
 				return
 			case <-s.moving:
-				s.socket.write(opText, nil)
+				s.socket.write(nil)
 				return
 			case <-s.answered:
 				admitted = true

@@ -77,7 +77,7 @@ test('the Python client installs as a typed wheel without dependencies, and its 
   await assertPrints('python.md', cwd, [python, '-I', 'example.py']);
 });
 
-test('the Go client installs as a module without dependencies, and its first example runs', async () => {
+test('the Go client installs as a module with one dependency, and its first example runs', async () => {
   const [proxy, staged, cwd] = [await temporaryDirectory(), await temporaryDirectory(), await temporaryDirectory()];
   const goMod = await readFile(join(ROOT, 'clients/go/go.mod'), 'utf8');
   const [, module = ''] = /^module (\S+)$/m.exec(goMod) ?? [];
@@ -90,8 +90,9 @@ test('the Go client installs as a module without dependencies, and its first exa
   await writeFile(join(files, `${version}.mod`), goMod);
   await writeFile(join(files, `${version}.info`), JSON.stringify({ Version: version }));
   await writeFile(join(cwd, 'main.go'), (await blocksOf('go.md', 'go'))[0]);
+  const { out: usualProxy } = await runProgram(['go', 'env', 'GOPROXY']);
   const environment = {
-    GOPROXY: `file://${proxy}`,
+    GOPROXY: `file://${proxy},${usualProxy.trim()}`,
     GOSUMDB: 'off',
     GOMODCACHE: await temporaryDirectory(),
     GOFLAGS: '-modcacherw',
@@ -102,6 +103,8 @@ test('the Go client installs as a module without dependencies, and its first exa
   await go('get', `${module}@${version}`);
   await go('build');
 
+  const { out: modules } = await go('list', '-m', '-f', '{{.Path}}', 'all');
+  assert.equal(modules, `example\n${module}\ngithub.com/coder/websocket\n`);
   await assertPrints('go.md', cwd, [join(cwd, 'example')]);
 });
 

@@ -30,6 +30,7 @@ async function buildGoWorker(...files: readonly string[]): Promise<readonly stri
   await go('mod', 'init', 'worker');
   await go('mod', 'edit', '-require', `${library}@v0.0.0`, '-replace', replacement);
   if (files.includes('nats_transport.go')) await go('get', 'github.com/nats-io/nats.go');
+  await go('get', `${library}@v0.0.0`);
   await go('build', '-o', 'resize', ...files);
   return [join(directory, 'resize')];
 }

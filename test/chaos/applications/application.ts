@@ -112,6 +112,6 @@ async function prepareProgram({ language, build, directory }: ApplicationOptions
   await mkdir(folder);
   await writeFile(join(folder, 'go.mod'), module);
   await copyFile(join(sources, 'main.go'), join(folder, 'main.go'));
-  await command('go', 'build', '-C', folder, '-buildvcs=false', '-ldflags=-s -w');
+  await command('go', 'build', '-C', folder, '-mod=mod', '-buildvcs=false', '-ldflags=-s -w');
   return [join(folder, 'application')];
 }

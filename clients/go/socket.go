@@ -2,21 +2,22 @@ package carillon
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha1"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
+
+	"github.com/coder/websocket"
 )
 
 const (
 	// How long to use plain requests after an upgrade was refused.
-	fallbackPeriod = 5 * time.Minute
-	retryAfterMax  = time.Minute
+	fallbackPeriod  = 5 * time.Minute
+	retryAfterMax   = time.Minute
+	messageBytesMax = 16 << 20
 )
 
 // errNoUpgrade means that plain requests may work, but a proxy or the transport carries no WebSocket.
@@ -29,6 +30,28 @@ type delayedError struct {
 }
 
 func (e delayedError) Unwrap() error { return e.error }
+
+// socket is a WebSocket with text messages. One goroutine reads, and any may write. They need no context of their own,
+// because closing the socket interrupts them.
+type socket struct {
+	*websocket.Conn
+	// Set by each message or pong that arrives.
+	received atomic.Bool
+}
+
+func (s *socket) read() ([]byte, error) {
+	_, message, err := s.Read(context.Background())
+	s.received.Store(true)
+	return message, err
+}
+
+func (s *socket) write(message []byte) error {
+	return s.Write(context.Background(), websocket.MessageText, message)
+}
+
+func isClosedNormally(err error) bool {
+	return websocket.CloseStatus(err) == websocket.StatusNormalClosure
+}
 
 // upgrade opens a WebSocket, which is closed when the context ends.
 func (c *Client) upgrade(ctx context.Context, server, path string) (*socket, error) {
@@ -49,39 +72,30 @@ func (c *Client) upgrade(ctx context.Context, server, path string) (*socket, err
 }
 
 func (c *Client) handshake(ctx context.Context, server, path string) (*socket, error) {
-	request, err := c.newRequest(ctx, http.MethodGet, server+path, http.NoBody)
+	request, err := c.newRequest(ctx, http.MethodGet, server+path, nil)
 	if err != nil {
 		return nil, err
 	}
-	var nonce [16]byte
-	rand.Read(nonce[:])
-	key := base64.StdEncoding.EncodeToString(nonce[:])
-	// With these two headers, net/http uses HTTP/1.1 even if the server offers HTTP/2.
-	request.Header.Set("Connection", "Upgrade")
-	request.Header.Set("Upgrade", "websocket")
-	request.Header.Set("Sec-WebSocket-Version", "13")
-	request.Header.Set("Sec-WebSocket-Key", key)
-	response, err := c.http.Do(request)
-	if err != nil {
+	opened := &socket{}
+	connection, response, err := websocket.Dial(ctx, server+path, &websocket.DialOptions{
+		HTTPClient:     c.http,
+		HTTPHeader:     request.Header,
+		OnPongReceived: func(context.Context, []byte) { opened.received.Store(true) },
+	})
+	if response == nil {
 		return nil, unavailable(err)
 	}
-	context.AfterFunc(ctx, func() { response.Body.Close() })
 	c.observe(response.Header)
-	connection, writable := response.Body.(io.ReadWriteCloser)
-	switch {
-	case response.StatusCode != http.StatusSwitchingProtocols:
+	if response.StatusCode != http.StatusSwitchingProtocols {
 		return nil, upgradeError(server, response)
-	case !writable:
-		return nil, fmt.Errorf("%w: the transport of Config.HTTPClient returns a read-only body", errNoUpgrade)
-	case response.Header.Get("Sec-WebSocket-Accept") != acceptKey(key):
-		return nil, fmt.Errorf("%w: the handshake is invalid", errNoUpgrade)
 	}
-	return newSocket(connection), nil
-}
-
-func acceptKey(key string) string {
-	digest := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
-	return base64.StdEncoding.EncodeToString(digest[:])
+	if err != nil {
+		return nil, fmt.Errorf("%w: %v", errNoUpgrade, err)
+	}
+	connection.SetReadLimit(messageBytesMax)
+	context.AfterFunc(ctx, func() { connection.CloseNow() })
+	opened.Conn = connection
+	return opened, nil
 }
 
 func upgradeError(server string, response *http.Response) error {
@@ -91,7 +105,7 @@ func upgradeError(server string, response *http.Response) error {
 		return fmt.Errorf("%w: %w", errNoUpgrade, &Error{Status: status, Detail: detail})
 	}
 	// The status is enough if the body is cut off.
-	body, _ := io.ReadAll(io.LimitReader(response.Body, requestBytesMax))
+	body, _ := io.ReadAll(response.Body)
 	problem := responseError(redact(server), status, body)
 	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32); err == nil {
 		return delayedError{problem, min(time.Duration(seconds)*time.Second, retryAfterMax)}
