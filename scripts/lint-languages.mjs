@@ -27,7 +27,7 @@ function lintPython() {
 
 function installPythonTools() {
   const requirements = `${PYTHON}/requirements-dev.txt`;
-  const wanted = readFileSync(requirements, 'utf8');
+  const wanted = readFileSync(requirements, 'utf8') + readFileSync(`${PYTHON}/requirements.txt`, 'utf8');
   const stamp = `${TOOLS}/installed`;
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
   run('.', 'python3', '-m', 'venv', '--clear', TOOLS);

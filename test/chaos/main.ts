@@ -13,6 +13,7 @@ import { exitWithUsageError, handleHelpFlag } from '../helpers/arguments.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { releasedBuild } from '../helpers/released-build.ts';
+import { downloadDependencies } from './applications/application.ts';
 import { bundleCheckout } from './cluster/build.ts';
 import { detectMachine, INSIDE, namespacePrefix } from './cluster/machine.ts';
 import { type ChaosOptions, readOptions, USAGE } from './options.ts';
@@ -34,6 +35,7 @@ else await runInside(JSON.parse(process.env[CONTEXT] ?? ''));
 async function runSeeds(): Promise<void> {
   // Downloads and builds come first: the namespaces have no network.
   process.env['NATS_SERVER'] = await findNatsServer();
+  await downloadDependencies();
   await detectMachine();
   const build = options.build === null ? projectRoot() : await releasedBuild(options.build);
   if (options.build === null) await bundleCheckout();

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { COMPILE_CACHE } from '../helpers/compile-cache.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { pythonPath } from '../helpers/python-path.ts';
 import { releasedBuild } from '../helpers/released-build.ts';
 import { runProgram } from './programs.ts';
 
@@ -57,7 +58,7 @@ async function python(file: string): Promise<DriverProgram> {
   return {
     command: [interpreter.trim(), join(SOURCES, file)],
     environment: {
-      PYTHONPATH: ['clients/python/src', 'clients/python'].map((folder) => join(ROOT, folder)).join(':'),
+      PYTHONPATH: `${await pythonPath(ROOT)}:${join(ROOT, 'clients/python')}`,
       PYTHONUTF8: '1',
     },
   };

@@ -59,7 +59,7 @@ test('the TypeScript client packs to the same files without the dependencies of 
   assert.equal(out, '');
 });
 
-test('the Python client installs as a typed wheel without dependencies, and its first example runs', async () => {
+test('the Python client installs as a typed wheel with two dependencies, and its first example runs', async () => {
   const cwd = await temporaryDirectory();
   const python = join(cwd, 'venv/bin/python');
   const pip = (...args: string[]) => runProgram([python, '-m', 'pip', '--disable-pip-version-check', ...args]);
@@ -69,9 +69,9 @@ test('the Python client installs as a typed wheel without dependencies, and its 
   const [requirement] = /carillon @ file:[^`]+/.exec(page) ?? assert.fail('the page shows no requirement');
   await pip('wheel', '--wheel-dir', join(cwd, 'wheels'), requirement.replace('/srv/carillon', encodeURI(ROOT)));
   const wheels = await readdir(join(cwd, 'wheels'));
-  assert.equal(wheels.length, 1, wheels.join(', '));
+  assert.deepEqual(wheels.map((file) => file.split('-')[0]).sort(), ['carillon', 'h11', 'websockets']);
 
-  await pip('install', '--no-index', join(cwd, 'wheels', ...wheels));
+  await pip('install', '--no-index', '--find-links', join(cwd, 'wheels'), 'carillon');
 
   assert.match((await pip('show', '--files', 'carillon')).out, /carillon\/py\.typed/);
   await assertPrints('python.md', cwd, [python, '-I', 'example.py']);

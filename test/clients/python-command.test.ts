@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
-import { projectRoot } from '../helpers/project-root.ts';
+import { pythonPath } from '../helpers/python-path.ts';
 import { runProgram } from './programs.ts';
 
 /** The lock is held for as long as a hung handler's process lives, and an overlapping attempt fails to take it. */
@@ -40,7 +40,7 @@ test('a hung Python handler is dead before its retry or the next run of its conc
   const [node, cwd] = await Promise.all([startDevNode(), temporaryDirectory()]);
   t.after(() => node.stop());
   await writeFile(join(cwd, 'app.py'), APPLICATION);
-  const environment = { CARILLON_URL: node.url, PYTHONPATH: join(projectRoot(), 'clients/python/src') };
+  const environment = { CARILLON_URL: node.url, PYTHONPATH: await pythonPath() };
 
   const { out } = await runProgram(['python3', 'app.py'], { cwd, environment });
 
@@ -76,7 +76,7 @@ test('in a child process, no error is final once the attempt is handed back', as
   const [node, cwd] = await Promise.all([startDevNode(), temporaryDirectory()]);
   t.after(() => node.stop());
   await writeFile(join(cwd, 'app.py'), HANDED_BACK);
-  const environment = { CARILLON_URL: node.url, PYTHONPATH: join(projectRoot(), 'clients/python/src') };
+  const environment = { CARILLON_URL: node.url, PYTHONPATH: await pythonPath() };
 
   const { out } = await runProgram(['python3', 'app.py'], { cwd, environment });
 

@@ -10,6 +10,7 @@ import { Cluster } from '../helpers/cluster.ts';
 import { findOnPath } from '../helpers/debian-package.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { pythonPath } from '../helpers/python-path.ts';
 
 const folder = join(projectRoot(), 'examples/workers');
 let cluster: Cluster;
@@ -58,7 +59,7 @@ for (const [name, job, findCommand] of [
       ...process.env,
       ...connectionEnv,
       CARILLON_TOKEN: '',
-      PYTHONPATH: join(projectRoot(), 'clients/python/src'),
+      ...(program === 'python3' ? { PYTHONPATH: await pythonPath() } : {}),
     };
     const worker = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
     t.after(() => worker.kill('SIGKILL'));

@@ -7,6 +7,7 @@ import { findOnPath } from '../helpers/debian-package.ts';
 import { type ProcessResult, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { startLossyProxy } from '../helpers/lossy-proxy.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { pythonPath } from '../helpers/python-path.ts';
 
 const node = await startDevNode();
 
@@ -46,8 +47,9 @@ async function buildGo([source = '']: readonly string[]): Promise<string> {
   return binary;
 }
 
-function run([program = '', ...args]: readonly string[], url: string): Promise<Omit<ProcessResult, 'signal'>> {
-  const env = { ...process.env, CARILLON_URL: url, CARILLON_TOKEN: '', PYTHONPATH: 'clients/python/src' };
+async function run([program = '', ...args]: readonly string[], url: string): Promise<Omit<ProcessResult, 'signal'>> {
+  const library = program === 'python3' ? { PYTHONPATH: await pythonPath() } : {};
+  const env = { ...process.env, ...library, CARILLON_URL: url, CARILLON_TOKEN: '' };
   const child = spawn(program, args, { cwd: projectRoot(), env, stdio: ['ignore', 'pipe', 'pipe'] });
   let [out, error] = ['', ''];
   child.stdout.setEncoding('utf8').on('data', (text: string) => {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { findOnPath } from '../helpers/debian-package.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { pythonPath } from '../helpers/python-path.ts';
 
 const LANGUAGES = ['python', 'go', 'typescript'] as const;
 export type Language = (typeof LANGUAGES)[number];
@@ -37,7 +38,8 @@ export class Shop {
     const commands = new Map<Language, readonly string[]>([
       ['typescript', [process.execPath, join(root, 'dist/test/integration/fixtures/shop/work.js')]],
     ]);
-    if ((await findOnPath('python3')) !== undefined) commands.set('python', ['python3', source('work.py')]);
+    if ((await findOnPath('python3')) !== undefined)
+      commands.set('python', ['env', `PYTHONPATH=${await pythonPath()}`, 'python3', source('work.py')]);
     if ((await findOnPath('go')) !== undefined) {
       const binary = join(directory, 'work');
       const build = spawn('go', ['build', '-o', binary, 'work.go'], { cwd: source(''), stdio: 'inherit' });
@@ -58,7 +60,7 @@ export class Shop {
 
   startWorker(language: Language, job: string, url: string): ChildProcess {
     const [program = '', ...args] = this.#commands.get(language) ?? [];
-    const shopEnv = { SHOP_JOB: job, SHOP_LEDGER: this.#ledger, PYTHONPATH: join(projectRoot(), 'clients/python/src') };
+    const shopEnv = { SHOP_JOB: job, SHOP_LEDGER: this.#ledger };
     const env = { ...process.env, ...shopEnv, CARILLON_URL: url, CARILLON_TOKEN: '' };
     const worker = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'pipe'] });
     worker.stderr.on('data', (text: Buffer) => process.stderr.write(`${language}: ${text.toString()}`));

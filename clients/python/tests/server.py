@@ -11,10 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest import mock
 
+from websockets.utils import accept_key
+
 import carillon
 from carillon._enqueuer import Enqueuer
 from carillon._remote import RemoteBackend
-from carillon._websocket import accept_key
 
 PATIENCE = 30
 
@@ -87,6 +88,8 @@ class Request(BaseHTTPRequestHandler):
 
     def upgrade(self):
         self.send_response(101)
+        self.send_header("Connection", "Upgrade")
+        self.send_header("Upgrade", "websocket")
         self.send_header("Sec-WebSocket-Accept", accept_key(self.headers["Sec-WebSocket-Key"]))
         self.end_headers()
 

@@ -22,10 +22,10 @@ class BlockingTest(ServerTest):
     def test_another_caller_repeats_the_request_of_an_interrupted_sender(self):
         read_body, interruptions = BlockingConnection.read_body, [False, True, False]
 
-        def interrupt(connection):
+        async def interrupt(connection):
             if interruptions.pop(0):
                 raise KeyboardInterrupt
-            return read_body(connection)
+            return await read_body(connection)
 
         self.call(self.mail.enqueue, 1)
         first = self.server.take()

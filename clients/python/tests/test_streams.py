@@ -1,37 +1,10 @@
-import asyncio
-import io
 import time
-import unittest
 from unittest import mock
 
 import carillon
 from carillon._sequences import Sequences
-from carillon._websocket import WebSocket
 
 from .server import PATIENCE, OnLoop, ServerTest, read_frame, task
-
-
-class FramingTest(unittest.TestCase):
-    def socket(self, received=b""):
-        source, self.sent = io.BytesIO(received), []
-        return WebSocket(mock.Mock(read_exactly=mock.AsyncMock(side_effect=source.read), write=self.sent.append), None)
-
-    def test_a_fragmented_message_is_joined_and_a_ping_is_answered(self):
-        socket = self.socket(b"\x01\x03Hel" + b"\x89\x02hi" + b"\x80\x7e\x01\x00" + b"x" * 256)
-
-        self.assertEqual(asyncio.run(socket.receive()), b"Hel" + b"x" * 256)
-        self.assertEqual(read_frame(io.BytesIO(self.sent[0])), (0x8A, b"hi"))
-
-    def test_messages_of_each_length_encoding_are_written(self):
-        for size in (0, 125, 126, 65535, 65536):
-            self.socket().send(b"x" * size)
-
-            self.assertEqual(read_frame(io.BytesIO(self.sent[0])), (0x81, b"x" * size))
-
-    def test_invalid_frames_and_abnormal_closes_are_errors(self):
-        for frame in (b"\x81\x81", b"\x82\x00", b"\x80\x00", b"\xc1\x00", b"\x89\x7e", b"\x81\x7f" + b"\xff" * 8):
-            self.assertRaisesRegex(ValueError, "invalid|exceeds", asyncio.run, self.socket(frame).receive())
-        self.assertRaises(EOFError, asyncio.run, self.socket(b"\x88\x02\x03\xe9").receive())
 
 
 @mock.patch("carillon._session.idle_backoff_seconds", lambda _: 0)
@@ -138,6 +111,19 @@ class RequestStreamTest(ServerTest):
         self.assertRaisesRegex(carillon.CarillonError, "no job", refused)
         self.assertEqual(stream.rfile.read(), b"")
 
+    def test_a_large_fragmented_reply_is_joined_and_no_payload_is_logged(self):
+        with self.assertNoLogs(level="DEBUG"):
+            stream = self.open_stream()
+            run = self.call(self.mail.enqueue, 7)
+            head = b'{"id":%d,"status":202,"headers":{}}\n' % stream.read_call()[0]["id"]
+            body = b'{"runs":[{"id":"r"}]}'.ljust(2 << 20)
+
+            stream.wfile.write(bytes([0x01, len(head)]) + head)
+            stream.synchronize()
+            stream.wfile.write(b"\x80\x7f" + len(body).to_bytes(8) + body)
+
+            self.assertEqual(run().id, "r")
+
     def test_an_unanswered_call_is_repeated_with_its_key(self):
         other = self.start_server()
         self.server.is_leader = True
@@ -145,6 +131,10 @@ class RequestStreamTest(ServerTest):
             (lambda stream: stream.end_stream(), self.server, PATIENCE),
             (lambda stream: stream.drop(), other, PATIENCE),
             (lambda stream: stream.write_message(b"[]"), other, PATIENCE),
+            # A close with status 1001, an invalid frame, and the head of a message of 32 MiB.
+            (lambda stream: stream.wfile.write(b"\x88\x02\x03\xe9"), other, PATIENCE),
+            (lambda stream: stream.wfile.write(b"\xc1\x00"), other, PATIENCE),
+            (lambda stream: stream.wfile.write(b"\x81\x7f" + (1 << 25).to_bytes(8)), other, PATIENCE),
             (lambda stream: self.assertEqual(read_frame(stream.rfile)[0], 0x89), other, 0.01),
         ):
             with (

@@ -1,8 +1,10 @@
 """A handler gets the value that was enqueued, or the call is refused. Needs the packages in requirements-test.txt."""
 
 import enum
+import os
 import subprocess
 import sys
+import tempfile
 import unittest
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta, tzinfo
@@ -10,7 +12,9 @@ from decimal import Decimal
 from typing import Annotated, Any, Generic, Literal, TypeAliasType, TypeVar
 from uuid import UUID, uuid4
 
+import h11
 import pydantic
+import websockets
 from pydantic import BaseModel, Field, RootModel, SecretStr, computed_field
 
 from carillon.testing import FakeCluster
@@ -277,7 +281,13 @@ class TypedPayloadTest(unittest.TestCase):
         self.assertEqual((outcome.state, outcome.result), ("succeeded", {"order": 7}))
         self.assertIn("result: this Void would arrive as Charge", outcome.output)
 
-    def test_the_library_works_without_site_packages(self):
+    def test_the_library_works_with_only_its_declared_dependencies(self):
         program = "from carillon.testing import *; print(FakeCluster().client().queue('q', int | str).enqueue(1).id)"
 
-        self.assertEqual(subprocess.check_output([sys.executable, "-SBc", program], cwd=SOURCE).strip(), b"run-1")
+        with tempfile.TemporaryDirectory() as folder:
+            for package in (h11, websockets):
+                os.symlink(package.__path__[0], os.path.join(folder, package.__name__))
+            environment = {**os.environ, "PYTHONPATH": folder}
+            output = subprocess.check_output([sys.executable, "-SBc", program], cwd=SOURCE, env=environment)
+
+        self.assertEqual(output.strip(), b"run-1")

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onLines } from '../../clients/lines.ts';
 import { projectRoot } from '../../helpers/project-root.ts';
+import { pythonPath } from '../../helpers/python-path.ts';
 import { command } from '../cluster/machine.ts';
 import { until } from '../cluster/wait.ts';
 
@@ -87,7 +88,6 @@ export class Application {
       CARILLON_URL: urls.join(','),
       CARILLON_TOKEN: token,
       LIBRARY: join(build, 'dist/src/client/connect.js'),
-      PYTHONPATH: join(build, 'clients/python/src'),
       PYTHONDONTWRITEBYTECODE: '1',
       PYTHONUTF8: '1',
     };
@@ -100,17 +100,26 @@ export class Application {
   }
 }
 
+/** Fills the caches from which the applications are built, because a seed's namespace has no network. */
+export async function downloadDependencies(): Promise<void> {
+  await pythonPath();
+  await command('go', 'mod', 'download', '-C', join(projectRoot(), 'clients/go'));
+}
+
 async function prepareProgram({ language, build, directory }: ApplicationOptions): Promise<readonly string[]> {
   const sources = join(projectRoot(), 'test/chaos/applications');
   if (language === 'typescript') return [process.execPath, fileURLToPath(new URL('typescript.js', import.meta.url))];
   // `python3` may be a version manager's shim, which needs its environment.
-  if (language === 'python')
-    return [(await command('python3', '-c', 'import sys; print(sys.executable)')).trim(), join(sources, 'python.py')];
+  if (language === 'python') {
+    const interpreter = (await command('python3', '-c', 'import sys; print(sys.executable)')).trim();
+    return ['env', `PYTHONPATH=${await pythonPath(build)}`, interpreter, join(sources, 'python.py')];
+  }
   const folder = join(directory, 'go');
   const library = 'carillon.invalid/carillon';
   const module = `module application\ngo 1.27\nrequire ${library} v0.0.0\nreplace ${library} => "${build}/clients/go"\n`;
   await mkdir(folder);
   await writeFile(join(folder, 'go.mod'), module);
+  await copyFile(join(projectRoot(), 'clients/go/go.sum'), join(folder, 'go.sum'));
   await copyFile(join(sources, 'main.go'), join(folder, 'main.go'));
   await command('go', 'build', '-C', folder, '-mod=mod', '-buildvcs=false', '-ldflags=-s -w');
   return [join(folder, 'application')];

@@ -277,13 +277,13 @@ class Cluster(BaseCluster):
             connection.close_after(within(deadline, timeout))
             connection.send(method, path, headers, body)
             head = await connection.read_head()
-            data = await connection.read_body(head)
+            data = await connection.read_body()
         except BaseException:
             connection.close()
             raise
         connection.close_after(IDLE_SECONDS)
         idle.append(connection)
-        if head.headers.get("connection", "").lower() == "close":
+        if not connection.is_kept_alive:
             idle.pop().close()
         elif len(idle) > IDLE_CONNECTIONS_MAX:
             idle.popleft().close()

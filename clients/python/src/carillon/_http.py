@@ -1,13 +1,15 @@
-"""A minimal HTTP/1.1 client. The standard library has none for asyncio."""
+"""HTTP/1.1 connections. `h11` does no I/O, so the blocking client and the I/O loop share the exchange."""
 
 import asyncio
 import math
 import re
 import ssl
-from collections.abc import AsyncIterator, Mapping
+from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from dataclasses import dataclass
-from http.client import HTTPException
 from urllib.parse import urlsplit
+
+import h11
 
 from ._codec import loads
 from ._deadline import within
@@ -17,10 +19,11 @@ CONNECT_SECONDS = 3.0
 STAGGER_SECONDS = 0.25
 """How long one IP address of a host is tried alone, as in RFC 8305."""
 _BODY_BYTES_MAX = 256 * 1024 * 1024
-READ_BYTES = 256 * 1024
+_HEAD_BYTES_MAX = _READ_BYTES = 256 * 1024
+_INTERIM_RESPONSES_MAX = 100
 
-NETWORK_ERRORS = (OSError, EOFError, ValueError, HTTPException, asyncio.LimitOverrunError)
-"""ValueError stands for a response that is not valid HTTP or JSON."""
+NETWORK_ERRORS = (OSError, EOFError, ValueError, h11.ProtocolError)
+"""ValueError stands for a response that is too large, or is not valid JSON or a valid WebSocket frame."""
 
 
 @dataclass(frozen=True)
@@ -63,18 +66,81 @@ def error_from_response(address: Address, head: Head, body: bytes) -> CarillonEr
     return error
 
 
-class Connection:
+class BaseConnection(ABC):
+    """One request at a time. A subclass reads and writes the bytes, and enforces timeouts."""
+
+    def __init__(self, address: Address) -> None:
+        self.address = address
+        self._http = h11.Connection(h11.CLIENT, _HEAD_BYTES_MAX)
+
+    @abstractmethod
+    def write(self, data: bytes) -> None: ...
+
+    @abstractmethod
+    async def read(self) -> bytes:
+        """Returns no bytes at the end of the input."""
+
+    @property
+    def is_kept_alive(self) -> bool:
+        return self._http.our_state is h11.IDLE and not self._http.trailing_data[0]
+
+    @property
+    def upgraded_input(self) -> bytes:
+        """What has been read beyond the head of a 101 response."""
+        return self._http.trailing_data[0]
+
+    def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes) -> None:
+        fields = [(name, value.encode()) for name, value in {**headers, "Host": self.address.authority}.items()]
+        if body or method != "GET":
+            fields.append(("Content-Length", b"%d" % len(body)))
+        request = h11.Request(method=method, target=(self.address.prefix + path).encode(), headers=fields)
+        send = self._http.send
+        self.write(send(request) + (send(h11.Data(body)) if body else b"") + send(h11.EndOfMessage()))
+
+    async def read_head(self) -> Head:
+        for _ in range(_INTERIM_RESPONSES_MAX):
+            event = await self._next_event()
+            assert isinstance(event, h11.Response | h11.InformationalResponse)
+            if event.status_code >= 200 or event.status_code == 101:
+                return Head(
+                    event.status_code, {name.decode(): value.decode("latin-1") for name, value in event.headers}
+                )
+        raise ValueError("too many interim responses")
+
+    async def read_body(self) -> bytes:
+        body = bytearray()
+        while isinstance(event := await self._next_event(), h11.Data):
+            body += event.data
+            if len(body) > _BODY_BYTES_MAX:
+                raise ValueError(f"the response exceeds {_BODY_BYTES_MAX} bytes")
+        if self._http.our_state is self._http.their_state is h11.DONE:
+            self._http.start_next_cycle()
+        return bytes(body)
+
+    async def _next_event(self) -> object:
+        data = None
+        try:
+            while (event := self._http.next_event()) is h11.NEED_DATA:
+                self._http.receive_data(data := await self.read())
+        except h11.RemoteProtocolError as cause:
+            if data == b"":
+                raise EOFError from cause
+            raise
+        return event
+
+
+class Connection(BaseConnection):
     """One socket. It is only ever aborted: a TLS shutdown in a forked child would end the parent's session."""
 
     def __init__(self, address: Address, transport: asyncio.Transport, reader: asyncio.StreamReader) -> None:
-        self.address = address
+        super().__init__(address)
         self._transport = transport
         self._reader = reader
         self._timer: asyncio.TimerHandle | None = None
 
     @staticmethod
     async def open(address: Address, tls: ssl.SSLContext | None, deadline: float = math.inf) -> Connection:
-        reader = asyncio.StreamReader(limit=READ_BYTES)
+        reader = asyncio.StreamReader(limit=_READ_BYTES)
         connecting = asyncio.get_running_loop().create_connection(
             lambda: asyncio.StreamReaderProtocol(reader),
             address.host,
@@ -117,51 +183,9 @@ class Connection:
             self._timer.cancel()
             self._timer = None
 
-    def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None) -> None:
-        framing = [] if body is None else [f"Content-Length: {len(body)}"]
-        lines = [f"{method} {self.address.prefix}{path} HTTP/1.1", f"Host: {self.address.authority}", *framing]
-        lines += [f"{name}: {value}" for name, value in headers.items()]
-        self._transport.write("\r\n".join([*lines, "", ""]).encode() + (body or b""))
-
     def write(self, data: bytes) -> None:
-        if self.is_open:
+        if not self._transport.is_closing():
             self._transport.write(data)
 
-    async def read_exactly(self, size: int) -> bytes:
-        return await self._reader.readexactly(size)
-
-    async def read_head(self) -> Head:
-        while True:
-            first, *lines = (await self._reader.readuntil(b"\r\n\r\n"))[:-4].decode("latin-1").split("\r\n")
-            status = int(first.partition(" ")[2][:3])
-            if status >= 200 or status == 101:
-                fields = (line.partition(":") for line in lines)
-                return Head(status, {name.lower(): value.strip() for name, _, value in fields})
-
-    async def read_body(self, head: Head) -> bytes:
-        body = bytearray()
-        async for part in self._read_parts(head):
-            body += part
-            check_size(len(body))
-        return bytes(body)
-
-    async def _read_parts(self, head: Head) -> AsyncIterator[bytes]:
-        reader = self._reader
-        if head.status in (204, 304):
-            return
-        if "chunked" in head.headers.get("transfer-encoding", "").lower():
-            while size := int((await reader.readuntil(b"\r\n")).partition(b";")[0], 16):
-                yield (await reader.readexactly(check_size(size) + 2))[:-2]
-            while await reader.readuntil(b"\r\n") != b"\r\n":
-                pass
-        elif "content-length" in head.headers:
-            yield await reader.readexactly(check_size(int(head.headers["content-length"])))
-        else:
-            while part := await reader.read(READ_BYTES):
-                yield part
-
-
-def check_size(size: int) -> int:
-    if size > _BODY_BYTES_MAX:
-        raise ValueError(f"the response exceeds {_BODY_BYTES_MAX} bytes")
-    return size
+    async def read(self) -> bytes:
+        return await self._reader.read(_READ_BYTES)

@@ -38,7 +38,7 @@ class RequestStream:
         self._settings = settings
         self._usage = StreamUsage()
         self._task: asyncio.Task[None] | None = None
-        self._socket: WebSocket | None = None
+        self._socket: WebSocket[Connection] | None = None
         self._last_id = 0
         self._calls: dict[int, _Call] = {}
 
@@ -73,11 +73,12 @@ class RequestStream:
         try:
             connection = await Connection.open(self._address, self._settings.tls)
             connection.close_after(OPEN_SECONDS)
-            self._socket = await WebSocket.upgrade(connection, "/v1/stream", self._settings.headers)
+            socket = WebSocket(connection, "/v1/stream", self._settings.headers)
+            await socket.open()
             connection.clear_timeout()
-            pause = 0
-            self._tick(self._socket, 0, 0)
-            while (message := await self._socket.receive()) is not None:
+            self._socket, pause = socket, 0
+            self._tick(socket, 0, 0)
+            while (message := await socket.receive()) is not None:
                 self._deliver(message)
         except UpgradeRefused as refusal:
             if refusal.status != 401:
@@ -106,18 +107,18 @@ class RequestStream:
         if call is not None and not call.reply.done():
             call.reply.set_result((head, body))
 
-    def _tick(self, socket: WebSocket, frames: int, silent_ticks: int) -> None:
+    def _tick(self, socket: WebSocket[Connection], received: int, silent_ticks: int) -> None:
         """Closes the socket once it is idle, a call has timed out, or its server is silent and there are others."""
         if socket is not self._socket:
             return
-        is_silent = self._calls and socket.frames_received == frames and len(self._settings.addresses) > 1
+        is_silent = self._calls and socket.bytes_received == received and len(self._settings.addresses) > 1
         silent_ticks = silent_ticks + 1 if is_silent else 0
         is_overdue = any(time.monotonic() > call.deadline for call in self._calls.values())
         if is_overdue or silent_ticks >= _SILENT_TICKS or (self._usage.is_idle and not self._calls):
             socket.connection.close(TimeoutError())
         elif silent_ticks == _PING_TICKS:
             socket.ping()
-        asyncio.get_running_loop().call_later(_TICK_SECONDS, self._tick, socket, socket.frames_received, silent_ticks)
+        asyncio.get_running_loop().call_later(_TICK_SECONDS, self._tick, socket, socket.bytes_received, silent_ticks)
 
 
 class StreamUsage:

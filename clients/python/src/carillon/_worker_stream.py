@@ -29,7 +29,7 @@ class WorkerStream:
         self._state = state
         self._loop = asyncio.get_running_loop()
         # None while no line may be sent.
-        self._socket: WebSocket | None = None
+        self._socket: WebSocket[Connection] | None = None
         self._heartbeat: asyncio.TimerHandle | None = None
         self._sent_at = -math.inf
         self._is_suspect = False
@@ -42,8 +42,8 @@ class WorkerStream:
         connection = await Connection.open(self._address, cluster.settings.tls)
         try:
             connection.close_after(open_seconds)
-            socket = await WebSocket.upgrade(connection, "/v1/work/stream", cluster.settings.headers)
-            cluster.observe(socket.head)
+            socket = WebSocket(connection, "/v1/work/stream", cluster.settings.headers)
+            cluster.observe(await socket.open())
             cluster.failure_listeners[self._address].add(self._suspect)
             if state.is_idle and not state.is_leaving:
                 connection.close_after(_ADMISSION_SECONDS)
@@ -95,7 +95,7 @@ class WorkerStream:
             self._is_suspect = True
             self.flush()
 
-    async def _read_answers(self, socket: WebSocket, apply: Callable[[Mapping[str, Any]], bool]) -> None:
+    async def _read_answers(self, socket: WebSocket[Connection], apply: Callable[[Mapping[str, Any]], bool]) -> None:
         while (line := await socket.receive()) is not None:
             answer = loads(line)
             if isinstance(answer, dict) and "problem" in answer:

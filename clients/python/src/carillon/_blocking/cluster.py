@@ -92,7 +92,7 @@ class BlockingCluster(BaseCluster):
             self._check_open()
             connection.set_timeout(within(deadline, timeout))
             connection.send(method, path, headers, body)
-            response = connection.read_head(), connection.read_body()
+            response = await connection.read_head(), await connection.read_body()
         except BaseException as error:
             connection.close()
             if isinstance(error, NETWORK_ERRORS):

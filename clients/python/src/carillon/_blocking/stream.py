@@ -3,10 +3,11 @@
 import threading
 from collections.abc import Callable
 
+from .._errors import UnavailableError
 from .._http import NETWORK_ERRORS, Head
 from .._request_stream import BODY_BYTES_MAX, OPEN_SECONDS, RETRY_SECONDS, StreamUsage, format_call, parse_reply
 from .._settings import Settings
-from .._websocket import FALLBACK_SECONDS, Framing, is_accepted, is_temporary, upgrade_headers
+from .._websocket import FALLBACK_SECONDS, UpgradeRefused, WebSocket
 from .connection import BlockingConnection
 
 _PING_AFTER_SECONDS = 0.5
@@ -42,14 +43,13 @@ class BlockingStream:
             return None
         try:
             socket = self._socket
-            if socket is None or not self._is_ready(socket):
+            if socket is None or not await self._is_ready(socket):
                 return None
             self._last_id += 1
             self._usage.count_call()
             socket.connection.set_timeout(timeout)
-            framing = Framing(socket)
-            framing.send(format_call(self._last_id, queue, key, body))
-            while (message := await framing.receive()) is not None:
+            socket.send(format_call(self._last_id, queue, key, body))
+            while (message := await socket.receive()) is not None:
                 call_id, head, data = parse_reply(message)
                 if call_id == self._last_id:
                     return head, data
@@ -71,45 +71,39 @@ class BlockingStream:
             socket.connection.close()
         self._usage.reset(pause)
 
-    def _is_ready(self, socket: _Socket) -> bool:
-        has_input = socket.connection.has_input(0)
+    async def _is_ready(self, socket: _Socket) -> bool:
+        has_input = socket.has_unread or socket.connection.has_input(0)
         if has_input and not socket.is_open:
-            self._finish_handshake(socket)
+            await self._finish_handshake(socket)
         elif has_input:
             self.close()
         if self._socket is not None and self._usage.is_idle:
             self.close()
         return self._socket is not None and socket.is_open
 
-    def _finish_handshake(self, socket: _Socket) -> None:
+    async def _finish_handshake(self, socket: _Socket) -> None:
         try:
             socket.connection.set_timeout(0)
-            head = socket.connection.read_head()
-        except NETWORK_ERRORS:
+            await socket.open()
+            socket.is_open = True
+        except UpgradeRefused as refusal:
+            self.close(RETRY_SECONDS if refusal.status == 401 else FALLBACK_SECONDS)
+        except (UnavailableError, *NETWORK_ERRORS):
             self.close(RETRY_SECONDS)
-            return
-        socket.is_open = is_accepted(socket.handshake, head)
-        if not socket.is_open:
-            self.close(RETRY_SECONDS if head.status == 401 or is_temporary(head) else FALLBACK_SECONDS)
 
 
-class _Socket:
+class _Socket(WebSocket[BlockingConnection]):
     """Gives up early on a silent server, if there are others."""
 
     def __init__(self, connection: BlockingConnection, settings: Settings) -> None:
-        self.connection = connection
-        self.handshake = upgrade_headers()
+        connection.set_timeout(OPEN_SECONDS)
+        super().__init__(connection, "/v1/stream", settings.headers)
         self.is_open = False
         self._can_fail_over = len(settings.addresses) > 1
-        connection.set_timeout(OPEN_SECONDS)
-        connection.send("GET", "/v1/stream", {**settings.headers, **self.handshake}, b"")
 
-    def write(self, data: bytes) -> None:
-        self.connection.write(data)
-
-    async def read_exactly(self, size: int) -> bytes:
-        if size and self._can_fail_over and not self.connection.has_input(_PING_AFTER_SECONDS):
-            Framing(self).ping()
+    async def _read(self) -> bytes:
+        if self._can_fail_over and not self.connection.has_input(_PING_AFTER_SECONDS):
+            self.ping()
             if not self.connection.has_input(_PONG_SECONDS):
                 raise TimeoutError
-        return self.connection.read_exactly(size)
+        return await self.connection.read()

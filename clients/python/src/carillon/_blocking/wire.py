@@ -1,7 +1,6 @@
 """A socket, with or without TLS, whose reads and writes end at a deadline."""
 
 import contextlib
-import io
 import os
 import selectors
 import socket
@@ -13,7 +12,7 @@ from typing import Any
 from .._deadline import has_passed, within
 from .._http import CONNECT_SECONDS, STAGGER_SECONDS, Address
 
-_TLS_READ_BYTES = 64 * 1024
+_READ_BYTES = 64 * 1024
 
 
 def open_wire(address: Address, tls: ssl.SSLContext | None, deadline: float) -> Wire:
@@ -60,16 +59,13 @@ def _connect_first(candidates: list[Any], deadline: float) -> socket.socket:
             raw.close()
 
 
-class Wire(io.RawIOBase):
+class Wire:
     def __init__(self, raw: socket.socket, deadline: float) -> None:
         self.socket = raw
         self.deadline = deadline
 
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        return self._in_time(self.socket.recv_into, buffer)
+    def recv(self) -> bytes:
+        return self._in_time(self.socket.recv, _READ_BYTES)
 
     def sendall(self, data: bytes) -> None:
         self._in_time(self.socket.sendall, data)
@@ -92,13 +88,11 @@ class _TlsWire(Wire):
         self._session = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
         self._complete(self._session.do_handshake)
 
-    def readinto(self, buffer: Any) -> int:
+    def recv(self) -> bytes:
         try:
-            data = self._complete(lambda: self._session.read(len(buffer)))
+            return self._complete(self._session.read, _READ_BYTES)
         except EOFError:
-            return 0
-        buffer[: len(data)] = data
-        return len(data)
+            return b""
 
     def sendall(self, data: bytes) -> None:
         rest = memoryview(data)
@@ -112,7 +106,7 @@ class _TlsWire(Wire):
                 self._send_records()
                 return result
             self._send_records()
-            if not self._incoming.write(self._in_time(self.socket.recv, _TLS_READ_BYTES)):
+            if not self._incoming.write(super().recv()):
                 raise EOFError
 
     def _send_records(self) -> None:
