@@ -68,7 +68,7 @@ export function expectResult<Type extends Result['type']>(result: Submitted, typ
   return result as Extract<Submitted, { readonly type: Type }>;
 }
 
-export function errorOf(refusal: Refusal): RefusalError {
+export function errorOf(refusal: Omit<Refusal, 'type'>): RefusalError {
   const facts = factsOfRefusal(refusal);
   const advice = removedRunOf(facts) === undefined ? '' : `. ${ALREADY_ACCEPTED}`;
   return new RefusalError(refusal.code, `${refusal.message}${advice}`, facts);

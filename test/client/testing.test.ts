@@ -122,7 +122,7 @@ test('`runHandler` reports whether the handler succeeded, failed or snoozed, and
       { state: 'failed', error: 'gone', retry: false },
       { state: 'failed', error: 'busy', retry: true, delayMs: 1_000 },
       { state: 'snoozed', delayMs: 20 },
-      { state: 'succeeded', result: null, isResultOmitted: true },
+      { state: 'succeeded', result: null, isResultOmitted: true, omission: 'Do not know how to serialize a BigInt' },
     ],
   );
   assert.match(outcomes[4].output, /the result is left out/);

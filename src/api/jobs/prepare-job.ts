@@ -1,5 +1,6 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
+import { errorOf } from '../submit.ts';
 import type { JobCheckContext } from '../../jobs/job-check.ts';
 import type { Warning } from '../../jobs/warning.ts';
 import { definedFields } from '../../base/defined-fields.ts';
@@ -23,7 +24,7 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import { jobSkipWarnings } from '../calendars/skip-warnings.ts';
 import { parseJson } from '../json.ts';
 import { channelWarnings, ownerWarnings } from '../notifications/handlers.ts';
-import { invalid, RefusalError } from '../problem.ts';
+import { invalid } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent } from '../request.ts';
@@ -228,10 +229,11 @@ export async function putError({ backend }: ApiContext, prepared: PreparedJob, r
 
 export function jobError(
   { full }: PreparedJob,
-  { code, message, field }: Omit<Refusal, 'type'>,
+  refusal: Omit<Refusal, 'type'>,
   parents = triggersOf(full).parents,
 ): CodedError {
-  if (code !== 'invalid') return new RefusalError(code, message);
+  const { code, message, field } = refusal;
+  if (code !== 'invalid') return errorOf(refusal);
   const fault =
     field !== undefined
       ? {

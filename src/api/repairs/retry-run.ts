@@ -7,7 +7,7 @@ import { variablesOfRun } from '../../jobs/runs/run-executor.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { startReview } from '../failures/start-review.ts';
-import { RefusalError, unknownJob } from '../problem.ts';
+import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
@@ -16,7 +16,7 @@ import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { repeatWarnings, stillOwedWarnings } from '../runs/repair-warnings.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
-import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { expectResult, requestIdOf, submit, errorOf } from '../submit.ts';
 import { REPAIR_OPERATIONS } from './definitions.ts';
 import { runToRepair } from './run-to-repair.ts';
 
@@ -41,7 +41,7 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
   const own = { by: request.by, requestId: sha256Hex(JSON.stringify([requestIdOf(context, request), id])) };
   const body = JSON.stringify([payloadText(request), wanted?.['inputs'], ...(isFromStart ? [isFromStart] : [])]);
   const [outcome] = expectResult(await submit(context, own, intent, { body }), 'settled').outcomes;
-  if (outcome?.type === 'refused') throw new RefusalError(outcome.code, outcome.message);
+  if (outcome?.type === 'refused') throw errorOf(outcome);
   if (outcome?.type !== 'retried') throw await unknownRun(context, id);
   const response = {
     status: 202,

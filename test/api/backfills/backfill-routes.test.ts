@@ -276,7 +276,12 @@ test("a check names the job's settings that shorten the period, and starts nothi
   const check = async (from: string, to: string) => (await call('POST', `${BACKFILLS_URL}/check`, { from, to })).json;
 
   assert.match(String(at(await check('2025-03-01', '2025-03-09'), 'warnings')), /starts_at omits.*expires_at omits/);
-  assert.deepEqual(await check('2025-03-02 04:00', '2025-03-05 02:00'), { total: 2, warnings: [], refusal: null });
+  assert.deepEqual(await check('2025-03-02 04:00', '2025-03-05 02:00'), {
+    total: 2,
+    warnings: [],
+    warning_reasons: [],
+    refusal: null,
+  });
   assert.deepEqual(at(await get('/v1/backfills'), 'items'), []);
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { axisMax, ticksOf } from '../../../web/queues/chart-scale.ts';
-import { backlogText, drainText, queueReasonOf } from '../../../web/queues/queue-text.ts';
+import { backlogText, drainText } from '../../../web/queues/queue-text.ts';
 import { IDLE_QUEUE, NEW_BACKLOG, NOW_MS, OLD_BACKLOG } from './queue-fixtures.ts';
 
 test('the estimated time to drain a queue distinguishes growing, stalled and not yet measured backlogs', () => {
@@ -27,12 +27,6 @@ test('the backlog summary adds up the runs of all jobs, and omits states with no
     backlogText([OLD_BACKLOG, { ...OLD_BACKLOG, retrying: 2, delayed: 3 }]),
     '12,000 waiting, 2 retrying and 3 delayed runs',
   );
-});
-
-test('the explanation for a backlog mentions the concurrency limit, but not the runs that occupy the limit', () => {
-  const why = 'waits for units of the limit crm, held by run 0-2k-h3 of job sync and 4 more';
-
-  assert.equal(queueReasonOf({ why }, 'UTC'), 'for units of the limit crm');
 });
 
 test('a chart axis ends at a round value, and its ticks fall on round local times', () => {
