@@ -25,6 +25,9 @@ def send_without_context(mail: Mail) -> Receipt:
     return {"id": 1}
 
 
+def archive(receipt: Receipt) -> None: ...
+
+
 async def send_async(mail: Mail, context: Context) -> Receipt:
     return {"id": context.attempt}
 
@@ -41,7 +44,7 @@ def blocking(client: Client) -> int:
     run_handler(lambda one, context: one.too, Mail("ada"))  # type: ignore[attr-defined]
     annotated.work(send_without_context)  # type: ignore[arg-type]
     mail.work(lambda one, context: {"id": context.attempt})
-    client.work([mail.handler(send, weight=3), annotated.handler(lambda receipt: None)], slots=4)
+    client.work([mail.handler(send, weight=3), annotated.handler(archive)], slots=4)
     annotated.handler(send)  # type: ignore[arg-type]
     mail.work(send_async)  # type: ignore[arg-type]
     mail.enqueue("ada")  # type: ignore[arg-type]

@@ -90,9 +90,10 @@ class BaseConnection(ABC):
         return self._http.trailing_data[0]
 
     def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes) -> None:
-        fields = [(name, value.encode()) for name, value in {**headers, "Host": self.address.authority}.items()]
+        headers = {**headers, "Host": self.address.authority}
+        fields = [(name.encode(), value.encode()) for name, value in headers.items()]
         if body or method != "GET":
-            fields.append(("Content-Length", b"%d" % len(body)))
+            fields.append((b"Content-Length", b"%d" % len(body)))
         request = h11.Request(method=method, target=(self.address.prefix + path).encode(), headers=fields)
         send = self._http.send
         self.write(send(request) + (send(h11.Data(body)) if body else b"") + send(h11.EndOfMessage()))
