@@ -49,7 +49,7 @@ test('every dependency is listed with its reason', () => {
 
   // Executor packages are listed in the reference instead.
   const executorPackages = Object.values<ExecutorKind>(EXECUTORS).flatMap(({ needs = [] }) => needs);
-  assert.deepEqual(Object.keys(packages.peerDependencies), executorPackages.toSorted());
+  assert.deepEqual(Object.keys(packages.peerDependencies), ['@aws-sdk/client-s3', ...executorPackages].toSorted());
   const expected = [...Object.keys(packages.dependencies), ...Object.keys(packages.devDependencies)].filter(
     (name) => !executorPackages.includes(name),
   );
