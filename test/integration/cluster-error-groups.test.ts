@@ -10,9 +10,9 @@ const SECRET = 'swordfish_and_chips';
 const QUEUE = { command: 'echo "Error: $TOKEN: $(cat)"; exit 1', env: { TOKEN: 'secret:token' }, retries: 0 };
 const PAYLOADS = ['order 1: code "stolen_card"', 'order 2: code "stolen_card"', 'order 1: code "processing_error"'];
 
-async function failures(node: DevNode, count: number): Promise<KeptFailures> {
+async function failures(node: DevNode, count: number, path = 'pay/failures?'): Promise<KeptFailures> {
   return until(`${count} failures are kept`, async () => {
-    const { body } = await node.call('GET', '/v1/queues/pay/failures?consistent=true');
+    const { body } = await node.call('GET', `/v1/queues/${path}consistent=true`);
     return body['count'] === count ? (body as unknown as KeptFailures) : undefined;
   });
 }
@@ -26,8 +26,11 @@ test('error groups', async (t) => {
   await cluster.untilNewestLevel();
   await cluster.call('PUT', '/v1/secrets/token', { body: { value: SECRET } });
   await cluster.call('PUT', '/v1/queues/pay', { body: QUEUE });
-  const enqueue = () =>
-    cluster.call('POST', '/v1/jobs/pay/runs', { body: { runs: PAYLOADS.map((payload) => ({ payload })) } });
+  const enqueue = (job = 'pay', payloads = PAYLOADS) =>
+    cluster.call('POST', `/v1/jobs/${job}/runs`, {
+      body: { runs: payloads.map((payload) => ({ payload })) },
+      status: 202,
+    });
 
   await t.test('the leader adds the fingerprint that an agent of 0.17 omits, and it has no secret', async () => {
     await cluster.startAgent('old', [], [process.execPath, await releasedMain()]);
@@ -64,6 +67,19 @@ test('error groups', async (t) => {
   });
 
   const expected = identities(await failures(cluster.anyServer, 6));
+
+  await t.test('a filtered list and the retrying runs count their messages too, up to a bound', async () => {
+    await cluster.call('PUT', '/v1/queues/slow', { body: { ...QUEUE, retries: 1, retry: { delay: '1h' } } });
+    await enqueue(
+      'slow',
+      Array.from({ length: 11 }, (_, order) => `order ${order}`),
+    );
+
+    const [retrying] = identities(await failures(cluster.anyServer, 11, 'slow/retrying?'));
+
+    assert.deepEqual([retrying?.count, retrying?.messages, retrying?.hasMore], [11, 10, true]);
+    assert.deepEqual(identities(await failures(cluster.anyServer, 6, 'pay/failures?since=1&')), expected);
+  });
 
   await t.test('they survive a failover and a restart', async () => {
     const leader = await cluster.leader();

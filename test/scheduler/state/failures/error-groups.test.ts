@@ -112,6 +112,7 @@ test('a run that has been in backoff since level 17 can be started by the group 
     OLDEST_LEVEL,
   );
   const run = fail('no user 1');
+  machine.nowMs += 1;
   upgrade();
 
   const { group, error } = errorGroupOf(machine.state, row(run));
