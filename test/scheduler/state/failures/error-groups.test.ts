@@ -4,6 +4,8 @@ import type { Job } from '../../../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../../../src/jobs/runs/retry.ts';
 import { errorGroupOf, groupsOf, MESSAGES_MAX } from '../../../../src/scheduler/state/failures/error-groups.ts';
 import { KNOWN_LEVEL, OLDEST_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
+import type { RowSource } from '../../../../src/scheduler/state/model/reader.ts';
+import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
 import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
@@ -115,7 +117,11 @@ test('a run that has been in backoff since level 17 can be started by the group 
   machine.nowMs += 1;
   upgrade();
 
-  const { group, error } = errorGroupOf(machine.state, row(run));
+  // A reader finds `meta` among the stored rows, where a state that has not been flushed lacks it.
+  const reader: Pick<RowSource, 'get'> = {
+    get: (key) => (key === keys.meta ? (machine.state.meta as never) : machine.state.get(key)),
+  };
+  const { group, error } = errorGroupOf(reader, row(run));
   const result = machine.submit({ type: 'promote-runs', name: 'job', group });
 
   assert.equal(error, 'exit code 1: no user 1');
