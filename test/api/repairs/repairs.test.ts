@@ -61,7 +61,8 @@ test('`run-now` uses up only one retry per run, even if the runs fail again and 
   const { post, get, settle, enqueue, started } = await setup({ retries: 5 });
   // A step ends after 2.5 MB of payloads.
   const count = 60;
-  for (let part = 0; part < 4; part += 1) await enqueue(...makeRuns(count / 4, () => ({ payload: 'x'.repeat(50_000) })));
+  for (let part = 0; part < 4; part += 1)
+    await enqueue(...makeRuns(count / 4, () => ({ payload: 'x'.repeat(50_000) })));
   await enqueue({ delay: '3h' });
 
   const first = await post(`${RUN_NOW_URL}?only=retrying&timeout=1ms`, undefined, IDEMPOTENT);

@@ -42,9 +42,9 @@ test("the retry of a disabled job's failures is refused, instead of skipping the
   await enqueue({ payload: 1 });
   await post('/v1/jobs/mail/toggle');
 
-  const { status } = await post(`${RETRY_URL}?all=true`);
+  const { status, json } = await post(`${RETRY_URL}?all=true`);
 
-  assert.equal(status, 409);
+  assert.deepEqual([status, at(json, 'detail')], [404, "job 'mail' is disabled: enable it first"]);
 });
 
 test("the log gets a queue action's own operation only once every server would audit it under that name", async () => {
@@ -60,7 +60,7 @@ test("the log gets a queue action's own operation only once every server would a
     await call('POST', '/v1/jobs/mail/runs', { runs: [{ delay: '1h' }] });
     await call('POST', '/v1/queues/mail/run-now?only=delayed');
     const { json } = await call('GET', '/v1/audit?job=mail');
-    audited.push([at(json, 'items.0.operation'), at(json, 'items.0.after.selector')]);
+    audited.push([at(json, 'items.0.operation'), at(json, 'items.0.changes.0.after')]);
   }
 
   assert.deepEqual(audited, [
