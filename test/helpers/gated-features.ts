@@ -18,4 +18,9 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
 ];
 
 /** Fixes and formats, which no field or request selects. */
-export const AUTOMATIC_FEATURES: readonly Feature[] = ['converted-backups', 'recorded-errors', 'recorded-reasons'];
+export const AUTOMATIC_FEATURES: readonly Feature[] = [
+  'converted-backups',
+  'queue-actions',
+  'recorded-errors',
+  'recorded-reasons',
+];

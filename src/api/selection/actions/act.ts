@@ -10,10 +10,11 @@ import { scanRuns } from '../scan.ts';
 import type { Match, ScanProgress, ScanQuery } from '../scan-step.ts';
 import type { BulkWriter } from './bulk-writer.ts';
 
-/** A scan ends once its matches fill this many log entries. */
-const ENTRIES_PER_SCAN = 5;
-/** A preview writes nothing, so only the memory for its matches limits it. */
-const ENTRIES_PER_PREVIEW = 50;
+/** A scan ends once its matches fill enough log entries. Each scan waits for a flush, so a longer step takes more. */
+const ENTRIES_MIN = 5;
+const STEP_MS_PER_ENTRY = 100;
+/** Limits the memory for the matches, which is all that limits a preview. */
+const ENTRIES_MAX = 50;
 
 /** `accepts` may spare some of the matching runs. */
 export async function actOnSelection(
@@ -25,6 +26,7 @@ export async function actOnSelection(
   const { clock } = context;
   let cursor = selection.cursor ?? (await writer.fixStart(selection.nowMs));
   const untilMs = clock.monotonic() + selection.timeoutMs;
+  const entriesMax = Math.min(ENTRIES_MAX, Math.max(ENTRIES_MIN, selection.timeoutMs / STEP_MS_PER_ENTRY));
   const sum = { scanned: 0, skippedPayloads: 0, partialOutputs: 0 };
   let total: number | null = null;
   try {
@@ -37,7 +39,7 @@ export async function actOnSelection(
         if (matches.push(match) === 1) byJob.set(match.job.name, matches);
         entries += shareOfEntry(writer.action, match.row);
         // Jobs do not share entries.
-        return writer.isPreview ? entries < ENTRIES_PER_PREVIEW : entries + byJob.size - 1 < ENTRIES_PER_SCAN;
+        return writer.isPreview ? entries < ENTRIES_MAX : entries + byJob.size - 1 < entriesMax;
       };
       const progress = await scanRuns(context, { ...selection, cursor, timeoutMs: untilMs - clock.monotonic(), visit });
       total ??= progress.total;
