@@ -43,9 +43,9 @@ export function alikeOrders(
         continue;
       }
     }
-    const item = build(execution);
-    model = item && rows && payload !== undefined ? { rows, alike: [], characters: 0 } : undefined;
-    if (item !== undefined) orders.push(model === undefined ? item : Object.assign(item, { alike: model.alike }));
+    const full = build(execution);
+    model = full && rows && payload !== undefined ? { rows, alike: [], characters: 0 } : undefined;
+    if (full !== undefined) orders.push(model === undefined ? full : Object.assign(full, { alike: model.alike }));
   }
   return orders;
 }

@@ -28,11 +28,11 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 }
 
 export function executeBatches(orders: readonly AttemptOrder[]): readonly (readonly AttemptOrder[])[] {
-  const size = (item: AttemptOrder) => {
-    const { config, secrets, input = '', checkpoint = '', alike = [] } = item;
+  const size = (full: AttemptOrder) => {
+    const { config, secrets, input = '', checkpoint = '', alike = [] } = full;
     const ownBytes = 600 + 3 * (input.length + checkpoint.length);
     const alikeBytes = alike.reduce((bytes, order) => bytes + 70 + 3 * textLengthOf(order), 0);
-    return ownBytes + alikeBytes + Buffer.byteLength(JSON.stringify([config, secrets, contextOf(item)]));
+    return ownBytes + alikeBytes + Buffer.byteLength(JSON.stringify([config, secrets, contextOf(full)]));
   };
   return batches(orders, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }

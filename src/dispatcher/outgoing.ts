@@ -53,9 +53,9 @@ export class Outgoing {
   send(onUnheard: (node: string, executions: readonly string[]) => () => void): void {
     const { node: leader, orders, toNode } = this.#options;
     for (const [node, wanted] of this.#executes) {
-      const items = this.#buildAll(node, orders.send(wanted));
-      for (const { execution, payload } of items) if (payload !== undefined) this.#deferred.set(execution, node);
-      for (const part of executeBatches(items.filter(({ payload }) => payload === undefined))) {
+      const built = this.#buildAll(node, orders.send(wanted));
+      for (const { execution, payload } of built) if (payload !== undefined) this.#deferred.set(execution, node);
+      for (const part of executeBatches(built.filter(({ payload }) => payload === undefined))) {
         const executions = part.flatMap(({ execution, alike = [] }) => [execution, ...alike.map(([other]) => other)]);
         toNode(node, { type: 'execute', leader, items: part }, onUnheard(node, executions));
       }
@@ -108,9 +108,9 @@ export class Outgoing {
    * If building the order throws, sends `reconcile` instead. A node that has an earlier copy of the order continues.
    * Otherwise it refuses the attempt, which frees the slot and returns the run to its queue.
    */
-  #build(node: string, execution: string, itemOf: typeof attemptOrder): AttemptOrder | undefined {
+  #build(node: string, execution: string, orderOf: typeof attemptOrder): AttemptOrder | undefined {
     const { state, quarantine, toNode } = this.#options;
-    const order = quarantine.contain(uidOfAttempt(execution), 'dispatch', () => itemOf(state, execution) ?? null);
+    const order = quarantine.contain(uidOfAttempt(execution), 'dispatch', () => orderOf(state, execution) ?? null);
     const session = order === undefined ? rowsOf(state, execution)?.row.session : undefined;
     if (session !== undefined) toNode(node, { type: 'reconcile', executions: [{ execution, session }] });
     return order ?? undefined;

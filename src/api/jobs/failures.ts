@@ -83,18 +83,8 @@ function readFailuresQuery(query: Query, clock: WallClock): FailureFilter {
 }
 
 function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOut {
-  const {
-    view,
-    run,
-    execution: attempt,
-    failed,
-    missed,
-    isLasting,
-    lastMs,
-    missReason,
-    countedFromMs,
-    intervalMs,
-  } = item;
+  const { view, run, failed, missed, isLasting, lastMs, missReason, countedFromMs, intervalMs } = item;
+  const attempt = item.execution;
   const {
     displayname = '',
     next = null,

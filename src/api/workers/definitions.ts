@@ -199,7 +199,7 @@ const WORKER_HEARTBEAT = object(
     stall: optional(text('the `stall` from the last response')),
     fence: optional(
       integer(
-        'required with `stall`: the highest `fence` that the worker has read, or 0. Later tasks are queued again',
+        'required with `stall`: the highest `fence` that the worker has read, or 0. Later attempts are queued again',
       ),
     ),
     hand_back: optional(bool('with `stall`, `true`: its other attempts are lost now, so that they can be retried')),
@@ -269,7 +269,7 @@ export const WORKER_OPERATIONS = {
     input: 'worker',
     answer: object({
       valid_ms: integer('the lease, counted from when the request was sent; 0 if it was not renewed'),
-      stall: optional(text('set once the worker is stalled and its unread tasks have expired')),
+      stall: optional(text('set once the worker is stalled and its unread attempts have expired')),
     }),
     changes: 'runs',
   },

@@ -43,9 +43,9 @@ export interface OrderHolder extends ResultOwner {
   onChange(): void;
 }
 
-/** One attempt. `item` is its own order, or the one that it is like. */
+/** One attempt. `full` is its own order in full, or the one that it is like. */
 interface Order extends Pick<AttemptOrder, 'session' | 'startByMs' | 'job'>, SpecVariant {
-  readonly item: AttemptOrder;
+  readonly full: AttemptOrder;
   readonly type: string | undefined;
   readonly sinceMs: number;
   /** The fence, for detecting duplicates. Null with a stored payload: such orders are paced, so others overtake them. */
@@ -93,11 +93,11 @@ export class WorkerOrders {
     this.#decide();
   }
 
-  execute(item: AttemptOrder, sinceMs: number): void {
-    const { session, job, alike = [] } = item;
-    const sequence = item.payload === undefined ? item.fence : null;
-    const { execution, run, fence, startByMs, type } = item;
-    this.#accept({ execution, run, fence, sequence, type, startByMs, session, job, item, sinceMs });
+  execute(full: AttemptOrder, sinceMs: number): void {
+    const { session, job, alike = [] } = full;
+    const sequence = full.payload === undefined ? full.fence : null;
+    const { execution, run, fence, startByMs, type } = full;
+    this.#accept({ execution, run, fence, sequence, type, startByMs, session, job, full, sinceMs });
     for (const order of alike) {
       const [execution, fence, startByMs, input, , enqueuedMs] = order;
       const context = contextOfAlike(order);
@@ -110,7 +110,7 @@ export class WorkerOrders {
         startByMs,
         session,
         job,
-        item,
+        full,
         sinceMs,
         input,
         enqueuedMs,
@@ -147,11 +147,11 @@ export class WorkerOrders {
       if (order.session !== session.session) this.#refuse(order, 'session');
       else if (clusterMs > order.startByMs) this.#refuse(order, 'start-by');
       // The job has changed its executor since the attempt was assigned.
-      else if (order.item.executor !== 'worker') this.#refuse(order, 'no-executor');
+      else if (order.full.executor !== 'worker') this.#refuse(order, 'no-executor');
       else if (refusal !== null) this.#refuse(order, refusal);
       else if (runs.size >= slots && nowMs - order.sinceMs >= SLOT_WAIT_MS) this.#refuse(order, 'no-slot');
       else if (runs.size + reserved >= slots || !session.mayStart(nowMs)) continue;
-      else if (this.#preparePayload(order.item) && reserved === 0) this.#start(order, prepared, wallMs, clusterMs);
+      else if (this.#preparePayload(order.full) && reserved === 0) this.#start(order, prepared, wallMs, clusterMs);
       else reserved += 1;
     }
   }
@@ -192,13 +192,13 @@ export class WorkerOrders {
     startedAtMs: number,
     clusterMs: number,
   ): void {
-    const { execution, item } = order;
-    const start = prepared.get(item) ?? this.#prepare(item);
-    prepared.set(item, start);
+    const { execution, full } = order;
+    const start = prepared.get(full) ?? this.#prepare(full);
+    prepared.set(full, start);
     this.#waiting.delete(execution);
     if (typeof start === 'string') this.#onFinished(order, unrunnableFinish(execution, start, startedAtMs));
     else start(order, (ending) => this.#onEnded(order, startedAtMs, ending));
-    if (item.expires === true) this.#holder.runs.offerWithin(execution, order.startByMs - clusterMs);
+    if (full.expires === true) this.#holder.runs.offerWithin(execution, order.startByMs - clusterMs);
   }
 
   #prepare(order: AttemptOrder): StartAttempt | string {

@@ -80,11 +80,11 @@ class Child {
   #receive(message: ToChild): void {
     switch (message.carillon) {
       case 'start': {
-        const attempt: Attempt = new Attempt(message.task, this.#onChange, this.#onWarning, ({ execution }) =>
+        const attempt: Attempt = new Attempt(message.spec, this.#onChange, this.#onWarning, ({ execution }) =>
           this.#checkpoints.open(execution, () => this.#onStaged(attempt)),
         );
         this.#running.set(attempt.execution, attempt);
-        return void attempt.run(this.#worker.work, message.task, this.#onException);
+        return void attempt.run(this.#worker.work, message.spec, this.#onException);
       }
       case 'abort':
         return this.#running.get(message.execution)?.abort(message.isHandedBack);

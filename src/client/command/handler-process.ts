@@ -29,7 +29,7 @@ export interface ProcessOptions {
 
 interface Running {
   readonly attempt: Attempt;
-  readonly task: AttemptSpec;
+  readonly spec: AttemptSpec;
   readonly killTimers: Timer[];
   stop?: StopReason;
 }
@@ -104,11 +104,11 @@ export class HandlerProcess {
   }
 
   start(attempt: Attempt, spec: AttemptSpec): void {
-    const running: Running = { attempt, task: spec, killTimers: [] };
+    const running: Running = { attempt, spec, killTimers: [] };
     this.startedRuns += 1;
     this.#running.set(spec.execution, running);
     attempt.onStop = (why) => this.#stop(running, spec, why);
-    this.#send({ carillon: 'start', task: spec });
+    this.#send({ carillon: 'start', spec });
   }
 
   /** Call when it has no attempts. */
@@ -204,7 +204,7 @@ export class HandlerProcess {
       this.#end(running, running.stop === undefined ? bystander : failure);
       if (running.stop === undefined && this.#killed?.hasCulprit) continue;
       const code: CrashError['code'] = this.#killed === undefined ? 'process-crashed' : 'process-killed';
-      this.#options.onCrash(Object.assign(new Error(`the handler's process ${why}`), { code }), running.task);
+      this.#options.onCrash(Object.assign(new Error(`the handler's process ${why}`), { code }), running.spec);
     }
     this.#options.onExit(why);
   }

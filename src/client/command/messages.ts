@@ -9,7 +9,7 @@ export const CHILD_FLAG = '--child-of';
 export const PULSE_MS = 500;
 
 export type ToChild =
-  | { readonly carillon: 'start'; readonly task: AttemptSpec }
+  | { readonly carillon: 'start'; readonly spec: AttemptSpec }
   | { readonly carillon: 'abort'; readonly execution: string; readonly isHandedBack: boolean }
   /** The response to `flush`. */
   | {

@@ -36,7 +36,7 @@ const REQUEST_MS = 5_000;
 const OUTAGE_MS = 300_000;
 
 export class CheckpointWriter implements Checkpoints {
-  readonly #task: Pick<AttemptSpec, 'execution' | 'fence'>;
+  readonly #spec: Pick<AttemptSpec, 'execution' | 'fence'>;
   readonly #send: SendCheckpoint;
   readonly #clock: Clock;
   readonly #warn: Warn;
@@ -55,7 +55,7 @@ export class CheckpointWriter implements Checkpoints {
   #hasIgnoredSave = false;
 
   constructor(spec: Pick<AttemptSpec, 'execution' | 'fence'>, send: SendCheckpoint, clock: Clock, warn: Warn) {
-    this.#task = spec;
+    this.#spec = spec;
     this.#send = send;
     this.#clock = clock;
     this.#warn = warn;
@@ -97,7 +97,7 @@ export class CheckpointWriter implements Checkpoints {
   }
 
   #write(): void {
-    const { execution, fence } = this.#task;
+    const { execution, fence } = this.#spec;
     const seq = this.#seq;
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -17,10 +17,7 @@ export type RunClient<Options> = (options: Options, context: ClientContext) => P
 
 interface FunctionContext extends Pick<ClientContext, 'execution' | 'signal' | 'log' | 'progress'> {}
 
-export async function callClient(
-  { executor, config, task: spec }: ClientWork,
-  context: FunctionContext,
-): Promise<unknown> {
+export async function callClient({ executor, config, call }: ClientWork, context: FunctionContext): Promise<unknown> {
   const read = readOptions(executor, config);
   // The node has already validated the options.
   if (read.type === 'faults') throw new AttemptFailure('bad configuration');
@@ -28,10 +25,10 @@ export async function callClient(
   const { execution, log, progress } = context;
   const write = (text: string): void => void process.stdout.write(text);
   const { signal } = context;
-  const messageId = execution.slice(0, -`-${spec.attempt}`.length);
-  const headers = outgoingTrace(spec);
+  const messageId = execution.slice(0, -`-${call.attempt}`.length);
+  const headers = outgoingTrace(call);
   try {
-    return await run(read.options, { task: spec, headers, execution, messageId, log, write, progress, signal });
+    return await run(read.options, { call, headers, execution, messageId, log, write, progress, signal });
   } catch (error) {
     if (error instanceof AttemptFailure && error.how === 'held') throw error;
     // After an abort, the library's connection error would obscure the real cause.

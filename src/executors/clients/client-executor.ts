@@ -34,7 +34,7 @@ function callOf(spec: AttemptSpec): FunctionCall | string {
   if (read.type === 'faults') return formatOptionErrors(executor, read.faults, spec.masked);
   const { timeout = null } = read.options as { readonly timeout?: number | null };
   const context = callContextOf(spec);
-  const work: ClientWork = { executor, config, task: context };
+  const work: ClientWork = { executor, config, call: context };
   return {
     ...context,
     module: 'client-call.worker.js',

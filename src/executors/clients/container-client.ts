@@ -42,7 +42,7 @@ export async function run(options: Options, context: ClientContext): Promise<unk
   await ensureImage(engine, options, process.env, context.log);
   if (context.signal.aborted) throw new AttemptFailure('stopped');
   const id = await create(engine, options, context, labels.all);
-  const graceSeconds = Math.max(0, Math.floor(context.task.graceMs / 1_000) - 1);
+  const graceSeconds = Math.max(0, Math.floor(context.call.graceMs / 1_000) - 1);
   const stop = (): void => void engine.ask('POST', `/containers/${id}/stop?t=${graceSeconds}`).catch(() => {});
   const following = followProgress(engine, id, context);
   try {
@@ -122,11 +122,11 @@ interface Created {
 async function create(
   engine: ContainerEngine,
   options: Options,
-  { task: spec, execution, log }: ClientContext,
+  { call, execution, log }: ClientContext,
   labels: Readonly<Record<string, string>>,
 ): Promise<string> {
   const { image, command, env, volumes, entrypoint, user, cwd, network, mem_limit: memory } = options;
-  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...spec, execution });
+  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...call, execution });
   const response = await engine.ask('POST', `/containers/create?name=carillon-${clusterOf(process.env)}-${execution}`, {
     Image: image.trim(),
     Env: Object.entries({ ...variables, CARILLON_REPORT: reportPath(execution), ...env }).map(

@@ -24,9 +24,9 @@ const EMPTY_DOCUMENT = /^---(?=(?:\s|#.*$)*(?:^---|(?![\s\S])))/gm;
 
 export async function run(options: KubernetesOptions, given: ClientContext): Promise<unknown> {
   const context = { ...given, cluster: clusterOf(process.env) };
-  const { signal, task: spec, execution } = context;
+  const { signal, call, execution } = context;
   const api = new KubernetesApi(options);
-  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...spec, execution });
+  const { CARILLON_NODE_PID: _pid, ...variables } = attemptEnvironment({ ...call, execution });
   // The library's own loader would drop unknown fields, and split a string where it expects a list.
   const manifest = jobManifest(options, context, variables, (text) =>
     JSON.parse(yamlAsJson(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#')))),
@@ -35,12 +35,12 @@ export async function run(options: KubernetesOptions, given: ClientContext): Pro
   const jobs = new AttemptJobs(api, namespace, context);
   if (execution.endsWith(REMOVAL)) return jobs.removeAll(AbortSignal.timeout(REMOVE_MS));
   const name =
-    spec.begunAtMs === undefined
+    call.begunAtMs === undefined
       ? ((await jobs.takenOver(options)) ??
         (await jobs.create({ ...manifest, metadata: { ...manifest.metadata, namespace } })))
       : await jobs.begun();
   const end = (): void =>
-    void retryWhileUnavailable(AbortSignal.timeout(spec.graceMs), () => jobs.remove(name)).catch(() => {});
+    void retryWhileUnavailable(AbortSignal.timeout(call.graceMs), () => jobs.remove(name)).catch(() => {});
   signal.addEventListener('abort', end);
   if (signal.aborted) end();
   try {

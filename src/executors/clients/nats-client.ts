@@ -108,14 +108,11 @@ function withHeaders(own: ClientContext['headers']): { readonly headers?: MsgHdr
   return Object.keys(own).length === 0 ? {} : { headers };
 }
 
-async function open(
-  { url, userName, password }: Options,
-  { task: spec, signal }: ClientContext,
-): Promise<NatsConnection> {
+async function open({ url, userName, password }: Options, { call, signal }: ClientContext): Promise<NatsConnection> {
   const hasCredentials = url.user !== undefined || url.token !== undefined || userName === '';
   const endpoint = hasCredentials ? url : { ...url, user: userName, password };
   try {
-    return await abortable(signal, dialNats(endpoint, `carillon job ${spec.job}`, signal), (late) => late.close());
+    return await abortable(signal, dialNats(endpoint, `carillon job ${call.job}`, signal), (late) => late.close());
   } catch (error) {
     throw new AttemptFailure('no connection', `nats: ${url.servers.join(', ')}: ${messageOf(error)}`);
   }

@@ -26,8 +26,8 @@ const ID = 'Nats-Msg-Id';
 
 export async function store(connection: NatsConnection, storing: Storing, context: ClientContext): Promise<void> {
   const { subject, send } = storing;
-  const { task: spec, messageId, headers, log } = context;
-  const earlier = spec.attempt === 1 ? null : await findStored(connection, storing, context);
+  const { call, messageId, headers, log } = context;
+  const earlier = call.attempt === 1 ? null : await findStored(connection, storing, context);
   if (earlier !== null)
     return log(`an earlier attempt was stored in stream ${earlier.stream} as message ${earlier.seq}`);
   const { stream, seq, duplicate, error } = jsonOf<Stored>(await send({ ...headers, [ID]: messageId }));
@@ -35,7 +35,7 @@ export async function store(connection: NatsConnection, storing: Storing, contex
     throw new AttemptFailure('not stored', `nats: ${subject} was not stored: ${error.description}`);
   if (stream === undefined)
     throw new AttemptFailure('not stored', `nats: ${subject} was answered by something other than a stream`);
-  if (duplicate === true && spec.attempt === 1) {
+  if (duplicate === true && call.attempt === 1) {
     const cause = 'a run of another cluster, or one before a restore, had the same ID';
     const message = `nats: stream ${stream} discarded the message as a duplicate of message ${seq}: ${cause}`;
     // A retry would take that message for its own.

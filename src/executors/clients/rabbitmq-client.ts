@@ -121,13 +121,13 @@ function bodyOf(options: Options): Buffer {
   return coded === '' ? Buffer.from(options['message.body']) : Buffer.from(coded, 'base64');
 }
 
-async function open(options: Options, { task: spec, signal }: ClientContext): Promise<ChannelModel> {
+async function open(options: Options, { call, signal }: ClientContext): Promise<ChannelModel> {
   const { url } = options;
   const hasCredentials = url.username + url.password !== '';
   const settings = {
     timeout: CONNECT_MS,
     autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
-    clientProperties: { connection_name: `carillon job ${spec.job}` },
+    clientProperties: { connection_name: `carillon job ${call.job}` },
     // The library's own URL parsing corrupts non-ASCII characters.
     ...(hasCredentials
       ? { credentials: credentials.plain(percentDecoded(url.username), percentDecoded(url.password)) }

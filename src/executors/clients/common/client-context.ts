@@ -6,11 +6,11 @@ import type { CallContext } from '../../hosts/host-protocol.ts';
 export interface ClientWork {
   readonly executor: string;
   readonly config: ExecutorConfig;
-  readonly task: Omit<CallContext, 'execution' | 'outputBytesMax'>;
+  readonly call: Omit<CallContext, 'execution' | 'outputBytesMax'>;
 }
 
 export interface ClientContext {
-  readonly task: ClientWork['task'];
+  readonly call: ClientWork['call'];
   /** Headers for each message or request. They carry the trace context if tracing is on. */
   readonly headers: Readonly<Record<string, string>>;
   /** Unique to this attempt. */

@@ -28,7 +28,7 @@ export const REMOVE_MS = 15_000;
 const CLOCK = new SystemClock();
 
 interface Running {
-  readonly task: AttemptSpec;
+  readonly spec: AttemptSpec;
   readonly ended: (ending: Ending) => void;
 }
 
@@ -50,7 +50,7 @@ export class RemoteWorkExecutor implements Executor {
   }
 
   start(spec: AttemptSpec, ended: (ending: Ending) => void): void {
-    this.#running.set(spec.execution, { task: spec, ended });
+    this.#running.set(spec.execution, { spec, ended });
     this.#call(this.livesElsewhere ? { ...spec, livesElsewhere: true } : spec, CLOCK.now(), FOLLOWS_MAX);
   }
 
@@ -78,9 +78,9 @@ export class RemoteWorkExecutor implements Executor {
   leave(): readonly string[] {
     if (!this.livesElsewhere) return [];
     this.#isLeaving = true;
-    const left = [...this.#running.values()].filter(({ task: spec }) => spec.isRetried !== true);
-    for (const { task: spec } of left) this.#running.delete(spec.execution);
-    return left.map(({ task: spec }) => spec.execution);
+    const left = [...this.#running.values()].filter(({ spec }) => spec.isRetried !== true);
+    for (const { spec } of left) this.#running.delete(spec.execution);
+    return left.map(({ spec }) => spec.execution);
   }
 
   stored(executions: readonly string[]): void {

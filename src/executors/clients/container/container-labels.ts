@@ -26,12 +26,12 @@ export function clusterIn(labels: Labels): string {
 }
 
 export function labelsOf(
-  { execution, task: spec }: Pick<ClientContext, 'execution' | 'task'>,
+  { execution, call }: Pick<ClientContext, 'execution' | 'call'>,
   environment: Readonly<Record<string, string | undefined>>,
 ): ContainerLabels {
-  const ofTarget = { 'carillon.target': execution.slice(0, -`-${spec.attempt}`.length) };
+  const ofTarget = { 'carillon.target': execution.slice(0, -`-${call.attempt}`.length) };
   const { node, boot } = nodeLabels(environment);
-  return { ofTarget, all: { ...ofTarget, ...ofExecution(execution), ...node, ...boot, 'carillon.job': spec.job } };
+  return { ofTarget, all: { ...ofTarget, ...ofExecution(execution), ...node, ...boot, 'carillon.job': call.job } };
 }
 
 export function ofExecution(execution: string): Labels {

@@ -26,7 +26,7 @@ const ATTEMPT = 'carillon.dev/attempt';
 const CLUSTER = 'carillon.dev/cluster';
 const WORK = 'carillon.dev/work';
 
-export interface JobContext extends Pick<ClientContext, 'execution' | 'task'> {
+export interface JobContext extends Pick<ClientContext, 'execution' | 'call'> {
   /** The Carillon cluster's name. Several clusters may share a namespace and use the same run IDs. */
   readonly cluster: string;
 }
@@ -38,8 +38,8 @@ export function targetSelector(context: JobContext): string {
 }
 
 /** Filters out objects of other clusters and later attempts. A Job without a cluster label counts as this cluster's. */
-export function isOwn(labels: Labels = {}, { cluster, task: spec }: JobContext): boolean {
-  return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= spec.attempt;
+export function isOwn(labels: Labels = {}, { cluster, call }: JobContext): boolean {
+  return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= call.attempt;
 }
 
 /** Whether an earlier attempt's Job was created with the same options. */
@@ -56,13 +56,13 @@ function labelFrom(cluster: string): string {
   return cluster.replace(/^[-_]+|[-_]+$/g, '');
 }
 
-function targetOf({ execution, task: spec }: JobContext): string {
-  return execution.replace(REMOVAL, '').slice(0, -`-${spec.attempt}`.length);
+function targetOf({ execution, call }: JobContext): string {
+  return execution.replace(REMOVAL, '').slice(0, -`-${call.attempt}`.length);
 }
 
 /** Deterministic per attempt, so that a retried request cannot create a second Job. */
-function nameOf({ cluster, execution, task: spec }: JobContext): string {
-  return `${slugOf(spec.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
+function nameOf({ cluster, execution, call }: JobContext): string {
+  return `${slugOf(call.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
 }
 
 export function jobManifest(
@@ -73,7 +73,7 @@ export function jobManifest(
 ): JobManifest {
   const given =
     options.manifest === ''
-      ? shortForm(options, variables, context.task.masked)
+      ? shortForm(options, variables, context.call.masked)
       : readManifest(options.manifest, readYaml);
   const [metadata, spec] = [fieldsIn(given, 'metadata'), fieldsIn(given, 'spec')];
   const template = fieldsIn(spec, 'template');
@@ -81,7 +81,7 @@ export function jobManifest(
   const { generateName: _prefix, ...others } = metadata;
   const ownerLabels = {
     [TARGET]: targetOf(context),
-    [ATTEMPT]: String(context.task.attempt),
+    [ATTEMPT]: String(context.call.attempt),
     [CLUSTER]: labelFrom(context.cluster),
   };
   const podMetadata = fieldsIn(template, 'metadata');
@@ -102,7 +102,7 @@ export function jobManifest(
         metadata: { ...podMetadata, labels: { ...fieldsIn(podMetadata, 'labels'), ...ownerLabels } },
         spec: {
           restartPolicy: 'Never',
-          terminationGracePeriodSeconds: Math.ceil(context.task.graceMs / 1_000),
+          terminationGracePeriodSeconds: Math.ceil(context.call.graceMs / 1_000),
           ...pod,
           ...(Array.isArray(pod['containers']) ? { containers: withReport(pod['containers']) } : {}),
         },

@@ -11,7 +11,7 @@ test("dollar signs in secrets and results are escaped, while the user's variable
   const env = { URL: 'db://$(USER):pa$$word@db' };
   const options = { manifest: '', image: 'busybox', command: [], env, service_account: '', mem_limit: null };
   const task = { job: 'a', attempt: 1, graceMs: 1_000, masked: ['plain', 'pa$$word'] };
-  const context = { cluster: 'c', execution: 'r-0-1', task } as unknown as JobContext;
+  const context = { cluster: 'c', execution: 'r-0-1', call: task } as unknown as JobContext;
 
   const manifest = jobManifest(options as unknown as KubernetesOptions, context, { RESULT: '"$(HOME)"' }, JSON.parse);
 

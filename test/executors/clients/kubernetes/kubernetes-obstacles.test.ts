@@ -75,7 +75,7 @@ test('a Job that is still unschedulable at its timeout reports the reason', asyn
   // Abort as the timeout would.
   const write = (text: string): void => (text.includes('Unschedulable') ? stop.abort() : undefined);
   const ids = { execution: task.execution, messageId: '' };
-  const context = { task, headers: {}, ...ids, signal: stop.signal, log: () => {}, progress: () => {}, write };
+  const context = { call: task, headers: {}, ...ids, signal: stop.signal, log: () => {}, progress: () => {}, write };
 
   const failure: unknown = await runClient(parsed.options as KubernetesOptions, context).catch(
     (error: unknown) => error,
