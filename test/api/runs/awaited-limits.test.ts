@@ -34,4 +34,6 @@ test('a waiting run lists its limit with the holders that `why` shows, and none 
   assert.equal(at(scoped, 'why'), 'waits for units of the limit db');
   assert.deepEqual(at(scoped, 'awaited_limits'), [{ name: 'db', holders: [], other_holders: 0 }]);
   assert.equal(at(await call('GET', '/v1/queues/own'), 'awaited_limits'), undefined);
+  assert.equal(`waits ${listed.wait_phrase}`, listed.why);
+  assert.equal(at(await call('GET', '/v1/queues/own'), 'wait_phrase'), 'for units of the limit db');
 });
