@@ -2,7 +2,7 @@
  * Response schemas shared by several resources. The web UI's and the client's types, the OpenAPI document and the
  * reference are derived from the schemas, and tests validate real responses against them.
  */
-import { WARNING_REASONS } from '../jobs/warning.ts';
+
 import { ERROR_REASONS, type ErrorReason } from '../base/errors.ts';
 import {
   anything,
@@ -19,6 +19,7 @@ import {
   type ValueOf,
   word,
 } from '../base/json/shape.ts';
+import { WARNING_REASONS } from '../jobs/warning.ts';
 
 export function pageOf<Item>(items: Shape<Item>) {
   return object({ items: listOf(items), next: orNull(text('the `cursor` for the next page; null on the last page')) });
@@ -55,9 +56,14 @@ export const PROBLEM = object(
 );
 export type Problem = ValueOf<typeof PROBLEM>;
 
-/** Why a job was rejected. Its type omits the reason that only workers get. */
+/** Why a job was rejected. Its type omits reasons that it never has. */
 export const JOB_PROBLEM = PROBLEM as Shape<
-  Omit<Problem, 'reason'> & { readonly reason?: Exclude<ErrorReason, 'attempt-ended'> }
+  Omit<Problem, 'reason'> & {
+    readonly reason?: Exclude<
+      ErrorReason,
+      'attempt-ended' | 'unknown-name' | 'time-not-missing' | 'cluster-not-new' | 'stale-job'
+    >;
+  }
 >;
 
 export const REASONS_OF_WARNINGS = optional(

@@ -1,6 +1,5 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
-import { restoreOfPause } from '../jobs/stored-wording.ts';
 import { formatCaller } from '../jobs/caller.ts';
 import { OLD_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import type { Field } from '../jobs/fields/field.ts';
@@ -10,6 +9,7 @@ import { keptValuesOf } from '../jobs/kept-values.ts';
 import { hasPauseEnded } from '../jobs/pause.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
+import { restoreOfPause } from '../jobs/stored-wording.ts';
 import { WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
 import { NEVER_MS } from '../scheduler/state/model/rows.ts';
 import type { Acknowledgement, Quarantine } from '../scheduler/state/model/status-row.ts';

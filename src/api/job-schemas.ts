@@ -19,7 +19,7 @@ import {
 } from '../base/json/shape.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../jobs/job-fields.ts';
-import { CHANGE, JOB_PROBLEM, PAUSE, QUARANTINE, TAKEN, REASONS_OF_WARNINGS } from './common-schemas.ts';
+import { CHANGE, JOB_PROBLEM, PAUSE, QUARANTINE, REASONS_OF_WARNINGS, TAKEN } from './common-schemas.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './runs/schemas.ts';
 
 export const JOB_CONTENTS = object(

@@ -3,7 +3,7 @@
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
-import { type AttemptState } from '../jobs/execution.ts';
+import type { AttemptState } from '../jobs/execution.ts';
 import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';

@@ -1,11 +1,11 @@
 /** The client interface that both transports implement, and helpers that turn responses into values and errors. */
 import type { Agent } from 'node:http';
-import { joinWarnings, readWarnings, type WarningFields } from '../jobs/warning.ts';
 import type { OperationName } from '../api/operation-table.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
 import { CodedError, type ErrorCode, type ErrorFacts, messageOf, type ValidationError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import { readStaleness, type Staleness } from '../jobs/staleness.ts';
+import { joinWarnings, readWarnings, type WarningFields } from '../jobs/warning.ts';
 
 /** The server address, and the option names that error messages suggest changing. */
 export interface Target {

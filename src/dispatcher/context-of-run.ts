@@ -1,10 +1,10 @@
 /** Builds a run's context from its row. */
 
-import { isResultOmitted } from '../jobs/stored-wording.ts';
 import type { Writable } from '../base/defined-fields.ts';
 import type { AttemptWorkflow, ParentRun, RunContext } from '../executors/run-context.ts';
 import { attributesOf } from '../jobs/runs/run-attributes.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
+import { isResultOmitted } from '../jobs/stored-wording.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';

@@ -1,6 +1,7 @@
 /** How a response tells its client that the data may be out of date. Shared by the server, the client and the web UI. */
-import type { WarningFields } from './warning.ts';
+
 import { parseInstant, writeInstant } from './schedule/time/instant.ts';
+import type { WarningFields } from './warning.ts';
 
 export const STALE_HEADER = 'Carillon-Stale';
 export const AS_OF_HEADER = 'Carillon-As-Of';

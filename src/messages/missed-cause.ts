@@ -1,6 +1,7 @@
 /** Explains the stored error of a missed run, such as `missed: no-target`, to people. */
-import { missIn } from '../jobs/stored-wording.ts';
+
 import { describeReason } from '../jobs/runs/describe-outcome.ts';
+import { missIn } from '../jobs/stored-wording.ts';
 
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   ['no-target', 'Start or add workers or agents, or raise start_within. Then retry the runs, or discard them.'],

@@ -1,8 +1,8 @@
 /** HTTP client for the public API of the server that served the UI. Sends the signed-in user's token. */
 
-import { readWarnings, type WarningFields } from '../../src/jobs/warning.ts';
 import type { Problem } from '../../src/api/common-schemas.ts';
 import { readStaleness, type Staleness } from '../../src/jobs/staleness.ts';
+import { readWarnings, type WarningFields } from '../../src/jobs/warning.ts';
 import { isUnexpired, keyOf, markAnswered } from './idempotency-keys.ts';
 import { ROOT } from './root.ts';
 import { storedToken } from './token-store.ts';

@@ -1,6 +1,7 @@
 /** The server's warnings about writes. The HTTP client records them, so that no form can drop one. */
-import type { WarningFields } from '../../src/jobs/warning.ts';
+
 import { useSyncExternalStore } from 'react';
+import type { WarningFields } from '../../src/jobs/warning.ts';
 
 interface WriteWarning {
   /** The request's path, without its query. */

@@ -2,9 +2,9 @@
 
 import { Component, type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
-import { joinWarnings } from '../../src/jobs/warning.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
 import { type Staleness, stalenessText } from '../../src/jobs/staleness.ts';
+import { joinWarnings } from '../../src/jobs/warning.ts';
 import { ApiError } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { usePermissions } from '../api/permissions.ts';

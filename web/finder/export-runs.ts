@@ -1,10 +1,10 @@
 /** Follows a scan to its end, and saves the runs as a file. Nothing is saved unless the scan is complete. */
 
-import { joinWarnings } from '../../src/jobs/warning.ts';
 import type { FoundRuns } from '../../src/api/selection/schemas.ts';
 import { MINUTE_MS } from '../../src/base/time-units.ts';
 import { type ExportOptions, RunExport } from '../../src/jobs/runs/run-export.ts';
 import { omissionsText } from '../../src/jobs/runs/search-progress.ts';
+import { joinWarnings } from '../../src/jobs/warning.ts';
 import { ApiError, fetchJson, isOutcomeUnknown, query, type Reply } from '../api/client.ts';
 import { saveBlob } from '../api/download.ts';
 import { Spool } from '../api/spool.ts';

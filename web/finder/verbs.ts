@@ -1,6 +1,7 @@
 /** The bulk writes on runs, with their texts, in which `#` is the number of runs. */
-import type { WarningFields } from '../../src/jobs/warning.ts';
+
 import type { ChangedRuns } from '../../src/api/selection/actions/schemas.ts';
+import type { WarningFields } from '../../src/jobs/warning.ts';
 import { phasesOf } from './phase-counts.ts';
 
 export const VERBS = {

@@ -1,10 +1,10 @@
 /** Warns if the job's shell command can end with the wrong result. */
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
-import { joinWarnings } from '../../src/jobs/warning.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { textToCheck } from '../../src/jobs/options/shell-syntax.ts';
 import type { ShellJob } from '../../src/jobs/shell/advice.ts';
+import { joinWarnings } from '../../src/jobs/warning.ts';
 import { useWriteWarnings } from '../api/write-warnings.ts';
 
 export function CommandWarning({ job }: { readonly job: Job }): ReactNode {

@@ -1,13 +1,13 @@
 /** The overview's queues: the largest backlogs, paused queues, and those with a problem. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { waitReasonOf } from '../format/status.ts';
 import type { AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Queue, Queues } from '../../src/api/queues/schemas.ts';
 import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { StatusLabel } from '../components/status-icon.tsx';
+import { waitReasonOf } from '../format/status.ts';
 import { endOfPause } from '../format/text.ts';
 import { useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';

@@ -2,13 +2,13 @@
 
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { waitReasonOf } from '../format/status.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { WholeQueue } from '../../src/api/queues/schemas.ts';
 import { ApiError, encodeSegment } from '../api/client.ts';
 import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
+import { waitReasonOf } from '../format/status.ts';
 import { capitalize, count, endOfPause } from '../format/text.ts';
 import { useNow, useZone } from '../format/time.ts';
 import { FailuresCard } from '../queues/failures-card.tsx';

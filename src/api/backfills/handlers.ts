@@ -1,11 +1,12 @@
 /** Handlers that check, start, list, show, cancel and resume backfills. */
-import { type Warning, warningLists } from '../../jobs/warning.ts';
+
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { KEPT_BACKFILLS_MAX } from '../../jobs/runs/backfill.ts';
 import { backfillRefusal } from '../../jobs/runs/backfill-rules.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { type Warning, warningLists } from '../../jobs/warning.ts';
 import { expiredWrite, wasAccepted } from '../expired-write.ts';
 import { type JsonOut, parseJson } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';

@@ -1,4 +1,3 @@
-import { REASONS_OF_WARNINGS } from '../common-schemas.ts';
 import {
   as,
   bool,
@@ -13,6 +12,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { BACKFILL_STATES, SKIPPED_STEPS_MAX } from '../../jobs/runs/backfill.ts';
+import { REASONS_OF_WARNINGS } from '../common-schemas.ts';
 
 const COUNTS = object({
   succeeded: integer('times whose run succeeded, and with `wait_workflow` also its workflow run'),

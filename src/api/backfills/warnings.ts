@@ -1,9 +1,10 @@
 /** Warns about work that a backfill would omit or repeat. */
-import type { Warning } from '../../jobs/warning.ts';
+
 import { pluralize } from '../../base/text/pluralize.ts';
 import { backfillWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import { hasForgottenTimes } from '../jobs/deletion-gap.ts';

@@ -1,6 +1,5 @@
 /** Handlers for compatibility with the Dkron scheduler: job import, history deletion, statistics and shutdown. */
 
-import type { WarningReason } from '../../jobs/warning.ts';
 import { CodedError, jobSubject, type ValidationError } from '../../base/errors.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
@@ -8,6 +7,7 @@ import type { Json } from '../../jobs/job.ts';
 import { withPreviousMeaning } from '../../jobs/kept-values.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { choice, count, time } from '../../jobs/values/field-types.ts';
+import type { WarningReason } from '../../jobs/warning.ts';
 import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
 import type { Problem } from '../common-schemas.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';

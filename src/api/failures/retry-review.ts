@@ -1,6 +1,5 @@
 /** Predicts what retrying a request's runs does: which it skips, and which surprises it causes. All retry routes ask here. */
 
-import type { Warning } from '../../jobs/warning.ts';
 import { cacheLast } from '../../base/cache-last.ts';
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -8,6 +7,7 @@ import { CAUSE } from '../../jobs/run.ts';
 import { type Surprise, surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import type { SettleFailures } from '../../scheduler/state/model/intent.ts';
 import { failedRepairOf, isSuperseded } from '../../scheduler/state/model/owed-work.ts';

@@ -1,8 +1,9 @@
 /** Warnings about job fields that are dropped because the cluster has not reached their feature level. */
-import type { Warning } from '../../jobs/warning.ts';
+
 import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type ShortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
 
 const GATED_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][]).flatMap(([key, { json, level }]) =>

@@ -34,12 +34,12 @@ import {
   type ApiRequest,
   type ApiResponse,
   clusterNow,
+  hasFeatureLevel,
   indexHeader,
   jobWallClock,
   pageHeaders,
   wallClockIn,
   withWarnings,
-  hasFeatureLevel,
 } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeFire } from '../view-json.ts';

@@ -1,8 +1,5 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
-import { errorOf } from '../submit.ts';
-import type { JobCheckContext } from '../../jobs/job-check.ts';
-import type { Warning } from '../../jobs/warning.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { type CodedError, jobSubject } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
@@ -10,6 +7,7 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
+import type { JobCheckContext } from '../../jobs/job-check.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { wordsNotes } from '../../jobs/schedule/schedule-words.ts';
@@ -18,6 +16,7 @@ import { withShortReferences } from '../../jobs/secrets/references.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import { requiredInputs } from '../../jobs/values/inputs.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { DesiredJob, Refusal } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
@@ -29,6 +28,7 @@ import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
+import { errorOf } from '../submit.ts';
 import { checkCommand } from './check-command.ts';
 import { withJobDefaults } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';

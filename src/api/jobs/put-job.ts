@@ -1,9 +1,9 @@
 /** Handlers that create or replace one job (`put`), or validate it without saving (`check`). */
 
-import { warningLists } from '../../jobs/warning.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import { warningLists } from '../../jobs/warning.ts';
 import type { JobRemains } from '../../scheduler/state/model/audit-rows.ts';
 import { jobPath, jobResponse, writeJob } from '../job-json.ts';
 import { OPERATIONS } from '../operation-table.ts';

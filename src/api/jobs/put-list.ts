@@ -2,12 +2,13 @@
  * Handlers that save a list of jobs, with a separate outcome for each. Jobs are batched into Raft log entries. They are
  * saved one by one if they changed concurrently or if the batch is too large.
  */
-import { warningLists } from '../../jobs/warning.ts';
+
 import { CodedError, type ErrorCode, jobSubject } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Json } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
+import { warningLists } from '../../jobs/warning.ts';
 import type { JobChange, JobResult, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob } from '../job-json.ts';
@@ -215,10 +216,11 @@ function writePut(
 /** A rejected item, with the problem that a single put would return. */
 export function writeRejectedJob(document: unknown, error: unknown): JsonOut {
   if (!(error instanceof CodedError)) throw error;
+  const { code, message, faults, subject } = error;
   const { name = null } = (document ?? {}) as { readonly name?: unknown };
   return {
     name: typeof name === 'string' ? shorten(name, 255) : null,
     outcome: 'refused',
-    problem: problem(error.code, error.message, error).body,
+    problem: problem(code, message, { faults, subject }).body,
   };
 }

@@ -1,5 +1,5 @@
 /** Detects unknown fields in job documents. Most are typos, so a similar missing field is suggested. */
-import { CodedError, type ErrorSubject, errorAbout, type ValidationError } from '../../base/errors.ts';
+import { type CodedError, type ErrorSubject, errorAbout, type ValidationError } from '../../base/errors.ts';
 import { equivalentOf, withEquivalent } from '../../base/text/foreign-names.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';

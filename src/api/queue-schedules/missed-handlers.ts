@@ -1,9 +1,9 @@
 /** Handlers that list and backfill the missed times of a queue's schedules. */
 
-import type { Warning } from '../../jobs/warning.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import type { BackfillProgress } from '../../scheduler/state/model/schedule-misses.ts';
 import { invalidField, readFields } from '../query.ts';
 import {

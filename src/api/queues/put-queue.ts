@@ -3,7 +3,6 @@
  * so a request that changes nothing writes nothing, and needs no permission to edit jobs.
  */
 
-import type { Warning } from '../../jobs/warning.ts';
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { withoutImplied } from '../../jobs/defaults.ts';
@@ -11,6 +10,7 @@ import { OLD_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import { insufficientRole } from '../access/authorize.ts';
 import type { CallerPermissions } from '../access/credentials.ts';
 import { plannedChanges, writeDocument } from '../jobs/job-diff.ts';

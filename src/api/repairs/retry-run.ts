@@ -16,7 +16,7 @@ import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { repeatWarnings, stillOwedWarnings } from '../runs/repair-warnings.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
-import { expectResult, requestIdOf, submit, errorOf } from '../submit.ts';
+import { errorOf, expectResult, requestIdOf, submit } from '../submit.ts';
 import { REPAIR_OPERATIONS } from './definitions.ts';
 import { runToRepair } from './run-to-repair.ts';
 

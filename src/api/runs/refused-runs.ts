@@ -1,7 +1,8 @@
 /** Reports refused runs: in a metric and, for a batch, in the response. */
-import type { Warning } from '../../jobs/warning.ts';
+
 import type { Metrics } from '../../base/telemetry.ts';
 import { describeRefusals, type RunProblem } from '../../jobs/runs/describe-refusals.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import type { JsonOut } from '../json.ts';
 import { type ApiResponse, withWarnings } from '../request.ts';
 

@@ -2,7 +2,7 @@
  * Explains in words why a run is waiting, failed or was missed, so that the web UI, the CLI and `why` agree. Jobs and
  * the holders of shared limits are read once per response.
  */
-import { redirectSuffix } from '../../jobs/stored-wording.ts';
+
 import type { Clock } from '../../base/clock.ts';
 import type { Units } from '../../jobs/placement/concurrency-limit.ts';
 import { shortageAmong } from '../../jobs/placement/live-shortage.ts';
@@ -20,6 +20,7 @@ import {
 import { describeExpiredRetry, describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import { missingParents } from '../../jobs/triggers.ts';
 import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import type { Backend } from '../backend.ts';

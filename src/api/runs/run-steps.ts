@@ -1,10 +1,10 @@
 /** Describes the history of a run as a list of timestamped steps, for the `why` operation. */
 
-import { noRetrySuffix, redirectSuffix } from '../../jobs/stored-wording.ts';
 import { byCallerSuffix } from '../../jobs/caller.ts';
 import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { noRetrySuffix, redirectSuffix } from '../../jobs/stored-wording.ts';
 import { shortDuration } from '../../jobs/values/field-types.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';

@@ -285,7 +285,10 @@ function readEnd(run: Document, written: () => string, field: string, wrong: Wro
 }
 
 function omittedEnd(why: Json | undefined): WorkerEnd {
-  const reason = `result omitted${typeof why === 'string' ? `: ${why}` : ''}`.slice(0, REASON_CHARACTERS_MAX);
+  const reason = `result omitted${typeof why === 'string' ? `: ${why.split('\n', 1)[0]}` : ''}`.slice(
+    0,
+    REASON_CHARACTERS_MAX,
+  );
   return { ...NO_RESULT, omitted: { result: null, reason, note: '' } };
 }
 

@@ -1,11 +1,11 @@
 /** Handlers that list, show, cancel and retry workflow runs, and mark their steps. */
 
-import type { Warning } from '../../jobs/warning.ts';
 import { pauseOn } from '../../base/clock.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
 import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
+import type { Warning } from '../../jobs/warning.ts';
 import { objectionsTo } from '../../jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';

@@ -1,5 +1,5 @@
 /** Decides which problems of different jobs have the same cause. The overview and incidents both group by it. */
-import { redirectSuffix, endingOfCause } from '../stored-wording.ts';
+import { endingOfCause, redirectSuffix } from '../stored-wording.ts';
 
 interface CausedProblem {
   readonly kind: string;

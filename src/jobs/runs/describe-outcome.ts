@@ -1,9 +1,9 @@
 /** Human-readable descriptions of outcomes, shared by the API, the command line and the web UI. */
 
-import { timeLimitOf } from '../stored-wording.ts';
 import type { ReasonCode } from '../execution.ts';
 import { BLACKOUT, NODE_STOPPED, SNOOZED } from '../execution.ts';
 import type { FireReason } from '../fire.ts';
+import { timeLimitOf } from '../stored-wording.ts';
 import { reasonCodeOf } from './reason-code.ts';
 
 /** Why a scheduled time did not run. */

@@ -1,11 +1,12 @@
 /** Words an incident report for people: what, how many, since when, the cause, a link and the next command. Nothing is escaped. */
-import { isMiss, isNodeDeath } from '../../jobs/stored-wording.ts';
+
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
 import { describeLostAgent } from '../../jobs/runs/describe-wait.ts';
 import { writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { UTC } from '../../jobs/schedule/time/zone.ts';
+import { isMiss, isNodeDeath } from '../../jobs/stored-wording.ts';
 import { roundDuration } from '../../jobs/values/field-types.ts';
 import { explainMiss, remedyOfMiss } from '../missed-cause.ts';
 import { DUPLICATE_NOTE, oneLine, plainLines, truncate } from '../plain-text.ts';

@@ -1,6 +1,5 @@
 /** Renders a notification from its row. `apply` must not do this, since rows must not depend on the build. */
 
-import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
 import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
@@ -13,6 +12,7 @@ import {
 } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
+import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
 import type { IncidentReport } from '../../messages/incidents/report.ts';
 import { type JobNotification, runDurationMs } from '../../messages/notification.ts';

@@ -2,8 +2,9 @@
  * A new node requires TLS by default, so it would wait forever for a cluster that has none. It is refused instead. Falling
  * back to plain text would hand the NATS password to anyone who poses as a server.
  */
-import { UNTRUSTED_CA } from '../../cluster/nats/nats-dial.ts';
+
 import { CodedError } from '../../base/errors.ts';
+import { UNTRUSTED_CA } from '../../cluster/nats/nats-dial.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import { JoinedServers } from './join-servers.ts';

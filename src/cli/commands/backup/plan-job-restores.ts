@@ -1,5 +1,5 @@
 /** `carillon restore --job` and `--all-jobs`: checks the permissions, names and parents of all jobs before it changes any. */
-import { isRestorePlaceholder } from '../../../jobs/stored-wording.ts';
+
 import type { Version } from '../../../api/audit/schemas.ts';
 import type { Job } from '../../../api/job-schemas.ts';
 import type { Loss, WantedJob } from '../../../backup/archive/lost-runs.ts';
@@ -12,6 +12,7 @@ import { retrying } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
 import { CAUSE } from '../../../jobs/run.ts';
+import { isRestorePlaceholder } from '../../../jobs/stored-wording.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
 import { jobNamed, statusRow } from '../../../scheduler/state/core/apply-context.ts';

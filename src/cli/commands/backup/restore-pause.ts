@@ -1,11 +1,11 @@
 /** `carillon restore --job` pauses the job. This carries an operator's pause over into that one, so that it is not lost. */
 
-import { restoreOfPause } from '../../../jobs/stored-wording.ts';
 import type { Pause as PauseJson } from '../../../api/common-schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { hasPauseEnded, PAUSE_REASON_MAX, type Pause, pausesOf, reasonSuffix } from '../../../jobs/pause.ts';
+import { restoreOfPause } from '../../../jobs/stored-wording.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { RESTORE_PAUSE } from '../../../scheduler/state/model/job-restore.ts';
 import { longestPause } from '../../../scheduler/state/model/reader.ts';

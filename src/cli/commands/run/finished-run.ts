@@ -1,9 +1,9 @@
 /** Prints the output, result and outcome of a finished run. */
 
-import { noRetrySuffix, redirectSuffix } from '../../../jobs/stored-wording.ts';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
 import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
+import { noRetrySuffix, redirectSuffix } from '../../../jobs/stored-wording.ts';
 import { type EndedAttempt, lastAttempts } from '../../exit-codes.ts';
 import { outputText } from '../common/output.ts';
 import { cellText } from '../common/session.ts';

@@ -1,6 +1,5 @@
 /** Enqueues requested runs: manual runs, event runs and backfills. */
 
-import { isRestorePlaceholder } from '../../../jobs/stored-wording.ts';
 import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
 import type { Job } from '../../../jobs/job.ts';
@@ -15,6 +14,7 @@ import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { acceptMessage } from '../../../jobs/runs/stream-cursor.ts';
 import { advanceRanges } from '../../../jobs/runs/stream-ledger.ts';
 import { describeRepair, isClaimed, NOT_MISSING } from '../../../jobs/runs/work-state.ts';
+import { isRestorePlaceholder } from '../../../jobs/stored-wording.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import {

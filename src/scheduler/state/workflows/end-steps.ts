@@ -1,7 +1,7 @@
 /** Ends steps. Their children are notified at the end of the entry, or by later entries (`runs/start-children.ts`). */
 
-import { isResultOmitted } from '../../../jobs/stored-wording.ts';
 import type { RunOrder } from '../../../jobs/ids.ts';
+import { isResultOmitted } from '../../../jobs/stored-wording.ts';
 import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
 import { type LogicalTime, stepOutcomeOf } from '../../../jobs/workflows/workflow.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
