@@ -171,11 +171,16 @@ export class ScanStep {
       yield readEach(rows, ({ value }) => decodeRow<RunRow>(value));
   }
 
-  /** Whether the run was created after the scan began. A run dated after the log's time is from before a clock reset. */
-  #isNew({ createdMs, group }: RunRow, start: ScanStart): boolean {
+  /** Whether the run was created after the scan began or, in the order `failure`, has failed since then. */
+  #isNew({ createdMs, finishedMs = 0, group }: RunRow, start: ScanStart): boolean {
+    if (this.#query.order === 'failure' && this.#isAfter(finishedMs, start)) return true;
     if (createdMs < start.loggedMs) return false;
-    if (BigInt(group) > BigInt(start.group)) return true;
-    return createdMs > start.loggedMs && (createdMs <= this.#loggedMs || createdMs <= this.#readLoggedMs());
+    return BigInt(group) > BigInt(start.group) || this.#isAfter(createdMs, start);
+  }
+
+  /** A time after that of the log is from before a clock reset. */
+  #isAfter(atMs: number, start: ScanStart): boolean {
+    return atMs > start.loggedMs && (atMs <= this.#loggedMs || atMs <= this.#readLoggedMs());
   }
 
   #readLoggedMs(): number {

@@ -22,6 +22,20 @@ test("a queue's failures are retried in the order in which they failed, not that
   assert.deepEqual(retries.toSorted(), [retries[1], retries[2], retries[0]]);
 });
 
+for (const action of ['retry', 'discard'])
+  test(`a repeated request to ${action} a queue's failures spares a run that has failed since the first one`, async () => {
+    const { cluster, post, get, enqueue } = await setup();
+    const [, later] = await enqueue({ payload: 1 }, { payload: 2, delay: '1m' });
+    const send = () => post(`/v1/queues/mail/failures/${action}?all=true`, undefined, { 'idempotency-key': 'once' });
+    assert.equal((await send()).status, 200);
+    await cluster.runFor(70_000);
+
+    const { status } = await send();
+
+    assert.equal(status, 200);
+    assert.equal(await get(`/v1/queues/mail/failures?run=${later}`, 'count'), 1);
+  });
+
 test('a retry of one failure returns the new run, unless another filter excludes the failure', async () => {
   const { post, get, enqueue } = await setup();
   const [id] = await enqueue({ type: 'welcome' });
