@@ -172,7 +172,7 @@ test('failed runs expire even if their job is idle, and the API distinguishes an
   assert.deepEqual(problems, [
     [404, 'not-found', 'expired'],
     [404, 'not-found', 'expired'],
-    [404, 'not-found', undefined],
+    [404, 'not-found', 'unknown-name'],
   ]);
 });
 

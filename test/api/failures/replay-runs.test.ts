@@ -166,5 +166,5 @@ test('a scoped token cannot retry a run with overrides that it may not set, or d
   for (const token of ['scoped-operator', 'admin'] as const)
     reasons.push(at((await api.ask(token, 'GET', '/v1/runs/0-9-s1')).json, 'reason'));
 
-  assert.deepEqual([refused.status, at(allowed.json, 'retried'), reasons], [403, 1, [undefined, 'expired']]);
+  assert.deepEqual([refused.status, at(allowed.json, 'retried'), reasons], [403, 1, ['unknown-name', 'expired']]);
 });
