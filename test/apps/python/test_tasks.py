@@ -59,7 +59,7 @@ def run_of(result):
 def finish(*results):
     with get_client().work(default_task_backend.handlers([results[0].task.queue_name])):
         for result in results:
-            with contextlib.suppress(carillon.RunFailedError):
+            with contextlib.suppress(carillon.RunFailedError, carillon.ResultOmittedError):
                 run_of(result).result(PATIENCE)
             result.refresh()
     return results[0]
