@@ -322,12 +322,17 @@ test('a run that finishes while a page is read is listed once', async () => {
   const id = machine.openRuns(machine.uid('a') as string)[0]?.id as string;
   let storage = storageOf(machine);
   machine.finish(attemptIdOf(id, 0, 1), 'succeeded');
-  const flush = (): boolean => {
-    storage = storageOf(machine);
-    return true;
-  };
+  const filter = read({ job: 'a' });
+  // The finish is flushed when the list tests its first run against the selector.
+  const selector = Object.defineProperty({ ...filter.selector }, 'run', {
+    enumerable: false,
+    get() {
+      storage = storageOf(machine);
+      return undefined;
+    },
+  });
 
-  const page = await listRuns(new DiskReader(() => storage), { ...read({ job: 'a' }), where: flush });
+  const page = await listRuns(new DiskReader(() => storage), { ...filter, selector });
 
   assert.equal(page?.items.filter(({ run }) => run.id === id).length, 1);
   assert.equal(page?.items.length, 5);

@@ -23,7 +23,7 @@ function setupRun(changes: Partial<RunView>) {
   backend.finished.set(run.id, { run, executions: [], job: null });
   backend.runs.blocker = () => (run.reason === 'limit' ? 'limit' : 'node');
   backend.cluster.storedLimits = () => [{ name: 'db', units: 1, used: run.reason === 'limit' ? 1 : 0 }];
-  backend.runs.list = async ({ states }) => {
+  backend.runs.list = async ({ selector: { states } }) => {
     const listedRun = states?.includes('running') ? holder : run;
     return { items: [{ run: listedRun, nodes: [], startedMs: null, tookMs: null }], next: null, index: 1 };
   };

@@ -7,6 +7,7 @@ import { matchesRun, type Visibility } from '../../../src/api/selection/run-fiel
 import { readSelector } from '../../../src/api/selection/scan.ts';
 import { type Match, type ScanQuery, ScanStep } from '../../../src/api/selection/scan-step.ts';
 import type { DiskReader } from '../../../src/api/state/disk-reader.ts';
+import { RUN_PHASES } from '../../../src/jobs/run.ts';
 import { UTC } from '../../../src/jobs/schedule/time/zone.ts';
 import { decodeRow } from '../../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
@@ -57,9 +58,10 @@ export async function compareWithFullReads(reader: DiskReader): Promise<number> 
     const runs = rows.map(({ value }) => decodeRow<RunRow>(value));
     // Only a range has the deleted runs that a purge has yet to reach.
     if (reader.get(keys.purge(job.uid)) === undefined) matches += await compareScans(reader, job, runs);
-    const middleMs = runs[runs.length >> 1]?.finishedMs ?? null;
+    const middleMs = runs[runs.length >> 1]?.finishedMs ?? undefined;
+    const filter = failureFilter(job.job.name);
     for (const period of [{}, { sinceMs: middleMs }, { untilMs: middleMs }])
-      await compareLists(reader, { ...failureFilter(job.job.name), ...period, limit: 7 });
+      await compareLists(reader, { ...filter, selector: { ...filter.selector, ...period }, limit: 7 });
   }
   return matches;
 }
@@ -86,8 +88,9 @@ async function compareScans(reader: DiskReader, job: JobRow, runs: readonly RunR
 
 /** A list that also asks for successes reads every run. */
 async function compareLists(reader: DiskReader, filter: RunFilter): Promise<void> {
-  const where = ({ phase }: RunRow): boolean => phase !== 'succeeded';
-  const full = await listRuns(reader, { ...filter, states: ['succeeded', ...(filter.states ?? [])], where });
+  const states = ['succeeded' as const, ...(filter.selector.states ?? [])];
+  const phases = RUN_PHASES.filter((phase) => phase !== 'succeeded');
+  const full = await listRuns(reader, { ...filter, selector: { ...filter.selector, states, phases } });
   const page = await listRuns(reader, filter);
   assert.deepEqual([page?.items, page?.next], [full?.items, full?.next]);
   if (page?.next) await compareLists(reader, { ...filter, cursor: page.next });
