@@ -3,8 +3,8 @@
 import { FAILURE_FIELDS } from '../../jobs/runs/selector-fields.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { durationUpToDay, numberUpTo, type QueryParser, runId, wholeNumber, yesOrNo } from '../query-parsers.ts';
-import { scanCursor } from '../selection/cursor.ts';
-import { paramsOf } from '../selection/selector.ts';
+import { scanCursor } from '../runs/scan-cursor.ts';
+import { paramsOf } from '../runs/selector.ts';
 import type { FailureRange } from '../state/failure-rows.ts';
 import { DISCARDED_FAILURES, KEPT_FAILURES, RETRIED_FAILURES, RETRYING_RUNS } from './schemas.ts';
 

@@ -15,7 +15,7 @@ import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import { type RunSelector, selectsBeyond } from '../selection/selector.ts';
+import { type RunSelector, selectsBeyond } from '../runs/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { ALL_FAILURES, type FailureRange, failureRows } from '../state/failure-rows.ts';
 

@@ -9,7 +9,7 @@ import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import type { RunSelector } from '../selection/selector.ts';
+import type { RunSelector } from '../runs/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { type FoundFailure, matchesFailure } from './kept-failures.ts';
 

@@ -7,10 +7,10 @@ import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
+import { visibilityFor } from '../runs/visibility.ts';
 import { SAMPLE_MAX } from '../selection/actions/handlers.ts';
 import { listedMatch } from '../selection/handlers.ts';
 import { scanRuns } from '../selection/scan.ts';
-import { visibilityFor } from '../selection/visibility.ts';
 import { expectResult, submit } from '../submit.ts';
 import { PURGE_OPERATIONS, type Purge } from './purge-definitions.ts';
 

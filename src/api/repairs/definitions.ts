@@ -3,7 +3,7 @@
 import { PROMOTED_KINDS } from '../../scheduler/state/model/promotion.ts';
 import { type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { durationUpToDay, oneOf, plain, runKey, yesOrNo } from '../query-parsers.ts';
-import { scanCursor } from '../selection/cursor.ts';
+import { scanCursor } from '../runs/scan-cursor.ts';
 import { PROMOTED_RUNS, RETRIED_RUN } from './schemas.ts';
 
 export const REPAIR_OPERATIONS = {

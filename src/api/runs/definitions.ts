@@ -24,7 +24,6 @@ import {
   wholeNumber,
   yesOrNo,
 } from '../query-parsers.ts';
-import { SELECTOR_PARAMS } from '../selection/selector.ts';
 import { BATCH, BATCH_RESULT } from './batch-schemas.ts';
 import {
   ENQUEUED_RUNS,
@@ -38,6 +37,7 @@ import {
   WEBHOOK_RESULT,
   WHOLE_RUN,
 } from './schemas.ts';
+import { SELECTOR_PARAMS } from './selector.ts';
 import { STREAM_REQUEST, STREAM_RESPONSE } from './stream-schemas.ts';
 
 const OUTPUT_SIZE = {

@@ -15,8 +15,6 @@ import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
-import { matchesRun, type Visibility } from '../selection/run-fields.ts';
-import { type RunSelector, selectsBeyond } from '../selection/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
@@ -27,7 +25,9 @@ import { finishedRuns, finishedRunsExcept, nextTryMs } from './job-runs.ts';
 import { pageBudget } from './page-budget.ts';
 import { withRepair } from './repair-view.ts';
 import { ACTIVITY_LISTS, RUN_LISTS, type RunCursor } from './run-cursor.ts';
+import { matchesRun, type Visibility } from './run-fields.ts';
 import type { OmittedRuns } from './schemas.ts';
+import { type RunSelector, selectsBeyond } from './selector.ts';
 
 export interface RunFilter extends JobScope {
   readonly selector: RunSelector;

@@ -2,10 +2,10 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { selectsBeyond } from '../selection/selector.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
 import { BROAD_FIELDS, isListedJob, jobFilterOf, type RunFilter } from './list-runs.ts';
 import type { OmittedRuns } from './schemas.ts';
+import { selectsBeyond } from './selector.ts';
 
 const JOBS_PER_TURN = 200;
 

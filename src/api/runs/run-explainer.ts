@@ -24,10 +24,10 @@ import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import { missingParents } from '../../jobs/triggers.ts';
 import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import type { Backend } from '../backend.ts';
-import { visibilityFor } from '../selection/visibility.ts';
 import { isOpen } from '../view-json.ts';
 import type { RunFilter } from './list-runs.ts';
 import type { AwaitedLimit } from './schemas.ts';
+import { visibilityFor } from './visibility.ts';
 
 const TURN = 'for its turn: earlier runs of its job, or with its concurrency key, are still active';
 const KEY_RATE = "because its concurrency key has reached the job's key_rate";

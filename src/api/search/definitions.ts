@@ -1,8 +1,8 @@
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf } from '../query-parsers.ts';
 import { HISTORY_FILTERS } from '../runs/definitions.ts';
-import { scanCursor } from '../selection/cursor.ts';
-import { SELECTOR_PARAMS } from '../selection/selector.ts';
+import { scanCursor } from '../runs/scan-cursor.ts';
+import { SELECTOR_PARAMS } from '../runs/selector.ts';
 import { SEARCH_PAGE } from './schemas.ts';
 
 export const SEARCH_FILTERS = {

@@ -14,12 +14,12 @@ import {
   withWarnings,
 } from '../request.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
-import { writeScanCursor } from '../selection/cursor.ts';
+import { writeScanCursor } from '../runs/scan-cursor.ts';
+import { visibilityFor } from '../runs/visibility.ts';
 import { droppedNote } from '../selection/dropped-note.ts';
 import { listedMatch } from '../selection/handlers.ts';
 import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
 import type { TextHit } from '../selection/text-search.ts';
-import { visibilityFor } from '../selection/visibility.ts';
 import { SEARCH_FILTERS, SEARCH_OPERATIONS } from './definitions.ts';
 
 export const SEARCH_HANDLERS = { 'run-search': searchRuns };

@@ -12,10 +12,10 @@ import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-his
 import { idsIn, partsOfTimer, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { ACTIVE_PHASES, FINISHED_PHASES, type RunSelector } from '../runs/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { ALL_FAILURES, failureRows } from '../state/failure-rows.ts';
 import { historyPages } from '../state/history-pages.ts';
-import { ACTIVE_PHASES, FINISHED_PHASES, type RunSelector } from './selector.ts';
 
 type ActivePhase = keyof RunCounts;
 

@@ -7,8 +7,8 @@ import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-gro
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { AttemptRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
+import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, ROW_VALUES, timeOf } from '../runs/run-fields.ts';
 import type { CountBy } from './definitions.ts';
-import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, ROW_VALUES, timeOf } from './run-fields.ts';
 import type { Selection } from './scan.ts';
 import type { Match } from './scan-step.ts';
 import type { CountGroup } from './schemas.ts';

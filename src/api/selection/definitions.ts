@@ -2,9 +2,9 @@ import { COUNT_FIELDS } from '../../jobs/runs/selector-fields.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, type QueryParser, shortWait, yesOrNo } from '../query-parsers.ts';
 import { HISTORY_FILTERS, HISTORY_PAGE } from '../runs/definitions.ts';
-import { scanCursor } from './cursor.ts';
+import { scanCursor } from '../runs/scan-cursor.ts';
+import { SELECTOR_PARAMS } from '../runs/selector.ts';
 import { COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
-import { SELECTOR_PARAMS } from './selector.ts';
 
 export interface CountBy {
   readonly field: (typeof COUNT_FIELDS)[number] | 'label' | 'header';

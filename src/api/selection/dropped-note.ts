@@ -6,8 +6,8 @@ import { droppedRunsText } from '../../jobs/runs/search-progress.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { STATISTICS_DAYS } from '../../jobs/statistics.ts';
 import type { ApiContext } from '../request.ts';
+import { FINISHED_PHASES, type RunSelector } from '../runs/selector.ts';
 import type { DroppedRuns } from '../statistics/schemas.ts';
-import { FINISHED_PHASES, type RunSelector } from './selector.ts';
 
 export interface DroppedNote {
   /** For the response's body. */

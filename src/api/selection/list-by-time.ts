@@ -18,10 +18,10 @@ import { HISTORY_PAGE } from '../runs/definitions.ts';
 import type { RunFilter } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { writeRunCursor } from '../runs/read-handlers.ts';
+import { visibilityFor } from '../runs/visibility.ts';
 import { LIST_FILTERS, PAYLOAD_PARAMS, VIEW_PARAMS } from './definitions.ts';
 import { droppedNote } from './dropped-note.ts';
 import { readSelector } from './scan.ts';
-import { visibilityFor } from './visibility.ts';
 
 const RUNS_DEFAULT = 100;
 

@@ -12,14 +12,14 @@ import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { failurePosition, keptRuns } from '../failures/kept-failures.ts';
+import { matchesRun, type Visibility } from '../runs/run-fields.ts';
+import type { ScanCursor, ScanStart } from '../runs/scan-cursor.ts';
+import type { RunSelector } from '../runs/selector.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { candidatesOf, planScan } from './candidates.ts';
-import type { ScanCursor, ScanStart } from './cursor.ts';
 import { duePosition, runOfTimer, timerPages } from './due-order.ts';
-import { matchesRun, type Visibility } from './run-fields.ts';
-import type { RunSelector } from './selector.ts';
 import { type ScanSources, type TextHit, TextSearch } from './text-search.ts';
 
 export interface ScanQuery extends JobScope {

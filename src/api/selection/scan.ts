@@ -7,12 +7,12 @@ import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readMetadata, readPeriod } from '../query.ts';
 import { type ApiContext, type ApiRequest, jobWallClock, type Query } from '../request.ts';
+import { writeScanCursor } from '../runs/scan-cursor.ts';
+import { ACTIVE_PHASES, type RunSelector, SELECTOR_PARAMS } from '../runs/selector.ts';
+import { visibilityFor } from '../runs/visibility.ts';
 import type { Indexed } from '../state/stored-state.ts';
-import { writeScanCursor } from './cursor.ts';
 import { type LIST_FILTERS, SCAN_PARAMS } from './definitions.ts';
 import type { ScanProgress, ScanQuery } from './scan-step.ts';
-import { ACTIVE_PHASES, type RunSelector, SELECTOR_PARAMS } from './selector.ts';
-import { visibilityFor } from './visibility.ts';
 
 export type Selection = Pick<ScanQuery, 'selector' | 'visible' | 'cursor' | 'timeoutMs'> & WallClock;
 

@@ -9,8 +9,8 @@ import type { AttemptRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
 import { endingLine } from '../runs/output-text.ts';
+import { keyOf, type Visibility } from '../runs/run-fields.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
-import { keyOf, type Visibility } from './run-fields.ts';
 import type { TEXT_FIELDS } from './schemas.ts';
 
 export interface ScanSources {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ScanCursor } from '../../../src/api/runs/scan-cursor.ts';
 import type { SearchPage } from '../../../src/api/search/schemas.ts';
-import type { ScanCursor } from '../../../src/api/selection/cursor.ts';
 import { CONCURRENT_MAX, selectionReads } from '../../../src/api/selection/reads.ts';
 import type { TextHit } from '../../../src/api/selection/text-search.ts';
 import type { StoredState } from '../../../src/api/state/stored-state.ts';

@@ -1,9 +1,9 @@
 /** Finds runs through the scan and the run list, and compares both with a read of every run. */
 import assert from 'node:assert/strict';
 import { listRuns, type RunFilter } from '../../../src/api/runs/list-runs.ts';
-import type { ScanCursor } from '../../../src/api/selection/cursor.ts';
+import { matchesRun, type Visibility } from '../../../src/api/runs/run-fields.ts';
+import type { ScanCursor } from '../../../src/api/runs/scan-cursor.ts';
 import { readRunsQuery } from '../../../src/api/selection/list-by-time.ts';
-import { matchesRun, type Visibility } from '../../../src/api/selection/run-fields.ts';
 import { readSelector } from '../../../src/api/selection/scan.ts';
 import { type Match, type ScanQuery, ScanStep } from '../../../src/api/selection/scan-step.ts';
 import type { DiskReader } from '../../../src/api/state/disk-reader.ts';

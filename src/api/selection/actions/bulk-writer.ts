@@ -9,10 +9,10 @@ import type { Obstacle, RetryReview } from '../../failures/retry-review.ts';
 import { shorten } from '../../json.ts';
 import { isItemRefusal, isRefusal } from '../../partial-write.ts';
 import type { ApiContext, ApiRequest, Query } from '../../request.ts';
+import type { ScanCursor } from '../../runs/scan-cursor.ts';
+import { SELECTOR_PARAMS } from '../../runs/selector.ts';
 import { expectResult, submitPart } from '../../submit.ts';
-import type { ScanCursor } from '../cursor.ts';
 import type { Match } from '../scan-step.ts';
-import { SELECTOR_PARAMS } from '../selector.ts';
 import { claimKey } from './claim-key.ts';
 
 const SELECTOR_LENGTH_MAX = 1_000;

@@ -4,6 +4,9 @@ import { failureRetentionMs } from '../../jobs/runs/retention-policy.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from '../failures/definitions.ts';
+import type { FoundFailure } from '../failures/kept-failures.ts';
+import { checkRetries } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
@@ -15,13 +18,10 @@ import {
   wallClockIn,
   warningHeader,
 } from '../request.ts';
-import { readSelector } from '../selection/scan.ts';
-import type { RunSelector } from '../selection/selector.ts';
+import type { RunSelector } from '../runs/selector.ts';
 import { ALL_FAILURES } from '../state/failure-rows.ts';
-import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
-import type { FoundFailure } from './kept-failures.ts';
 import { replayRuns } from './replay-runs.ts';
-import { checkRetries } from './start-review.ts';
+import { readSelector } from './scan.ts';
 
 export const FAILURE_HANDLERS = {
   'queue-failures': listFailures,

@@ -13,7 +13,7 @@ import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { IndexSource } from '../../scheduler/state/model/sorted-index.ts';
 import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
-import { repairOf } from '../runs/repair-view.ts';
+import { repairOf } from './repair-view.ts';
 import type { RunSelector } from './selector.ts';
 
 /** Masks the secrets that the caller may not read. */

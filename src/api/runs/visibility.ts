@@ -5,8 +5,8 @@ import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { redactHeader, redactPayload, redactValue } from '../access/redact.ts';
 import { writeJson } from '../json.ts';
 import type { ApiRequest } from '../request.ts';
-import { runAsSupplied } from '../runs/run-as-supplied.ts';
 import { readResult, shownPayload } from '../view-json.ts';
+import { runAsSupplied } from './run-as-supplied.ts';
 import type { Visibility } from './run-fields.ts';
 
 export function visibilityFor({ rights }: Pick<ApiRequest, 'rights'>): Visibility {

@@ -5,6 +5,9 @@ import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
 import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
 import { EXPIRED } from '../../scheduler/state/model/run-expiry.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import { missingParentsError } from '../failures/missing-parents.ts';
+import { settleInParts } from '../failures/settle.ts';
+import { startReview } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
@@ -13,11 +16,8 @@ import { writeResolvedEnd } from '../resolved-ends.ts';
 import { refusal, writeOutcome } from '../runs/enqueue-handlers.ts';
 import { writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
-import { readRunsQuery } from '../selection/list-by-time.ts';
 import { writeInstantOrNull } from '../view-json.ts';
-import { missingParentsError } from './missing-parents.ts';
-import { settleInParts } from './settle.ts';
-import { startReview } from './start-review.ts';
+import { readRunsQuery } from './list-by-time.ts';
 
 const FAILED = 'failed,partially-failed,missed';
 /** Like a discarded run, a superseded one gets no item. */
