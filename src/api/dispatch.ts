@@ -93,10 +93,10 @@ export async function dispatchRequest(
   const { name } = operation;
   const startedMs = context.clock.monotonic();
   keepPayloadsOpaque(operation, request.body);
-  const answer = withWarnings(
-    await attempt(context, transport, operation, request),
-    ignoredWarnings(transport, operation, request),
-  );
+  const response = await attempt(context, transport, operation, request);
+  // A refused write has not ignored its body.
+  const isRefusedWrite = response.status === 400 && operation.changes !== undefined;
+  const answer = isRefusedWrite ? response : withWarnings(response, ignoredWarnings(transport, operation, request));
   context.metrics.count('carillon_requests_total', { door: transport, operation: name, status: String(answer.status) });
   countRefusedRun(context.metrics, name, answer);
   context.metrics.observe('carillon_request_seconds', (context.clock.monotonic() - startedMs) / 1_000, {

@@ -211,9 +211,9 @@ for (const body of [
   test(`a run request body that starts with a brace must be JSON: ${JSON.stringify(body)}`, async () => {
     const { call, backend } = setupJob();
 
-    const { status, json } = await call('POST', '/v1/jobs/a/run', body);
+    const { status, json, headers } = await call('POST', '/v1/jobs/a/run', body);
 
-    assert.deepEqual([status, backend.submissions.length], [400, 0]);
+    assert.deepEqual([status, backend.submissions.length, headers['carillon-warning']], [400, 0, undefined]);
     assert.match(String(at(json, 'detail')), /^the body is not JSON/);
   });
 }
