@@ -32,20 +32,26 @@ export function recordError(attempt: FailedAttempt): Required<RecordedError> {
   } = failureCause(attempt, attempt);
   // The pattern is shortened last, so that the length of an ID does not move the cut.
   const pattern = patternOf(message.slice(0, MESSAGE_LENGTH_MAX)).slice(0, ERROR_LENGTH_MAX);
-  const source = line === undefined ? attempt.reason : sourceOf(line, attempt.outputTail);
+  const lines = attempt.outputTail.split(/[\r\n]+/);
+  const source =
+    line === undefined ? [attempt.reason, ...propertiesAfter(ending, lines)].join('\n') : sourceOf(line, lines);
   const hidden = codesIn(source.slice(0, SOURCE_LENGTH_MAX), pattern);
   const fingerprint = hidden.length === 0 ? pattern : `${pattern} (${hidden.join(', ')})`;
   return { error, fingerprint: fingerprint.slice(0, FINGERPRINT_LENGTH_MAX) };
 }
 
-/** Node prints these properties of an error after its stack trace. */
+/** Node and the TypeScript library print these properties of an error after its stack trace. */
 const ERROR_PROPERTY = /^ {2}(?:code|status|statusCode): /;
 
+function propertiesAfter(message: string, lines: readonly string[]): readonly string[] {
+  const at = lines.findLastIndex((line) => line.includes(message) && !ERROR_PROPERTY.test(line));
+  return at === -1 ? [] : lines.slice(at + 1).filter((line) => ERROR_PROPERTY.test(line));
+}
+
 /** The output from which the error's `line` was taken, since a log record has more fields than its message shows. */
-function sourceOf(line: string, output: string): string {
-  const lines = output.split(/[\r\n]+/);
-  const at = lines.findLastIndex((other) => other.includes(line));
-  if (at !== -1) return [lines[at], ...lines.slice(at + 1).filter((other) => ERROR_PROPERTY.test(other))].join('\n');
+function sourceOf(line: string, lines: readonly string[]): string {
+  const whole = lines.findLast((other) => other.includes(line));
+  if (whole !== undefined) return [whole, ...propertiesAfter(line, lines)].join('\n');
   const isRecordOfLine = (other: string): boolean => line.endsWith(readLogRecord(other)?.text || '\n');
   return lines.slice(-RECORDS_MAX).findLast(isRecordOfLine) ?? line;
 }
@@ -64,13 +70,16 @@ function codesIn(source: string, pattern: string): readonly string[] {
 const OTHER_CODE =
   '(?:zip|post|postal|area|country|currency|language|promo|coupon|discount|voucher|product|item|customer|invite|tracking|verification|qr) ';
 const CODE_PREFIX = '(?:(?:http|status|err|error|exit|decline|failure|response|result|return|reason)_?){0,2}';
-/** `error` and `reason` count only as keys: in a sentence, the user's own value often follows them. */
-const LABEL = String.raw`\b((?i:(?<!${OTHER_CODE})${CODE_PREFIX}(?:code|status)|sqlstate|(?:error|reason)(?=["']:|=)))`;
-/** Such as `429`, `42P01` or `P2002`. */
-const NUMERIC_CODE = String.raw`-?[A-Z]{0,4}\d{1,6}(?:[A-Z]\d{1,3})?`;
-const NAMED_CODE = String.raw`(?<=["'=])[A-Za-z]{2,40}\d?(?:[_.-][A-Za-z]{1,40}\d?){0,8}(?! \w+[ "'])`;
+/**
+ * `error` and `reason` count only as keys: in a sentence, the user's own value often follows them. A URL's parameters
+ * belong to the request, not to its error.
+ */
+const LABEL = String.raw`(?<![?&])\b((?i:(?<!${OTHER_CODE})${CODE_PREFIX}(?:code|status)|sqlstate|(?:error|reason)(?=["']:|=)))`;
+/** Such as `429`, `42P01`, `P2002`, `AUTH-401` or `0x80070005`. */
+const NUMERIC_CODE = String.raw`0x[\dA-Fa-f]{1,8}|(?:[A-Z]{2,8}[_-]|-?[A-Z]{0,4})\d{1,6}(?:[A-Z]\d{1,3})?`;
+const NAMED_CODE = String.raw`(?<=["'=])(?:[A-Za-z]{2,40}\d?|(?:[A-Za-z]\d|\d[A-Za-z]{2})(?=_))(?:[_.-][A-Za-z]{1,40}\d?){0,8}(?! \w+[ "'])`;
 /** Captures the label and the code. */
-const CODE = String.raw`${LABEL}["']?(?: ?[:=] ?|[ [])["']?(${NUMERIC_CODE}|${NAMED_CODE})(?![\w@/-]|\.\w)["']?`;
+const CODE = String.raw`${LABEL}["']?(?: ?[:=] ?|[ [])["']?(${NUMERIC_CODE}|${NAMED_CODE})(?![\w@-]|\.\w|/\d)["']?`;
 const CODES = new RegExp(CODE, 'g');
 
 /** Codes without such a label. A number before a word may be a count. */
@@ -99,9 +108,9 @@ const REWRITES: readonly (readonly [variable: RegExp, replacement: string])[] = 
   [/\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b/g, '<month>'],
   // The random part of a temporary name may have no digit.
   [/(\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-])\w{6,}/g, '$1<id>'],
-  // A count, as in `returned 450 rows`, is no status.
+  // A count, as in `returned 450 rows` or `got 450 of 900`, is no status.
   [
-    /\b(replied|responded|returned|answered|response|returned error|failed(?= with)|got|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! [a-z]+s\b)/gi,
+    /\b(replied|responded|returned|answered|response|returned error|failed(?= with)|got|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! (?:[a-z]+s|of)\b)/gi,
     '$1 status $2',
   ],
   [/\b(https?:\/\/)(?:[^\s/@]*@)?([^\s/?"']+)[^\s"']*/g, '$1$2'],

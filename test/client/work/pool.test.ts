@@ -44,6 +44,14 @@ test("a failed attempt's output includes the stack trace of each error cause, ev
   assert.match(output, /^Error: outer\n( +at .*\n)+cause: RangeError: inner\n( +at .*\n)+$/);
 });
 
+test("a failed attempt's output includes an error's code and status, and none of its other properties", async () => {
+  const properties = { code: 'stolen_card', statusCode: 402, status: { token: 'hunter2' }, token: 'hunter2' };
+
+  const { output } = await runHandler(() => Promise.reject(Object.assign(new Error('declined'), properties)), null);
+
+  assert.match(output, /^Error: declined\n( +at .*\n)+ {2}code: 'stolen_card'\n {2}statusCode: 402\n$/);
+});
+
 test('the worker command reads sizes in common spellings, and refuses ambiguous values', () => {
   const read = (...args: string[]) => readFlags([process.execPath, ...args]);
 

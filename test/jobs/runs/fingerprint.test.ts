@@ -62,6 +62,8 @@ const PATTERNS = [
   ['rejected {"to": "ann", "tags": {}} at 2026-03-01T10:00:00.5Z', 'rejected <json> at <time>'],
   ['exit code 137: status 503 for item 503', 'exit code 137: status 503 for item <n>'],
   ['the query returned 450 rows', 'the query returned <n> rows'],
+  ['incomplete: got 450 of 900', 'incomplete: got <n> of <n>'],
+  ['GET https://example.org/callback?code=kwJxPq&status=open failed', 'GET https://example.org failed'],
 ] as const;
 
 for (const [error, pattern] of PATTERNS)
@@ -88,6 +90,12 @@ const CODES = [
   ['rpc error: code = % desc = no', '14', '7'],
   ['SQLSTATE[%]: the statement failed', '42P01', '23505'],
   ['Prisma failed with code %', 'P2002', 'P2025'],
+  ['rejected with code "%"', 'ERR_1001', 'ERR_1002'],
+  ['login failed with code "%"', 'AUTH-401', 'AUTH-403'],
+  ['upload failed with code "%"', 'S3_NOT_FOUND', 'S3_DENIED'],
+  ['declined: code=%', '3ds_required', '2fa_failed'],
+  ['the installer failed with code %', '0x80070005', '0x80070002'],
+  ['upstream has status %/error', '429', '403'],
   ['Error [%]: closed', 'ERR_HTTP2_STREAM_ERROR', 'ERR_HTTP2_GOAWAY_SESSION'],
   [`${'a long preamble '.repeat(14)}status %`, '429', '403'],
 ] as const;
@@ -108,6 +116,14 @@ test("the code in the properties of Node's error separates errors", () => {
     recordError(exited(output('stolen_card'))).fingerprint,
     'exit code 1: Error: declined (code stolen_card)',
   );
+});
+
+test("the code in the properties of a handler's error separates errors, but earlier output does not", () => {
+  const outputTail = "{\n  status: 'open'\n}\nError: declined\n    at pay (a.js:1:1)\n  code: 'stolen_card'\n";
+
+  const { fingerprint } = recordError({ ...exited(outputTail), exitCode: null, reason: 'declined' });
+
+  assert.equal(fingerprint, 'declined (code stolen_card)');
 });
 
 const digest = (index: number, encoding: 'hex' | 'base64'): string =>
