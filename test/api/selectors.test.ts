@@ -12,7 +12,7 @@ import { workflowFixture } from './workflow-fixture.ts';
 const VALUES =
   `runoncreate reason release wait timeout again cursor all command env payload inputs tags scheduled_at runs then
   keep_next stream_position effects units rate defaults default_zone default_targets keep_fires keep_audit learner role expires description any_tags uses ephemeral
-  delete_payloads max_offline return_to flow response value closed parallel wait_workflow as pause.until pause.replace secret-set.unmasked secret-delete.force take.until hook.key sign-in-start.group
+  delete_payloads max_offline return_to flow response value closed parallel wait_workflow as pause.until pause.earlier_reason pause.replace secret-set.unmasked secret-delete.force take.until hook.key sign-in-start.group
   receiver-set.heartbeat receiver-set.method receiver-set.headers receiver-set.secret mail_host mail_port mail_from mail_username mail_password mail_owners all_jobs`
     .split(/\s+/)
     .concat(Object.keys(ENQUEUE_PARAMS).map((field) => `run.${field}`));

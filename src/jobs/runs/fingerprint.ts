@@ -72,9 +72,9 @@ const OTHER_CODE =
 const CODE_PREFIX = '(?:(?:http|status|err|error|exit|decline|failure|response|result|return|reason)_?){0,2}';
 /**
  * `error` and `reason` count only as keys: in a sentence, the user's own value often follows them. A URL's parameters
- * belong to the request, not to its error.
+ * belong to the request, not to its error, and so does the `error` of an item in a list.
  */
-const LABEL = String.raw`(?<![?&])\b((?i:(?<!${OTHER_CODE})${CODE_PREFIX}(?:code|status)|sqlstate|(?:error|reason)(?=["']:|=)))`;
+const LABEL = String.raw`(?<![?&])\b((?i:(?<!${OTHER_CODE})${CODE_PREFIX}(?:code|status)|sqlstate|(?:error(?<!: ?\[[^\]]*)|reason)(?=["']:|=)))`;
 /** Such as `429`, `42P01`, `P2002`, `AUTH-401` or `0x80070005`. */
 const NUMERIC_CODE = String.raw`0x[\dA-Fa-f]{1,8}|(?:[A-Z]{2,8}[_-]|-?[A-Z]{0,4})\d{1,6}(?:[A-Z]\d{1,3})?`;
 const NAMED_CODE = String.raw`(?<=["'=])(?:[A-Za-z]{2,40}\d?|(?:[A-Za-z]\d|\d[A-Za-z]{2})(?=_))(?:[_.-][A-Za-z]{1,40}\d?){0,8}(?! \w+[ "'])`;

@@ -22,7 +22,8 @@ test('the result is the same if the counters do not fit in memory', async () => 
 
   const [inMemory, onDisk] = [await verify(backupItems(rows)), await verify(backupItems(rows), { countersMax: 3 })];
 
-  assert.equal(inMemory.violationCount, 1);
+  // The deleted row counted the failures of one group, and those of its one message.
+  assert.equal(inMemory.violationCount, 2);
   assert.deepEqual(onDisk, inMemory);
 });
 
