@@ -21,6 +21,7 @@ import {
   whileWaiting,
   withWarnings,
 } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { expectResult, submit } from '../submit.ts';
 import { stateOfBackfill, writeBackfill, writeBackfillTime } from './backfill-json.ts';
 import { BACKFILL_OPERATIONS } from './definitions.ts';
@@ -45,8 +46,7 @@ type Found = NonNullable<Awaited<ReturnType<BackfillReads['get']>>>;
 async function readPlan(context: ApiContext, request: ApiRequest): Promise<BackfillPlan & { readonly sent: Query }> {
   const sent = request.body.byteLength === 0 ? {} : parseJson(request.body);
   await context.backend.catchUp();
-  const view = (await context.backend.jobs.get(request.name))?.job;
-  if (view === undefined) throw unknownJob(request.name);
+  const { job: view } = await requireJob(context, request.name);
   return { ...readBackfillRequest(context, request, view, sent), sent: sent as Query };
 }
 

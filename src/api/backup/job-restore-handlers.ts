@@ -5,8 +5,8 @@ import type { RestoredRun } from '../../scheduler/state/model/job-restore.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { checkBodySize, parseBody } from '../json.ts';
-import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readJobRestoreStep } from './job-restore-step.ts';
 
@@ -15,9 +15,8 @@ export const JOB_RESTORE_HANDLERS = { 'job-restores': listRestores, 'job-restore
 /** A step must fit in one log entry. */
 const STEP_BYTES_MAX = 480 * 1024;
 
-async function listRestores({ backend }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
-  const found = await backend.jobs.get(name);
-  if (found === undefined) throw unknownJob(name);
+async function listRestores(context: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const found = await requireJob(context, name);
   return restoresOf(found.job);
 }
 

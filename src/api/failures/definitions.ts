@@ -22,11 +22,15 @@ export function writeFailureCursor({ from, to }: FailureRange): string {
 
 export const FAILURE_FILTERS = paramsOf(FAILURE_FIELDS);
 
+export const QUEUE_STEP_PARAMS = {
+  timeout: param(durationUpToDay, 'how long to work before responding with `next`; default: `60m`'),
+  cursor: param(scanCursor, 'the `next` of the previous response'),
+};
+
 const SELECTION = {
   ...FAILURE_FILTERS,
   all: param(yesOrNo, '`true`: all kept failures of the job. Required if there is no filter'),
-  timeout: param(durationUpToDay, 'how long to work before responding with `next`; default: `60m`'),
-  cursor: param(scanCursor, 'the `next` of the previous response'),
+  ...QUEUE_STEP_PARAMS,
 };
 
 export const FAILURE_OPERATIONS = {

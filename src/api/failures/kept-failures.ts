@@ -27,7 +27,6 @@ export interface KeptFailuresQuery {
 
 export interface FoundFailure
   extends Pick<FailureRow, 'atMs' | 'group' | 'key' | 'concurrencyKey' | 'runType' | 'isInterrupted'> {
-  readonly number: number;
   readonly run: string;
   readonly error?: string;
   readonly attributes?: RunAttributes | undefined;
@@ -64,7 +63,7 @@ export async function readKeptFailures(
     if (!matchesFailure(reader, `${uid}-${row.run}`, row, filter)) continue;
     const run = reader.get(keys.run(uid, row.run));
     const details = run && { error: errorGroupOf(reader, run).error, attributes: attributesOf(run.options) };
-    items.push({ ...row, number, run: `${uid}-${row.run}`, ...details });
+    items.push({ ...row, run: `${uid}-${row.run}`, ...details });
     if (items.length % RUNS_PER_TURN === 0) await pause();
   }
   return { items, next: null, groups, status };
@@ -101,7 +100,7 @@ function rangeOf(reader: DiskReader, { run }: RunSelector, { from, to }: Failure
 export function matchesFailure(
   reader: DiskReader,
   id: string,
-  row: Omit<FoundFailure, 'number' | 'run'>,
+  row: Omit<FoundFailure, 'run'>,
   selector: RunSelector,
 ): boolean {
   const { run = id, group = row.group, eitherKey } = selector;

@@ -20,7 +20,7 @@ export interface RetryingQuery {
   readonly isSample: boolean;
 }
 
-export interface FoundRetry extends Omit<FoundFailure, 'number'> {
+export interface FoundRetry extends FoundFailure {
   readonly error: string;
   readonly attempts: number;
   readonly retryMs: number;

@@ -15,16 +15,3 @@ export async function settleSome(
   const intent = { type: 'settle-failures', name, action, runs, ...options } as const;
   return expectResult(await submitPart(context, request, intent, { part }), 'settled');
 }
-
-/** Settles all runs, one entry at a time. `from` is the position of the entry's first run. */
-export async function* settleInParts(
-  context: ApiContext,
-  request: ApiRequest,
-  whole: Omit<SettleFailures, 'edit'>,
-): AsyncIterable<{ readonly settled: Settled; readonly from: number }> {
-  for (let from = 0; from < whole.runs.length;) {
-    const settled = await settleSome(context, request, { ...whole, runs: whole.runs.slice(from) });
-    yield { settled, from };
-    from += settled.outcomes.length;
-  }
-}

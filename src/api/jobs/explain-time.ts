@@ -38,6 +38,7 @@ import {
   indexHeader,
   wallClockIn,
 } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
@@ -49,8 +50,7 @@ import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
 
 export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  const view = (await backend.jobs.get(request.name))?.job;
-  if (view === undefined) throw unknownJob(request.name);
+  const { job: view } = await requireJob(context, request.name);
   const clock = wallClockIn(context, view.zone);
   const recent = triggersOf(view.job).isScheduled ? [] : await backend.workflows.recentSteps(request.name);
   const askedMs = readAskedTime(request, clock);

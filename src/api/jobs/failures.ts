@@ -14,7 +14,6 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob, writePause } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
-import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readJobsQuery, readMetadata } from '../query.ts';
 import {
   type ApiContext,
@@ -27,6 +26,7 @@ import {
   warningHeader,
   withWarnings,
 } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { writeErrorLines } from '../runs/output-text.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { writeInstantOrNull } from '../view-json.ts';
@@ -134,8 +134,7 @@ const JOBS_PER_BATCH = 10;
 
 export async function readMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   if (request.name !== '') {
-    const found = await context.backend.jobs.get(request.name);
-    if (found === undefined) throw unknownJob(request.name);
+    const found = await requireJob(context, request.name);
     const { body, surprises } = await missedTimesByJob(context, request, [found.job], found.job.zone);
     return withWarnings({ status: 200, headers: indexHeader(found.index), body }, surprises);
   }

@@ -41,6 +41,7 @@ import {
   wallClockIn,
   withWarnings,
 } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeFire } from '../view-json.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
@@ -260,8 +261,7 @@ function writerFor(request: ApiRequest): typeof writeJob {
 }
 
 async function getJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const found = await context.backend.jobs.get(request.name);
-  if (found === undefined) throw unknownJob(request.name);
+  const found = await requireJob(context, request.name);
   const headers = { ...indexHeader(found.index), ...zoneWarning(context, [found.job]) };
   const write = writerFor(request);
   return jobResponse(found.job, write(found.job, clusterNow(context)), headers);

@@ -11,7 +11,6 @@ import type { Backend } from '../backend.ts';
 import type { StartsRange } from '../fires/count-starts.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
-import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readJobsQuery } from '../query.ts';
 import {
   type ApiContext,
@@ -23,6 +22,7 @@ import {
   wallClockIn,
   withWarnings,
 } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { writeFire, writeRun } from '../view-json.ts';
 
 type Range = ReturnType<typeof readTimelineQuery>;
@@ -34,8 +34,7 @@ export async function readTimeline(context: ApiContext, request: ApiRequest): Pr
   const nowMs = context.clock.now();
   const range = readTimelineQuery(request.query, await jobWallClock(context, request.name));
   if (request.name !== '') {
-    const found = await context.backend.jobs.get(request.name);
-    if (found === undefined) throw unknownJob(request.name);
+    const found = await requireJob(context, request.name);
     const headers = { 'X-Carillon-Index': String(found.index) };
     return { status: 200, headers, body: await timelineOf(context, found.job, range, nowMs) };
   }

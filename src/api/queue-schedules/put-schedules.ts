@@ -11,9 +11,10 @@ import {
 import { anchorOfNext } from '../jobs/keep-next.ts';
 import { parseJson, shorten } from '../json.ts';
 import { afterWrite } from '../partial-write.ts';
-import { invalid, quotedName, unknownJob } from '../problem.ts';
+import { invalid, quotedName } from '../problem.ts';
 import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { readSchedules } from './read-request.ts';
 
@@ -29,8 +30,7 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
   if (request.name !== '' && name !== request.name)
     throw invalidField('name', name, shorten(request.name, 60), 'differs from the name in the URL');
   await context.backend.catchUp();
-  const queue = (await context.backend.jobs.get(name))?.job;
-  if (queue === undefined) throw unknownJob(name);
+  const { job: queue } = await requireJob(context, name);
   const reads = await context.backend.queueSchedules.of(name);
   const saving = { find: (key: string) => reads?.find(key), keepsCycles: sent['keep_next'] === true };
   const { schedules, warnings } = readSchedules(context, request, queue, sent['schedules'], saving);

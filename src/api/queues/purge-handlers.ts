@@ -6,6 +6,7 @@ import type { JobView, ListedRun } from '../../scheduler/state/model/views.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { visibilityFor } from '../runs/visibility.ts';
 import { SAMPLE_MAX } from '../selection/actions/handlers.ts';
@@ -34,9 +35,8 @@ async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<Api
   return withWarnings({ status: 202, headers: {}, body: writePurge(job) }, warnings);
 }
 
-async function getPurge({ backend }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
-  const found = await backend.jobs.get(name);
-  if (found === undefined) throw unknownJob(name);
+async function getPurge(context: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const found = await requireJob(context, name);
   return { status: 200, headers: {}, body: writePurge(found.job) };
 }
 

@@ -1,9 +1,9 @@
 /** Operations that repair runs: run them now, or retry one with another payload. */
 
 import { PROMOTED_KINDS } from '../../scheduler/state/model/promotion.ts';
+import { QUEUE_STEP_PARAMS } from '../failures/definitions.ts';
 import { type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
-import { durationUpToDay, oneOf, plain, runKey, yesOrNo } from '../query-parsers.ts';
-import { scanCursor } from '../runs/scan-cursor.ts';
+import { oneOf, plain, runKey, yesOrNo } from '../query-parsers.ts';
 import { PROMOTED_RUNS, RETRIED_RUN } from './schemas.ts';
 
 export const REPAIR_OPERATIONS = {
@@ -25,8 +25,7 @@ export const REPAIR_OPERATIONS = {
       group: param(plain, 'only retrying runs in this error group'),
       key: param(runKey, 'an exact deduplication key or concurrency key'),
       all: param(yesOrNo, '`true`: all delayed and retrying runs of the job. Required if there is no filter'),
-      timeout: param(durationUpToDay, 'how long to work before responding with `next`; default: `60m`'),
-      cursor: param(scanCursor, 'the `next` of the previous response'),
+      ...QUEUE_STEP_PARAMS,
     },
     answer: PROMOTED_RUNS,
     changes: 'runs',

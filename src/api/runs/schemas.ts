@@ -83,7 +83,6 @@ const RUN_FIELDS = {
   stopped_by: optional(text('who cancelled it')),
   updated_by: optional(text('who last updated or postponed it by its key')),
 };
-const BLOCKED_BY = optional(word(BLOCKERS, 'what keeps the run from starting, or from its next attempt'));
 const AWAITED_LIMIT = object(
   {
     name: text('the name of the shared limit'),
@@ -97,9 +96,12 @@ const AWAITED_LIMIT = object(
   'AwaitedLimit',
 );
 export type AwaitedLimit = ValueOf<typeof AWAITED_LIMIT>;
-const AWAITED_LIMITS = optional(listOf(AWAITED_LIMIT, 'the shared limits that a pending run is waiting for'));
-const WHY = optional(text('a human-readable reason why the run is waiting, failed or never started'));
-const WAIT_PHRASE = optional(text('for a pending or delayed run: `why` as a phrase to follow "waiting"'));
+const EXPLANATION = {
+  why: optional(text('a human-readable reason why the run is waiting, failed or never started')),
+  wait_phrase: optional(text('for a pending or delayed run: `why` as a phrase to follow "waiting"')),
+  blocked_by: optional(word(BLOCKERS, 'what keeps the run from starting, or from its next attempt')),
+  awaited_limits: optional(listOf(AWAITED_LIMIT, 'the shared limits that a pending run is waiting for')),
+};
 export const RUN = object(RUN_FIELDS, 'Run');
 export type Run = ValueOf<typeof RUN>;
 
@@ -152,10 +154,7 @@ const STORED_PAYLOAD = object({ bytes: integer(), events: optional(integer()) })
 export const WHOLE_RUN = object(
   {
     ...RUN_FIELDS,
-    why: WHY,
-    wait_phrase: WAIT_PHRASE,
-    blocked_by: BLOCKED_BY,
-    awaited_limits: AWAITED_LIMITS,
+    ...EXPLANATION,
     payload: optional(anything('the payload that it was enqueued with')),
     event: optional(text('the name of the webhook event that triggered it')),
     stored_payload: optional(
@@ -181,10 +180,7 @@ const ERROR_LINE = optional(text('the line of output that explains the failure, 
 export const LISTED_RUN = object(
   {
     ...RUN_FIELDS,
-    why: WHY,
-    wait_phrase: WAIT_PHRASE,
-    blocked_by: BLOCKED_BY,
-    awaited_limits: AWAITED_LIMITS,
+    ...EXPLANATION,
     nodes: listOf(text(), 'the names of the nodes that it was assigned to'),
     started_at: orNull(time('when its first attempt started')),
     retry_obstacle: optional(

@@ -18,6 +18,7 @@ import {
   wallClockIn,
   warningHeader,
 } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import type { RunSelector } from '../runs/selector.ts';
 import { ALL_FAILURES } from '../state/failure-rows.ts';
 import { replayRuns } from './replay-runs.ts';
@@ -37,7 +38,7 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
     FAILURE_OPERATIONS['queue-failures'].query,
     query,
   );
-  const view = await jobOf(context, name);
+  const { job: view } = await requireJob(context, name);
   const filter = readFilter(context, request, view);
   const page = await context.backend.failures.kept(name, { filter, range, limit });
   if (page === undefined) throw unknownJob(name);
@@ -51,7 +52,11 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
     job: name,
     count: groups.reduce((sum, { count }) => sum + count, 0),
     groups: groups.toSorted((left, right) => right.count - left.count).map(writeGroup),
-    items: items.map((item) => writeFailure(item, failureRetentionMs(view.job, item), obstacles?.get(item.run)?.code)),
+    items: items.map((item) => ({
+      ...writeFailure(item),
+      expires_at: writeInstant(item.atMs + failureRetentionMs(view.job, item)),
+      retry_obstacle: obstacles?.get(item.run)?.code,
+    })),
     next: next && writeFailureCursor(next),
     dropped: status.droppedFailures,
     expired: status.expiredFailures,
@@ -64,13 +69,13 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
 async function listRetrying(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name, query } = request;
   const { limit = LISTED_DEFAULT, sample } = readFields(FAILURE_OPERATIONS['queue-retrying'].query, query);
-  const filter = readFilter(context, request, await jobOf(context, name));
+  const filter = readFilter(context, request, (await requireJob(context, name)).job);
   const page = await context.backend.failures.retrying(name, { filter, limit, isSample: sample === 'true' });
   if (page === undefined) throw unknownJob(name);
-  const items = page.items.map(({ run, group, error, attempts, atMs, retryMs, key, concurrencyKey, attributes }) => ({
-    ...{ run, ...attributes, group, error, attempts, failed_at: writeInstant(atMs), retry_at: writeInstant(retryMs) },
-    key: key && unescapeKey(key),
-    concurrency_key: concurrencyKey,
+  const items = page.items.map((item) => ({
+    ...writeFailure(item),
+    attempts: item.attempts,
+    retry_at: writeInstant(item.retryMs),
   }));
   const { total, count, groups, isCut } = page;
   const body = { job: name, total, count, groups: groups.map(writeGroup), items, is_cut: isCut };
@@ -79,26 +84,17 @@ async function listRetrying(context: ApiContext, request: ApiRequest): Promise<A
 
 function writeGroup({ id, type, error, count, messages = {}, firstMs, lastMs }: ErrorGroup): JsonOut {
   const counted = Object.values(messages);
+  const compared = counted.reduce((sum, runs) => sum + runs, 0);
   return {
     ...{ id, type, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) },
     messages: Math.max(1, counted.length),
-    has_more_messages:
-      count >
-      Math.max(
-        1,
-        counted.reduce((sum, runs) => sum + runs, 0),
-      ),
+    has_more_messages: count > Math.max(1, compared),
   };
 }
 
-function writeFailure(
-  { run, group, error = '', atMs, key, concurrencyKey, attributes }: FoundFailure,
-  forMs: number,
-  obstacle?: string,
-): JsonOut {
+function writeFailure({ run, group, error = '', atMs, key, concurrencyKey, attributes }: FoundFailure) {
   return {
-    ...{ run, ...attributes, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
-    retry_obstacle: obstacle,
+    ...{ run, ...attributes, group, error, failed_at: writeInstant(atMs) },
     key: key && unescapeKey(key),
     concurrency_key: concurrencyKey,
   };
@@ -107,10 +103,4 @@ function writeFailure(
 export function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): RunSelector {
   const { key, ...selector } = readSelector(query, wallClockIn(context, zone), FAILURE_FILTERS);
   return { ...selector, eitherKey: key };
-}
-
-export async function jobOf({ backend }: ApiContext, name: string): Promise<JobView> {
-  const found = await backend.jobs.get(name);
-  if (found === undefined) throw unknownJob(name);
-  return found.job;
 }

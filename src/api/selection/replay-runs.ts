@@ -6,7 +6,7 @@ import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
 import { EXPIRED } from '../../scheduler/state/model/run-expiry.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
-import { settleInParts } from '../failures/settle.ts';
+import { settleSome } from '../failures/settle.ts';
 import { startReview } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
@@ -54,16 +54,12 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
         const missing = view && missingParentsError(run, view);
         if (missing !== undefined) outcomes.set(run.id, refusal(missing));
       }
-      const replay = {
-        name,
-        action: 'replay',
-        runs: left().map(({ id }) => id),
-        isBulk: true,
-        ...review.options,
-      } as const;
-      for await (const { settled, from } of settleInParts(context, own, replay))
-        for (const [at, outcome] of settled.outcomes.entries())
-          outcomes.set(replay.runs[from + at] ?? '', writeReplay(outcome));
+      const replay = { name, action: 'replay', isBulk: true, ...review.options } as const;
+      while (left().length > 0) {
+        const ids = left().map(({ id }) => id);
+        const settled = await settleSome(context, own, { ...replay, runs: ids });
+        for (const [at, outcome] of settled.outcomes.entries()) outcomes.set(ids[at] ?? '', writeReplay(outcome));
+      }
     } catch (error) {
       const replayed = [...outcomes.values()].filter((outcome) => 'id' in outcome).length;
       // A disabled, deleted or full job must not block the other jobs.

@@ -4,9 +4,9 @@ import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { needsAttention } from '../../jobs/runs/stream-ranges.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
-import { unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { requireJob } from '../require-job.ts';
 import { expectResult, submit } from '../submit.ts';
 import { RANGE_OPERATIONS } from './definitions.ts';
 import type { StreamRanges } from './schemas.ts';
@@ -19,10 +19,9 @@ export const RANGE_HANDLERS = {
 
 const QUERY = RANGE_OPERATIONS['ranges-run'].query;
 
-async function listRanges({ backend, clock }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
-  const found = await backend.jobs.get(name);
-  if (found === undefined) throw unknownJob(name);
-  return { status: 200, headers: {}, body: writeRanges(found.job, clock.now()) };
+async function listRanges(context: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const found = await requireJob(context, name);
+  return { status: 200, headers: {}, body: writeRanges(found.job, context.clock.now()) };
 }
 
 async function settle(context: ApiContext, request: ApiRequest, action: 'run' | 'dismiss'): Promise<ApiResponse> {

@@ -66,9 +66,3 @@ export function renamedAttributes(
   for (const name of ATTRIBUTE_NAMES) if (source?.[name]) renamed[rename(name)] = source[name];
   return renamed;
 }
-
-/** An attribute that `wanted` lacks matches every run. */
-export function matchesAttributes(wanted: WithAttributes, own: WithAttributes | undefined): boolean {
-  for (const name of ATTRIBUTE_NAMES) if (wanted[name] !== undefined && wanted[name] !== own?.[name]) return false;
-  return true;
-}

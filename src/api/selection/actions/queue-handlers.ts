@@ -4,19 +4,20 @@ import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { PROMOTED_KINDS } from '../../../scheduler/state/model/promotion.ts';
-import { FAILURE_OPERATIONS } from '../../failures/definitions.ts';
+import { FAILURE_OPERATIONS, QUEUE_STEP_PARAMS } from '../../failures/definitions.ts';
 import { retryOne } from '../../failures/retry-one.ts';
 import { startReview } from '../../failures/start-review.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
 import { REPAIR_OPERATIONS } from '../../repairs/definitions.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, hasFeatureLevel, warningHeader } from '../../request.ts';
+import { requireJob } from '../../require-job.ts';
 import { writeResolvedEnd } from '../../resolved-ends.ts';
 import { skipWarnings } from '../../runs/repair-warnings.ts';
 import { writeScanCursor } from '../../runs/scan-cursor.ts';
 import { type RunSelector, selectsBeyond } from '../../runs/selector.ts';
 import { visibilityFor } from '../../runs/visibility.ts';
-import { jobOf, readFilter } from '../failure-handlers.ts';
+import { readFilter } from '../failure-handlers.ts';
 import { actOnSelection } from './act.ts';
 import { BulkWriter } from './bulk-writer.ts';
 
@@ -27,14 +28,13 @@ export const QUEUE_ACTION_HANDLERS = {
 };
 
 const OPERATIONS = { retry: 'queue-retry', discard: 'queue-discard', now: 'queue-run-now' } as const;
-const { cursor: CURSOR, timeout: TIMEOUT } = FAILURE_OPERATIONS['queue-discard'].query;
 const TIMEOUT_DEFAULT_MS = 3_600_000;
 
 async function settle(context: ApiContext, request: ApiRequest, action: 'retry' | 'discard'): Promise<ApiResponse> {
   const { name, query } = request;
   const { all } = readFields(FAILURE_OPERATIONS[OPERATIONS[action]].query, query);
   await context.backend.catchUp();
-  const view = await jobOf(context, name);
+  const { job: view } = await requireJob(context, name);
   const selector = readFilter(context, request, view);
   if (all !== 'true' && !selectsBeyond(selector))
     throw new CodedError('invalid', 'select failures with group, since, until, type, key or run, or set all to true');
@@ -58,7 +58,7 @@ async function settle(context: ApiContext, request: ApiRequest, action: 'retry' 
 async function runMatchingNow(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { all, only, group, key } = readFields(REPAIR_OPERATIONS['queue-run-now'].query, request.query);
   await context.backend.catchUp();
-  await jobOf(context, request.name);
+  await requireJob(context, request.name);
   if (all !== 'true' && (only ?? group ?? key) === undefined)
     throw new CodedError('invalid', 'select runs with only, group or key, or set all to true');
   const phases = only === undefined ? PROMOTED_KINDS : [only];
@@ -70,10 +70,7 @@ async function runMatchingNow(context: ApiContext, request: ApiRequest): Promise
 
 async function act(context: ApiContext, request: ApiRequest, action: keyof typeof OPERATIONS, selector: RunSelector) {
   const { name: job, query } = request;
-  const { cursor = null, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(
-    { cursor: CURSOR, timeout: TIMEOUT },
-    query,
-  );
+  const { cursor = null, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(QUEUE_STEP_PARAMS, query);
   const { phases } = selector;
   const isNamed = await hasFeatureLevel(context, levelOf('queue-actions'));
   const review = action === 'retry' ? startReview(context, request) : undefined;
