@@ -399,9 +399,13 @@ export type Result =
   /** In request order. */
   | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }
-  | { readonly type: 'node'; readonly node: string; readonly name: string }
   | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[]; readonly longerPause?: Pause }
   | { readonly type: 'limits'; readonly limits: readonly SharedLimit[] }
+  | VerbatimResult;
+
+/** A result that is stored whole, and repeated as it is. */
+export type VerbatimResult =
+  | { readonly type: 'node'; readonly node: string; readonly name: string }
   | BackfillChange
   | { readonly type: 'record' }
   | { readonly type: 'noted' }

@@ -1,10 +1,6 @@
 /** The rows that remember responses, so that a repeated request gets the same one (`core/idempotency.ts`). */
 
-import type { Acted } from './bulk-action.ts';
-import type { BackfillChange, JobChange, Refusal, Settled, WorkflowChange } from './intent.ts';
-import type { RestoreProgress } from './meta-fields.ts';
-import type { Promoted } from './promotion.ts';
-import type { SchedulesChanged } from './schedule-rows.ts';
+import type { JobChange, Refusal, VerbatimResult } from './intent.ts';
 import type { JobView } from './views.ts';
 
 export interface StoredJob {
@@ -49,17 +45,7 @@ export interface RequestRow {
         )[];
       }
     | { readonly type: 'settings' }
-    | { readonly type: 'node'; readonly node: string; readonly name: string }
     | { readonly type: 'pauses' }
     | { readonly type: 'limits' }
-    | BackfillChange
-    | { readonly type: 'record' }
-    | { readonly type: 'noted' }
-    | WorkflowChange
-    | Settled
-    | Promoted
-    | Acted
-    | SchedulesChanged
-    | { readonly type: 'restore'; readonly progress: RestoreProgress }
-    | Refusal;
+    | VerbatimResult;
 }
