@@ -6,7 +6,7 @@ import type { Call } from './typed-calls.ts';
 
 /** Returns undefined if the subject of the request does not exist. */
 export async function askIfFound<Name extends OperationName>(
-  { ask }: Session,
+  { ask }: Pick<Session, 'ask'>,
   call: Call<Name>,
 ): Promise<AnswerOf<Name> | undefined> {
   try {

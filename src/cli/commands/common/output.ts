@@ -155,7 +155,7 @@ function shown(value: unknown): string {
 const NAMES_SHOWN_MAX = 5;
 
 /** Lists the first few names, and counts the rest. */
-export function namesText(names: readonly string[]): string {
-  const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : '';
-  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more}`;
+export function namesText(names: readonly string[], shownMax = NAMES_SHOWN_MAX): string {
+  const more = names.length > shownMax ? ` and ${names.length - shownMax} more` : '';
+  return `${names.slice(0, shownMax).join(', ')}${more}`;
 }

@@ -2,17 +2,12 @@
 
 import type { Job } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { askIfFound } from '../common/ask-if-found.ts';
 import { fetchList } from '../common/pages.ts';
-import { answerOf, cellText, type Document, itemsOf, type Session } from '../common/session.ts';
+import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 
-export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Job | undefined> {
-  const name = cellText(document['name']);
-  try {
-    return answerOf(await ask({ operation: 'get', name }));
-  } catch (error) {
-    if (error instanceof CodedError && error.code === 'not-found') return undefined;
-    throw error;
-  }
+export function storedJob(session: Pick<Session, 'ask'>, document: Document): Promise<Job | undefined> {
+  return askIfFound(session, { operation: 'get', name: cellText(document['name']) });
 }
 
 export type StoredJobs = ReadonlyMap<unknown, Job>;

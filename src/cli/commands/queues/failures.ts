@@ -85,13 +85,8 @@ export function addQueueFailures(queue: Command): void {
 /** Of the newest failed runs, more are open than the job keeps, or one is open and newer than a listed one. */
 async function noteOtherFailures(session: Session, { job, count, items }: KeptFailures): Promise<void> {
   const query = { job, state: 'failed,partially-failed,missed', limit: '100' };
-  const runs =
-    (
-      await session.ask({ operation: 'run-list', query }).then(
-        (reply) => answerOf(reply),
-        () => undefined,
-      )
-    )?.items ?? [];
+  const reply = await session.ask({ operation: 'run-list', query }).catch(() => undefined);
+  const runs = reply === undefined ? [] : answerOf(reply).items;
   const open = runs.filter(({ repair }) => repair?.state === 'owed' && repair.run === undefined);
   const sinceMs = count > items.length ? Date.parse(items.at(-1)?.failed_at ?? '') : 0;
   const isUnlisted = open.some(

@@ -8,7 +8,7 @@ import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { attributesOf } from '../../../jobs/runs/run-attributes.ts';
 import { describeRepair } from '../../../jobs/runs/work-state.ts';
-import { duration, oneLine, relativeTime, table, tableWithAttributes } from '../common/output.ts';
+import { duration, namesText, oneLine, relativeTime, table, tableWithAttributes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import { addSelectorFlags, hasFilterBeyond, noteNoMatch, selectorQuery, stateQuery } from '../common/selector-flags.ts';
@@ -20,6 +20,7 @@ import { resultLine } from './finished-run.ts';
 import { nextTryText } from './waiting-notes.ts';
 
 const LIMIT = '20';
+const NODES_SHOWN_MAX = 3;
 
 export function addRunList(run: Command): void {
   const list = run
@@ -93,7 +94,7 @@ function runTable(runs: readonly ListedRun[], nowMs: number): string {
     cellText(run.job),
     stateText(run, nowMs),
     run.schedule === undefined ? cellText(run.cause) : `schedule ${run.schedule}`,
-    nodesText(run.nodes),
+    run.nodes.length === 0 ? '-' : namesText(run.nodes, NODES_SHOWN_MAX),
     relativeTime(run.started_at ?? run.begins_at ?? run.created_at, nowMs),
     typeof run.took_ms === 'number' ? duration(run.took_ms) : '-',
     ...(hasRepairs ? [run.repair ? describeRepair(run.repair) : '-'] : []),
@@ -113,14 +114,6 @@ function stateText(run: ListedRun, nowMs: number): string {
     return `waiting: ${run.blocked_by}`;
   const [state, reason] = [cellText(run.state), cellText(run.reason)];
   return nextTryText(run, nowMs) ?? (reason === '-' ? state : `${state}: ${reason}`);
-}
-
-const NAMES_MAX = 3;
-
-function nodesText(nodes: readonly string[]): string {
-  if (nodes.length === 0) return '-';
-  const more = nodes.length > NAMES_MAX ? ` and ${nodes.length - NAMES_MAX} more` : '';
-  return `${nodes.slice(0, NAMES_MAX).join(', ')}${more}`;
 }
 
 export function addRunShow(run: Command): void {

@@ -3,7 +3,7 @@
 import type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../../../api/workflows/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { markText, objectionsTo, otherRunsOf, rootLabel } from '../../../jobs/workflows/describe-workflow.ts';
-import { duration, formatTime, oneLine, relativeTime, table } from '../common/output.ts';
+import { duration, formatTime, namesText, oneLine, relativeTime, table } from '../common/output.ts';
 
 export function workflowTable(workflows: readonly WorkflowRun[], nowMs: number): string {
   const rows = workflows.map((workflow) => [
@@ -61,13 +61,10 @@ function otherRunsText({ steps }: WholeWorkflowRun, nowMs: number, zone?: string
   return rows.length === 0 ? '' : `\n${table(['OTHER RUN', 'JOB', 'STATE', 'TOOK', 'CREATED'], rows, '')}`;
 }
 
-const PARENTS_SHOWN_MAX = 5;
-
 export function stepDetail(step: WorkflowStep, nowMs: number, zone?: string): string {
   const { state, reason, why, waiting_for: parents, expires_at: expires } = step;
   if (state === 'pending' || state === 'running') return `since ${relativeTime(step.since, nowMs, zone)}`;
   if (parents === null) return [reason, why].filter((text) => text !== null).join(': ');
-  const more = parents.length > PARENTS_SHOWN_MAX ? ` and ${parents.length - PARENTS_SHOWN_MAX} more` : '';
-  const awaited = parents.length === 0 ? 'its parents' : `${parents.slice(0, PARENTS_SHOWN_MAX).join(', ')}${more}`;
+  const awaited = parents.length === 0 ? 'its parents' : namesText(parents);
   return `waiting for ${step.awaits_approval ? 'approval' : awaited}${expires === null ? '' : `; expires ${relativeTime(expires, nowMs, zone)}`}`;
 }
