@@ -178,13 +178,10 @@ function checkJobs(facts: Facts): readonly Result[] {
   const pinned = new Map<string, JobFacts[]>();
   for (const job of jobs) {
     const key = JSON.stringify([job.executor, job.tags, job.executor === 'worker' ? job.name : '']);
-    const spread = spreads.get(key) ?? spreadOf(job, nodes);
-    spreads.set(key, spread);
+    const spread = spreads.getOrInsertComputed(key, () => spreadOf(job, nodes));
     if (spread.type === 'one') {
       const place = pinned.has(spread.names) || pinned.size < MACHINES_MAX ? spread.names : 'one machine each';
-      const group = pinned.get(place) ?? [];
-      group.push(job);
-      pinned.set(place, group);
+      pinned.getOrInsert(place, []).push(job);
     } else if (spread.type !== 'several') stranded[spread.type].push(job);
   }
   const start = 'Start a node or worker with matching tags and executor';

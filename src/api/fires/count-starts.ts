@@ -83,8 +83,7 @@ class TimeRanges {
     const { fromMs, stepMs, steps } = this.#range;
     const [after, until] = [Math.max(afterMs, fromMs - 1), Math.min(untilMs, fromMs + steps * stepMs - 1)];
     if (until <= after) return;
-    const known = this.#byTiming.get(timing) ?? new Map();
-    this.#byTiming.set(timing, known);
+    const known = this.#byTiming.getOrInsertComputed(timing, () => new Map());
     const key = `${after} ${until}`;
     const same = known.get(key);
     if (same === undefined) known.set(key, { afterMs: after, untilMs: until, jobs: 1 });

@@ -212,11 +212,7 @@ export class QueueReader {
     this.#nodeCount = nodes.length;
     const workers = new Map<string, NodeView[]>();
     for (const node of nodes) {
-      for (const job of node.isAlive ? jobsOfWorker(node) : []) {
-        const known = workers.get(job) ?? [];
-        known.push(node);
-        workers.set(job, known);
-      }
+      for (const job of node.isAlive ? jobsOfWorker(node) : []) workers.getOrInsert(job, []).push(node);
     }
     return workers;
   }

@@ -238,13 +238,10 @@ export function jobMatcher(reader: DiskReader, filter: JobFilter): (run: string)
   const known = new Map<string, boolean>();
   return (run) => {
     const [uid] = partsOfRun(run);
-    let isWanted = known.get(uid);
-    if (isWanted === undefined) {
+    return known.getOrInsertComputed(uid, () => {
       const row = reader.get(keys.job(uid));
-      isWanted = row !== undefined && isListedJob(row.job, filter);
-      known.set(uid, isWanted);
-    }
-    return isWanted;
+      return row !== undefined && isListedJob(row.job, filter);
+    });
   };
 }
 

@@ -7,7 +7,7 @@ import { CAUSE } from '../../jobs/run.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { headsOf, idsIn, type QueueHead, SECTION } from '../../scheduler/state/model/run-index.ts';
+import { headsOf, idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { Wait } from '../../scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
@@ -75,8 +75,7 @@ export async function readWaiting(
   reader: DiskReader,
   uid: string,
 ): Promise<{ readonly oldest: RunView | null; readonly types: readonly WaitingType[] }> {
-  const lanes: QueueHead[] = [];
-  for await (const head of laneHeads(reader, uid)) lanes.push(head);
+  const lanes = await Array.fromAsync(laneHeads(reader, uid));
   return { oldest: oldestAmong(reader, uid, [...lanes]), types: waitingTypes(lanes) };
 }
 

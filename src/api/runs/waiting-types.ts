@@ -29,9 +29,7 @@ export function waitingTypes(heads: readonly QueueHead[]): readonly WaitingType[
     .slice(0, LANES_MAX)) {
     if (isMixedLane(queue)) continue;
     const type = typeOfLane(queue);
-    const known = types.get(type) ?? { type, run, sinceMs: fromMs, lanes: [] };
-    known.lanes.push(queue);
-    types.set(type, known);
+    types.getOrInsert(type, { type, run, sinceMs: fromMs, lanes: [] }).lanes.push(queue);
   }
   return [...types.values()];
 }

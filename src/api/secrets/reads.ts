@@ -12,11 +12,7 @@ export function secretReads({ reader, records, jobIndex, stored }: StoredState) 
       const users = new Map<string, string[]>();
       for (const job of await jobIndex.entries(await stored())) {
         if (job.secrets === undefined || fits?.(job) === false) continue;
-        for (const secret of job.secrets) {
-          const names = users.get(secret) ?? [];
-          names.push(job.name);
-          users.set(secret, names);
-        }
+        for (const secret of job.secrets) users.getOrInsert(secret, []).push(job.name);
       }
       return users;
     },

@@ -25,8 +25,7 @@ export async function* historyPages(
   { from, to }: FailureRange,
   skipSuccesses: (count: number) => boolean,
 ): AsyncIterable<readonly string[]> {
-  const known = successPages.get(reader) ?? new Map<string, string>();
-  if (!successPages.has(reader)) successPages.set(reader, known);
+  const known = successPages.getOrInsertComputed(reader, () => new Map());
   const [first, start] = [historyPrefix(from), historyPrefix(to)];
   for (let end = start; ;) {
     const count = Number.parseInt(end, 10) % PAGE_ENTRIES || PAGE_ENTRIES;

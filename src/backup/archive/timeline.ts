@@ -139,9 +139,7 @@ export class Timeline {
 export async function download({ store, name, bytes: size }: SegmentFile): Promise<Uint8Array> {
   // Either size means damage, and S3 refuses a ranged read of an empty object.
   if (size === 0 || size > SEGMENT_BYTES_MAX) return new Uint8Array();
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of store.read(name)) chunks.push(chunk);
-  return Buffer.concat(chunks);
+  return Buffer.concat(await Array.fromAsync(store.read(name)));
 }
 
 export function pathOf({ store, name }: ArchiveFile): string {

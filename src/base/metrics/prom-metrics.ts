@@ -48,9 +48,7 @@ export function mergePromTexts(texts: ReadonlyMap<string, string>): string {
   const families = new Map<string, { readonly head: string; readonly parts: { thread: string; lines: string[] }[] }>();
   for (const [thread, text] of texts) {
     for (const family of readFamilies(text)) {
-      const known = families.get(family.name) ?? { head: family.head, parts: [] };
-      known.parts.push({ thread, lines: family.lines });
-      families.set(family.name, known);
+      families.getOrInsert(family.name, { head: family.head, parts: [] }).parts.push({ thread, lines: family.lines });
     }
   }
   let merged = '';

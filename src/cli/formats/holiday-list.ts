@@ -130,9 +130,8 @@ function describeIgnored(entries: readonly (Place & Reading)[], header: readonly
   for (const { line, closure, ignored, qualifier } of entries) {
     for (const [column, text] of ignored.entries()) {
       if (text === '') continue;
-      const found = columns.get(column) ?? { line, values: new Set<string>() };
+      const found = columns.getOrInsert(column, { line, values: new Set() });
       found.values.add(`'${text.slice(0, REMARK_MAX)}'`);
-      columns.set(column, found);
     }
     if (qualifier !== undefined)
       qualifiers.push(

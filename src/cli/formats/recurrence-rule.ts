@@ -50,12 +50,8 @@ function* shortPeriodTimes(rule: RecurrenceRule, unit: number, start: number, li
   if (selected.length === 0) return;
   // The periods' start times within a day, grouped modulo `step`, so that one lookup finds those that `INTERVAL`
   // selects.
-  const periods = new Map<number, number[]>();
-  for (const period of clockTimes(rule, start, (seconds) => (seconds < unit ? 'omit' : 'filter'))) {
-    const group = periods.get(period % step) ?? [];
-    group.push(period);
-    periods.set(period % step, group);
-  }
+  const starts = clockTimes(rule, start, (seconds) => (seconds < unit ? 'omit' : 'filter'));
+  const periods = Map.groupBy(starts, (period) => period % step);
   const isMatch = dayFilter(rule, dayOf(start));
   const firstPeriod = start - modulo(start, unit);
   for (let day = dayOf(start); day * DAY_SECONDS < limit; day += 1) {

@@ -164,8 +164,7 @@ export class Findings {
     const { uid, kind, why, atMs, count = 1, byMs = 0 } = found;
     const job = jobRow(this.#state, uid)?.job.name ?? uid;
     const key = keyOf({ job, kind, why });
-    const known = this.#found.get(key) ?? { job, kind, why, count: 0, timesMs: [], latestByMs: 0 };
-    this.#found.set(key, known);
+    const known = this.#found.getOrInsert(key, { job, kind, why, count: 0, timesMs: [], latestByMs: 0 });
     known.count += count;
     known.latestByMs = Math.max(known.latestByMs, byMs);
     if (known.timesMs.length < TIMES_MAX) known.timesMs.push(atMs);

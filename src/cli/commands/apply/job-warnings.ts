@@ -13,11 +13,8 @@ export function warnAboutJobs({ warn }: Session, jobs: readonly WarnedJob[], pri
   const printedByJob = new Map(printed.map(({ name, warnings }) => [name, warnings]));
   const namesByWarning = new Map<string, string[]>();
   for (const { name, warnings = [] } of jobs)
-    for (const warning of warnings.filter((text) => !printedByJob.get(name)?.includes(text))) {
-      const names = namesByWarning.get(warning) ?? [];
-      names.push(`${name}`);
-      namesByWarning.set(warning, names);
-    }
+    for (const warning of warnings.filter((text) => !printedByJob.get(name)?.includes(text)))
+      namesByWarning.getOrInsert(warning, []).push(`${name}`);
   for (const [warning, names] of namesByWarning) warn(`${jobsText(names)}: ${warning}`);
 }
 

@@ -109,8 +109,7 @@ export function historyOf(runs: readonly Took[]): History {
   const known = new Map<unknown, Map<number | null, number>>();
   for (const { job, scheduled_at: scheduledAt, took_ms: tookMs } of runs) {
     if (typeof tookMs !== 'number') continue;
-    const took = known.get(job) ?? new Map<number | null, number>();
-    known.set(job, took.set(timeIn(scheduledAt), tookMs));
+    known.getOrInsertComputed(job, () => new Map()).set(timeIn(scheduledAt), tookMs);
   }
   const medians = new Map([...known].map(([job, took]) => [job, median([...took.values()])]));
   return {

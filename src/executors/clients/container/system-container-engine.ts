@@ -220,8 +220,7 @@ export async function copyOutput(stream: AsyncIterable<Buffer>, write: (text: st
           continue;
         }
         const part = rest.subarray(0, left);
-        const decoder = decoders.get(kind) ?? new StringDecoder();
-        decoders.set(kind, decoder);
+        const decoder = decoders.getOrInsertComputed(kind, () => new StringDecoder());
         write(decoder.write(part));
         [left, rest] = [left - part.length, rest.subarray(part.length)];
       }

@@ -112,9 +112,7 @@ class PodLogs {
   #logOf(pod: string, container: string): ContainerLog {
     const key = `${pod}/${container}`;
     const open = (after: string): AsyncIterable<string> => this.#open(pod, container, after);
-    const log = this.#logs.get(key) ?? new ContainerLog(open, this.#write, this.#signal);
-    this.#logs.set(key, log);
-    return log;
+    return this.#logs.getOrInsertComputed(key, () => new ContainerLog(open, this.#write, this.#signal));
   }
 }
 

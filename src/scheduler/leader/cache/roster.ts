@@ -364,8 +364,7 @@ export class Roster {
     this.#matching.clear();
     if (entry.isWorker) this.#workers += 1;
     for (const executor of entry.executors) {
-      const pool = this.#pools.get(executor) ?? new NodePool();
-      this.#pools.set(executor, pool);
+      const pool = this.#pools.getOrInsertComputed(executor, () => new NodePool());
       pool.nodes.add(entry);
       if (entry.executors.length > 1) pool.shared += 1;
       if (entry.row.types !== undefined) pool.typed += 1;
