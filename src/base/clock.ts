@@ -25,3 +25,11 @@ export interface Clock {
 export function pauseOn(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.after(delayMs, resolve));
 }
+
+/** Settles like `work`, or resolves to undefined after `timeMs`. The work itself is not cancelled. */
+export function withinTime<Value>(clock: Clock, timeMs: number, work: Promise<Value>): Promise<Value | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(timeMs, () => resolve(undefined));
+    work.then(resolve, reject).finally(() => timer.cancel());
+  });
+}

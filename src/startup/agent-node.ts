@@ -113,17 +113,14 @@ async function runAgent(
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
   const lonely = new LeaderlessFailover();
   const outageLog = rateLimited(log, clock, OUTAGE_LINES_PER_MINUTE);
-  let onReplaced: () => void = () => {};
-  const replaced = new Promise<'replaced'>((resolve) => {
-    onReplaced = () => resolve('replaced');
-  });
+  const replaced = Promise.withResolvers<'replaced'>();
   const poll = async () => {
     // Schedule before awaiting, so that a shutdown in the meantime can cancel the timer and the process can exit.
     pollTimer = clock.after(POLL_MS, () => void poll(), POLL_MS / 10);
     const { isOk: hasLeader } = await leaderCheck(node);
     const heard =
       hasLeader || store === undefined ? [] : member.presence.peers.heardWithin(HEARD_MS, clock.monotonic());
-    if (serverOfReplacement(member.presence.identity, heard) !== undefined) onReplaced();
+    if (serverOfReplacement(member.presence.identity, heard) !== undefined) replaced.resolve('replaced');
     const problem = hasLeader ? undefined : natsHealth.problemOf('exec');
     if (problem !== undefined) outageLog.warn(`this agent cannot connect to NATS: ${problem}`);
     if (member.mesh !== null) member.mesh.observe(hasLeader);
@@ -174,7 +171,7 @@ async function runAgent(
     else log.info('agent has stopped');
   };
   phases.end();
-  const ended = Promise.race([stop.asked, replaced]).then((cause) => close(cause === 'replaced'));
+  const ended = Promise.race([stop.asked, replaced.promise]).then((cause) => close(cause === 'replaced'));
   return { url, address, directory, nats: member.connection.server, ended };
 }
 

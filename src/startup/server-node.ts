@@ -161,10 +161,7 @@ export async function startServerNode(
     },
   });
   const endJobsWatch = watchJobs({ presence: member.presence, files: disk, log, look: () => hadJobs(node) });
-  let resolveRemoved: () => void = () => {};
-  const removed = new Promise<void>((resolve) => {
-    resolveRemoved = resolve;
-  });
+  const removed = Promise.withResolvers<void>();
   isMember = watchRemoval({
     presence: member.presence,
     clock,
@@ -176,7 +173,7 @@ export async function startServerNode(
     onRemoved: (error) => {
       log.error(error.message, { code: error.code });
       process.exitCode = NODE_EXIT_CODES[error.code] ?? 1;
-      resolveRemoved();
+      removed.resolve();
     },
   });
   const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
@@ -216,7 +213,7 @@ export async function startServerNode(
     const reader = new DiskReader(node.consensus.reader);
     mesh.storedName = (id) => reader.get(keys.node(id))?.name;
     // The state is closed before the mesh.
-    void Promise.race([stop.asked, removed]).then(() => {
+    void Promise.race([stop.asked, removed.promise]).then(() => {
       mesh.storedName = () => undefined;
     });
   }
@@ -245,7 +242,7 @@ export async function startServerNode(
     });
   const parts = { http, service, streams, node, member, gateway, endRefreshing, endWatching, endJobsWatch, stop, log };
   phases.end();
-  const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
+  const ended = Promise.race([stop.asked, removed.promise]).then(() => close(parts));
   const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
   return { url, address, directory, nats: member.connection.server, ...pin, ended };
 }

@@ -2,7 +2,7 @@
  * Reads what a save depends on: the existing job and the cluster's settings, including changes that another server has
  * just acknowledged. Without a leader it reads the local state, so that the save itself waits for the failover.
  */
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, withinTime } from '../../base/clock.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { type FormedCluster, formedCluster } from '../../scheduler/state/model/settings.ts';
 import type { JobAnswer } from '../../scheduler/storage/flusher.ts';
@@ -27,13 +27,7 @@ export function jobLookup(
 ): JobLookup {
   let source: 'leader' | 'memory' | 'disk' = isLeading() ? 'memory' : 'leader';
   const ask = (name: string): Promise<JobAnswer | undefined> =>
-    new Promise((resolve) => {
-      const timer = clock.after(WAIT_MS, () => resolve(undefined));
-      void readable
-        .job(name, source === 'leader')
-        .then(resolve, () => resolve(undefined))
-        .finally(() => timer.cancel());
-    });
+    withinTime(clock, WAIT_MS, readable.job(name, source === 'leader')).catch(() => undefined);
   return async (name) => {
     let answer: JobAnswer | undefined;
     while (answer === undefined && source !== 'disk') {

@@ -8,11 +8,8 @@ type Source = Pick<Backend, 'notifications' | 'tokens'>;
 export class ReceiverCache {
   readonly #box: SecretBox | undefined;
   readonly #onChange: (receivers: readonly StoredReceiver[]) => void;
-  #start: (backend: Source) => void = () => {};
   /** The leader may want to send before the node has finished starting. */
-  readonly #backend = new Promise<Source>((resolve) => {
-    this.#start = resolve;
-  });
+  readonly #backend = Promise.withResolvers<Source>();
   /** The log index of the last record change that the cache reflects. */
   #index = 0;
   #reading: Promise<void> = Promise.resolve();
@@ -24,7 +21,7 @@ export class ReceiverCache {
   }
 
   start(backend: Source): void {
-    this.#start(backend);
+    this.#backend.resolve(backend);
     // The state is unreadable while a snapshot replaces it. The next use tries again.
     this.load().catch(() => {});
   }
@@ -42,7 +39,7 @@ export class ReceiverCache {
   }
 
   async #read(): Promise<void> {
-    const backend = await this.#backend;
+    const backend = await this.#backend.promise;
     const index = backend.tokens.recordsIndex();
     const rows = await backend.notifications.receivers();
     this.#onChange(

@@ -1,6 +1,6 @@
 /** Reads attempt output for responses: its last few KiB (the tail) from the state, or more from an output store. */
 
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, withinTime } from '../../base/clock.ts';
 import { continuationBytes, decodeOutput } from '../../base/text/decode.ts';
 import type { OutputPart } from '../../executors/executor.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
@@ -156,12 +156,6 @@ export async function fetchLiveStatus(
     const status = { ...(waitsFor && { waitsFor }), ...(progress && { progress }) };
     if (Object.keys(status).length > 0) statuses.set(id, status);
   });
-  await new Promise<void>((resolve) => {
-    const timer = clock.after(STATUS_TIMEOUT_MS, resolve);
-    void Promise.allSettled(answers).then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
+  await withinTime(clock, STATUS_TIMEOUT_MS, Promise.allSettled(answers));
   return new Map(statuses);
 }

@@ -1,5 +1,6 @@
 /** The HTTP transport: passes Dkron-compatible routes to `dispatch.ts`. Fastify is used only in this folder. */
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
+import { withinTime } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { EVENT_BYTES_MAX } from '../../jobs/runs/stored-payload.ts';
 import { bearerToken } from '../access/token-format.ts';
@@ -37,7 +38,7 @@ import {
 import { SocketRoutes } from './fastify-socket.ts';
 import { addWebUi, WEB_UI_ROUTES } from './fastify-web-ui.ts';
 import { addStatusRoutes } from './http-status-routes.ts';
-import { asksForEvents, HttpEvents, SILENCE_MS, sendWhenReady, withinTime } from './http-streams.ts';
+import { asksForEvents, HttpEvents, SILENCE_MS, sendWhenReady } from './http-streams.ts';
 import { readHttpCaller } from './read-caller.ts';
 
 interface HttpOptions extends HttpServerOptions {

@@ -90,14 +90,6 @@ async function* eventLines(events: AsyncGenerator<StreamEvent>): AsyncGenerator<
 /** Maximum silence, with a margin below the 30 s timeout of some proxies. */
 export const SILENCE_MS = 25_000;
 
-/** Resolves to undefined on timeout. */
-export function withinTime<Value>(clock: Clock, timeMs: number, value: Promise<Value>): Promise<Value | undefined> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.after(timeMs, () => resolve(undefined));
-    value.then(resolve, reject).finally(() => timer.cancel());
-  });
-}
-
 /** Sends the status and headers now, then spaces until `text` resolves. `text` must not reject. */
 export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<string>): FastifyReply {
   const body = new PassThrough();

@@ -7,7 +7,7 @@
  *                 ▲─── backpressure, no leader ──┘
  */
 
-import { pauseOn, type Timer } from '../../base/clock.ts';
+import { pauseOn, type Timer, withinTime } from '../../base/clock.ts';
 import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
 import type { Job } from '../../jobs/job.ts';
 import { PAYLOAD_BYTES_MAX } from '../../jobs/run.ts';
@@ -135,13 +135,9 @@ export class MessageBuffer {
   /** Submits what is buffered for up to `SHUTDOWN_MS`, and drops the rest. */
   async close(): Promise<void> {
     if (this.#queues.size > 0) {
-      await new Promise<void>((resolve) => {
-        const timer = this.#context.clock.after(SHUTDOWN_MS, resolve);
-        this.#onEmpty = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
+      const empty = Promise.withResolvers<void>();
+      this.#onEmpty = empty.resolve;
+      await withinTime(this.#context.clock, SHUTDOWN_MS, empty.promise);
     }
     this.#isClosed = true;
     for (const [name, queue] of this.#queues)

@@ -1,5 +1,6 @@
 /** Handles NATS API requests: parses each for `dispatch.ts` and sends its response. */
 import { headers as createHeaders, Match, type MsgHdrs, type NatsConnection } from 'nats';
+import { withinTime } from '../../base/clock.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { CallerPermissions } from '../access/credentials.ts';
@@ -90,13 +91,9 @@ export class NatsRequests {
       this.#refuse(message, problem('stopped', 'this server is shutting down: send the request again to resume'));
     }
     if (this.#inFlight === 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = this.#context.clock.after(graceMs, resolve);
-      this.#idle = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    const idle = Promise.withResolvers<void>();
+    this.#idle = idle.resolve;
+    return withinTime(this.#context.clock, graceMs, idle.promise);
   }
 
   /** Over NATS a worker cannot see this server disconnect, and its leases could expire while it waits for a response. */

@@ -7,7 +7,7 @@
 
 import { type Service, type ServiceMsg, type ServiceStats, Svcm } from '@nats-io/services';
 import { type NatsConnection, PermissionViolationError, type Status } from 'nats';
-import type { Timer } from '../../base/clock.ts';
+import { type Timer, withinTime } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -81,8 +81,8 @@ class NatsApiService implements NatsService {
   readonly #requests: NatsRequests;
   readonly #subjects: JobSubjects | null;
   readonly #gateway: TokenGateway | undefined;
-  #resolveSubscribed: () => void = () => {};
-  #resolveConnected: () => void = () => {};
+  readonly #subscribed = Promise.withResolvers<void>();
+  readonly #connected = Promise.withResolvers<void>();
   #connection: NatsConnection | undefined;
   #service: Service | undefined;
   /** The service stopped unexpectedly and has not been restarted successfully. */
@@ -108,13 +108,8 @@ class NatsApiService implements NatsService {
     this.#gateway = gateway;
     this.#log = rateLimited(options.context.log, options.context.clock, LINES_PER_MINUTE);
     this.#requests = new NatsRequests(options.context, answer, this.#log, () => this.#connection);
-    this.connected = new Promise((resolve) => {
-      this.#resolveConnected = resolve;
-    });
-    const subscribed = new Promise<void>((resolve) => {
-      this.#resolveSubscribed = resolve;
-    });
-    this.subscribed = Promise.all([subscribed, gateway?.started]);
+    this.connected = this.#connected.promise;
+    this.subscribed = Promise.all([this.#subscribed.promise, gateway?.started]);
     this.#gauge(0);
     void this.#connect();
   }
@@ -139,22 +134,13 @@ class NatsApiService implements NatsService {
     this.#retry?.cancel();
     this.#restart?.cancel();
     this.#change();
-    await this.#within(LEAVE_MS, this.#gateway?.leave());
+    const { clock } = this.#options.context;
+    // A hung NATS server never confirms.
+    if (this.#gateway !== undefined) await withinTime(clock, LEAVE_MS, this.#gateway.leave());
     await this.#subjects?.close();
-    await this.#within(graceMs + LEAVE_MS, Promise.all([this.#leave(graceMs), this.#gateway?.finish(graceMs)]));
+    await withinTime(clock, graceMs + LEAVE_MS, Promise.all([this.#leave(graceMs), this.#gateway?.finish(graceMs)]));
     await Promise.all([this.#connection?.close(), this.#gateway?.close()]);
     this.#gauge(0);
-  }
-
-  /** A hung NATS server never confirms. */
-  #within(limitMs: number, confirmed: Promise<unknown> = Promise.resolve()): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#options.context.clock.after(limitMs, resolve);
-      void confirmed.finally(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
   }
 
   async #leave(graceMs: number): Promise<void> {
@@ -178,7 +164,7 @@ class NatsApiService implements NatsService {
       const ended = this.#watch(connection);
       this.#change();
       await this.#changes;
-      this.#resolveConnected();
+      this.#connected.resolve();
       await ended;
     } catch (error) {
       this.#log.warn('NATS cannot be reached', { servers: door.servers.join(','), error: messageOf(error) });
@@ -269,7 +255,7 @@ class NatsApiService implements NatsService {
     void service.stopped.then((error) => this.#onServiceEnd(service, connection, error));
     await this.#subjects?.refresh();
     // If the connection drops here, the library subscribes again when it reconnects.
-    await connection.flush().finally(this.#resolveSubscribed);
+    await connection.flush().finally(this.#subscribed.resolve);
     if (this.#hasEnded && !service.isStopped) {
       this.#hasEnded = false;
       this.#log.info('the NATS service is responding again');

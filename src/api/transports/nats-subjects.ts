@@ -3,6 +3,7 @@
  * message reaches one of them. Subscriptions are updated whenever a job with subjects changes.
  */
 import type { Msg, NatsConnection, Subscription } from 'nats';
+import { withinTime } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
@@ -78,13 +79,7 @@ export class JobSubjects {
   /** Unsubscribes, and settles all buffered messages. */
   async close(): Promise<void> {
     this.use(null);
-    await new Promise<void>((resolve) => {
-      const timer = this.#context.clock.after(DRAIN_MS, resolve);
-      void this.#drained.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await withinTime(this.#context.clock, DRAIN_MS, this.#drained);
     await this.#buffer.close();
   }
 

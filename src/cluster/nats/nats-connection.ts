@@ -9,7 +9,7 @@ import {
   type Status,
   type Subscription,
 } from 'nats';
-import type { Clock, Timer } from '../../base/clock.ts';
+import { type Clock, type Timer, withinTime } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -294,13 +294,8 @@ export class NatsConnection {
   }
 
   async #lastFlush(client: Client): Promise<void> {
-    let timer: Timer | undefined;
-    const timeout = new Promise<void>((resolve) => {
-      timer = this.#options.clock.after(CLOSE_MS, resolve);
-    });
     // If the connection is broken, there is nothing to flush.
-    await Promise.race([client.flush().catch(() => {}), timeout]);
-    timer?.cancel();
+    await withinTime(this.#options.clock, CLOSE_MS, client.flush()).catch(() => {});
   }
 
   #drop(reason: 'away' | 'congested'): void {

@@ -5,7 +5,9 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { NewSession, SignInFlow } from '../../../api/sign-in/schemas.ts';
+import { withinTime } from '../../../base/clock.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
+import { SystemClock } from '../../../base/system-clock.ts';
 import { answerOf, type Session } from '../common/session.ts';
 
 /** As long as the server accepts a flow. */
@@ -44,7 +46,7 @@ export async function signIn(session: Session, hasBrowser: boolean, group: strin
     spawn(browser, [address], { stdio: 'ignore', detached: true })
       .on('error', () => {})
       .unref();
-    const [response, page] = await withinTime(arrived);
+    const [response, page] = await beforeDeadline(arrived);
     const finishing = finish(flow, response);
     const text = await finishing.then(({ user }) => `Signed in as ${user}. You can close this tab.`, messageOf);
     page.writeHead(200, {
@@ -78,7 +80,7 @@ function webAddress({ url }: SignInFlow): string {
 async function readPasted({ state }: SignInFlow): Promise<string> {
   const lines = createInterface({ input: process.stdin });
   try {
-    const { value = '' } = await withinTime(lines[Symbol.asyncIterator]().next());
+    const { value = '' } = await beforeDeadline(lines[Symbol.asyncIterator]().next());
     const response = Buffer.from(String(value).trim(), 'base64url').toString();
     if (new URLSearchParams(response).get('state') === state) return response;
     throw new CodedError('invalid', 'that is not the code of this sign-in: run carillon login again');
@@ -88,13 +90,8 @@ async function readPasted({ state }: SignInFlow): Promise<string> {
   }
 }
 
-function withinTime<Value>(waiting: Promise<Value>): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      reject,
-      WAIT_MS,
-      new CodedError('deadline', 'the sign-in was not completed within ten minutes'),
-    );
-    waiting.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
+async function beforeDeadline<Value extends object>(waiting: Promise<Value>): Promise<Value> {
+  const value = await withinTime(new SystemClock(), WAIT_MS, waiting);
+  if (value === undefined) throw new CodedError('deadline', 'the sign-in was not completed within ten minutes');
+  return value;
 }

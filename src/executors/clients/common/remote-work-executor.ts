@@ -1,5 +1,6 @@
 /** Runs containers and Kubernetes Jobs through a client thread, and removes them when their attempts end. */
 
+import { withinTime } from '../../../base/clock.ts';
 import { SystemClock } from '../../../base/system-clock.ts';
 import { endingOf, MEMORY_STOP } from '../../endings.ts';
 import type { AttemptSpec, Ending, Executor, OutputPart, OutputRange, ResumedRun } from '../../executor.ts';
@@ -120,16 +121,7 @@ export class RemoteWorkExecutor implements Executor {
   }
 
   /** Always resolves within `REMOVE_MS`. Anything that could not be removed is found after the next restart. */
-  #remove(spec: AttemptSpec): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = CLOCK.after(REMOVE_MS, resolve);
-      this.#options
-        .remove(spec)
-        .catch(() => {})
-        .finally(() => {
-          timer.cancel();
-          resolve();
-        });
-    });
+  async #remove(spec: AttemptSpec): Promise<void> {
+    await withinTime(CLOCK, REMOVE_MS, this.#options.remove(spec)).catch(() => {});
   }
 }
