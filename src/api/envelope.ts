@@ -1,6 +1,7 @@
 /** Parses a request around the payloads or results that it carries, which stay text. */
 import { endOfString } from '../base/json/json-parts.ts';
 import { type JsonText, scannerOf } from '../base/json/json-text.ts';
+import { tryParseJson } from '../base/json/try-parse.ts';
 import { JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
@@ -28,7 +29,7 @@ export function parseEnvelope(written: string, { name, isInRuns }: OpaqueField):
   const cut = cutValues(written, `"${name}"`);
   if (cut === undefined || cut.values.length === 0) return undefined;
   const { text, values } = cut;
-  const value = parseOrNull(text);
+  const value = tryParseJson<Json>(text) ?? null;
   const runs = !isInRuns ? [value] : isJsonMap(value) ? value['runs'] : value;
   const holders = Array.isArray(runs) ? runs.filter((run) => isJsonMap(run) && Array.isArray(run[name])) : [];
   // Otherwise the key is duplicated, or also occurs somewhere else.
@@ -57,12 +58,4 @@ function cutValues(written: string, key: string): { readonly text: string; reado
     at = copied;
   }
   return { text: text + written.slice(copied), values };
-}
-
-function parseOrNull(text: string): Json {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

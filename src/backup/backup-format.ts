@@ -7,6 +7,7 @@
  *   {"rows":812,"outputs":1,"missing":0,"sha256":"9f86…"}               end, with the SHA-256 of all earlier lines
  */
 import { CodedError } from '../base/errors.ts';
+import { tryParseJson } from '../base/json/try-parse.ts';
 
 const BACKUP_FORMAT = 1;
 
@@ -108,10 +109,6 @@ function readHead({ carillon: _, ...fields }: Readonly<Record<string, unknown>>)
 }
 
 function parse(line: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(line);
+  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : undefined;
 }

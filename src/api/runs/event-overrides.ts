@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { CodedError } from '../../base/errors.ts';
 import { compactJson } from '../../base/json/json-parts.ts';
 import { scanWholeJson } from '../../base/json/json-text.ts';
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
@@ -66,12 +67,8 @@ function jsonOfPayload(text: string): string {
   if (!STRUCTURED.test(text)) return JSON.stringify(text);
   const json = scanWholeJson(text, JSON_DEPTH_MAX);
   if (json !== undefined) return json.compact;
-  try {
-    const value: unknown = JSON.parse(text.replace(/^\uFEFF/, ''));
-    return isDeeperThan(JSON_DEPTH_MAX, value) ? JSON.stringify(text) : compactJson(text);
-  } catch {
-    return JSON.stringify(text);
-  }
+  const value = tryParseJson(text.replace(/^\uFEFF/, ''));
+  return value === undefined || isDeeperThan(JSON_DEPTH_MAX, value) ? JSON.stringify(text) : compactJson(text);
 }
 
 /** Such JSON stays text, because serialising it could overflow a node's stack. */

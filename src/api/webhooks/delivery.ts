@@ -1,5 +1,6 @@
 /** Reads a webhook delivery as its sender writes it: the proof of the secret, the event's name, its ID and its payload. */
 import { createHmac } from 'node:crypto';
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { standardSignature } from '../../messages/webhook-signature.ts';
 import { isSameToken } from '../access/token-format.ts';
@@ -83,7 +84,7 @@ function formPayload(body: Uint8Array): Uint8Array | undefined {
 
 /** Standard Webhooks put the name in `type`, and Carillon's notifications in `happening`. */
 function eventInBody(body: Uint8Array): string | undefined {
-  const sent = jsonOfText(Buffer.from(body).toString()) ?? null;
+  const sent = tryParseJson(Buffer.from(body).toString()) ?? null;
   const name = isJsonMap(sent) ? (sent['type'] ?? sent['happening']) : undefined;
   return typeof name === 'string' ? name : undefined;
 }
@@ -96,12 +97,4 @@ function eventName(given: string | undefined): string | undefined {
       .trim()
       .slice(0, EVENT_LENGTH_MAX) || undefined
   );
-}
-
-function jsonOfText(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

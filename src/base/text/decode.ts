@@ -1,5 +1,6 @@
 /** Turns bytes into text, and text into JSON values. Shared by the CLI, settings, secrets, request bodies and output. */
 import { CodedError, messageOf } from '../errors.ts';
+import { tryParseJson } from '../json/try-parse.ts';
 
 const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true });
 const LENIENT_UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -32,12 +33,7 @@ export function parseJsonText(text: string, what: string): unknown {
 }
 
 export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return tryParseJson(text) !== undefined;
 }
 
 export interface ParsedText {

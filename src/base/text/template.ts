@@ -3,6 +3,7 @@
  * {{else}} … {{end}}` and a few functions. Errors are reported when the template is parsed, not when a job fails.
  */
 import { CodedError } from '../errors.ts';
+import { tryParseJson } from '../json/try-parse.ts';
 import { withNearestName } from './nearest-name.ts';
 
 export type Values = Readonly<Record<string, string>>;
@@ -116,11 +117,7 @@ class Parser {
 
 function isLiteral(word: string): boolean {
   if (!word.startsWith('"')) return word.startsWith('`');
-  try {
-    return typeof JSON.parse(word) === 'string';
-  } catch {
-    return false;
-  }
+  return typeof tryParseJson(word) === 'string';
 }
 
 function templateError(what: string): CodedError {

@@ -8,6 +8,7 @@
  *   {"type": "error", "text": "no such customer", "retry": false}
  */
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { REASON_CHARACTERS_MAX, type RetryHint } from '../../jobs/execution.ts';
 import { progressOf, progressText, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { delayWarnings, RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
@@ -127,12 +128,8 @@ export class ProgramMessages {
 
 /** Returns an empty object if the line is not JSON. */
 function messageIn(line: Buffer): Message {
-  try {
-    // The line starts with a brace, so it is an object.
-    return JSON.parse(line.toString()) as Message;
-  } catch {
-    return {};
-  }
+  // The line starts with a brace, so it is an object.
+  return tryParseJson<Message>(line.toString()) ?? {};
 }
 
 function textOf(value: unknown): string {

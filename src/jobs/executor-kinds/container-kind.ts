@@ -1,4 +1,6 @@
 /** The options of the `container` executor, and the option parsers that the `kubernetes` executor shares. */
+
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { choice, duration, type OptionDocs, parsed, requiredOption, size, text } from '../options/option.ts';
 import { splitWords } from '../options/split-words.ts';
 import { readVariables, type Variables } from '../values/variables.ts';
@@ -88,10 +90,6 @@ function parseVolumes(given: string): readonly string[] | undefined {
 }
 
 function parseList(given: string): readonly string[] | undefined {
-  try {
-    const list: unknown = JSON.parse(given);
-    return Array.isArray(list) && list.every((one) => typeof one === 'string') ? list : undefined;
-  } catch {
-    return undefined;
-  }
+  const list = tryParseJson(given);
+  return Array.isArray(list) && list.every((one) => typeof one === 'string') ? list : undefined;
 }

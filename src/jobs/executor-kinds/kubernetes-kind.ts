@@ -1,4 +1,6 @@
 /** Describes the `kubernetes` executor, and validates its options. */
+
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { duration, type OptionValues, size, text } from '../options/option.ts';
 import type { OptionReader } from '../options/option-reader.ts';
 import { environment, words } from './container-kind.ts';
@@ -55,10 +57,6 @@ const KINDS = new Set(['Job', 'CronJob']);
 function kindIn(manifest: string): string | undefined {
   const [, inYaml] = /^kind:[ \t]*["']?(\w+)/m.exec(manifest) ?? [];
   if (inYaml !== undefined || !manifest.trimStart().startsWith('{')) return inYaml;
-  try {
-    const { kind } = JSON.parse(manifest) as { readonly kind?: unknown };
-    return typeof kind === 'string' ? kind : undefined;
-  } catch {
-    return undefined;
-  }
+  const kind = tryParseJson<{ readonly kind?: unknown }>(manifest)?.kind;
+  return typeof kind === 'string' ? kind : undefined;
 }

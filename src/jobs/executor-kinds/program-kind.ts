@@ -3,6 +3,7 @@
  * start it and which options it takes. Every custom executor also has `timeout`, `mem_limit` and `payload`.
  */
 import type { ValidationError } from '../../base/errors.ts';
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import {
   choice,
@@ -89,7 +90,7 @@ const PROGRAM_TYPES: Readonly<Record<string, Type>> = {
   number: { parse: parseNumber, allowed: 'a number' },
   boolean: { parse: parseGoBool, allowed: BOOLEAN_SYNTAX },
   duration: { parse: parseSeconds, allowed: 'a duration such as 90s or 1h30m' },
-  json: { parse: parseJson, allowed: 'JSON' },
+  json: { parse: tryParseJson<Json>, allowed: 'JSON' },
 };
 
 const OPTION_FIELDS = ['type', 'values', 'meaning', 'required', 'default'];
@@ -155,12 +156,4 @@ function parseNumber(text: string): number | undefined {
 function parseSeconds(text: string): number | undefined {
   const durationMs = parseTimeLimit(text);
   return durationMs === undefined ? undefined : (durationMs ?? 0) / 1_000;
-}
-
-function parseJson(text: string): Json | undefined {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,5 +1,6 @@
 /** Parses the options of the `http` executor, which are compatible with Dkron's. */
 
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { PATTERN_SYNTAX, type Pattern, parsePattern } from './go-regexp.ts';
 import {
   BOOLEAN_SYNTAX,
@@ -102,12 +103,8 @@ export function parseHeaders(text: string): Headers | undefined {
 /** Accepts a JSON list of lines (Dkron's format), a JSON object, or plain lines. */
 function headerLines(text: string): readonly string[] | undefined {
   if (!/^[[{]/.test(text)) return text.split('\n');
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(text);
+  if (value === undefined) return undefined;
   const lines: readonly unknown[] = Array.isArray(value)
     ? value
     : // A repeated header has a list of values.

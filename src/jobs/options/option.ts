@@ -3,6 +3,7 @@
  * and the form in the web UI. As in Dkron, a job stores option values as strings.
  */
 
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { parseKeyword, readWholeNumber } from '../values/scalars.ts';
 import { parseSize } from '../values/size.ts';
 import {
@@ -145,12 +146,7 @@ export function texts(docs: OptionDocs): Option<Readonly<Record<string, string>>
 }
 
 function parseTexts(given: string): Readonly<Record<string, string>> | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(given);
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(given);
   if (value === null || typeof value !== 'object' || Array.isArray(value)) return undefined;
   const pairs = Object.entries(value);
   return pairs.some(([, own]) => typeof own === 'object')

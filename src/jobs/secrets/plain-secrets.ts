@@ -2,6 +2,8 @@
  * Finds and masks plaintext secrets in a job. They are recognised by the names of options, variables and headers (such
  * as `saslPassword`, `API_KEY` and `Authorization`) and by their position in a URL.
  */
+
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import { depthOfJson } from '../../base/text/json-depth.ts';
 import { MASK } from '../../base/text/mask-sign.ts';
 import { isJsonMap, type Json } from '../values/field-types.ts';
@@ -91,12 +93,8 @@ const SEARCH_DEPTH_MAX = 100;
 /** Returns undefined if the text is not a JSON object or array. */
 function hideJson(path: string, text: string, found: OnSecretFound): string | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
-  let value: Json;
-  try {
-    value = JSON.parse(text) as Json;
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson<Json>(text);
+  if (value === undefined) return undefined;
   if (depthOfJson(text) > SEARCH_DEPTH_MAX) return MASK;
   const isLines = Array.isArray(value) && path.endsWith('.headers');
   const hidden = isLines

@@ -1,4 +1,6 @@
 /** Parses and formats the `env` option: `A=1,B=2` as in Dkron, or a JSON object if a value contains a comma. */
+
+import { tryParseJson } from '../../base/json/try-parse.ts';
 import type { Json } from './field-types.ts';
 
 export type Variables = Readonly<Record<string, string>>;
@@ -58,12 +60,8 @@ function pairOf(line: Json): readonly [string, Json] {
 }
 
 function readObject(text: string): Variables | string {
-  let value: Json;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return text;
-  }
+  const value = tryParseJson<Json>(text);
+  if (value === undefined) return text;
   const wrong = Object.entries(value as Readonly<Record<string, Json>>).find((pair) => !isVariable(pair));
   return wrong === undefined ? (value as Variables) : wrong[0];
 }
