@@ -19,9 +19,10 @@ import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run
 import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
 import { reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
 import { hasSameInput } from '../scheduler/state/runs/checkpoints.ts';
+import { putRows } from '../store/async-storage.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Loss } from './archive/lost-runs.ts';
-import { pagesOf, putRows } from './verify/scratch.ts';
+import { pagesOf } from './verify/scratch.ts';
 
 export type BackupState = Pick<StateSource, 'get' | 'meta'>;
 

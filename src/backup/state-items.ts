@@ -17,6 +17,7 @@ import { KIND_NAMES, ROW_KINDS } from '../scheduler/state/model/row-kinds.ts';
 import type { AttemptRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { RunRow } from '../scheduler/state/model/run-row.ts';
 import { RowSum } from '../scheduler/storage/row-sum.ts';
+import { scanPage, scanPages } from '../store/async-storage.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
 import { type BackupHead, type BackupItem, type BackupOutput, writeItem } from './backup-format.ts';
 
@@ -93,7 +94,7 @@ export function refusePartial(meta: Pick<MetaRow, 'restoring'>): void {
 
 async function readHead(snapshot: StorageSnapshot, source: StateSource): Promise<BackupHead> {
   const { isJobsOnly, hasOutputs, uuid, version } = source;
-  const read = async (key: string) => (await page(snapshot, key, `${key}\0`))[0]?.value;
+  const read = async (key: string) => (await scanPage(snapshot, { ...PAGE, from: key, to: `${key}\0` }))[0]?.value;
   const [meta, hash] = [await read(keys.meta), await read(HASH_KEY)];
   if (meta === undefined || hash === undefined) throw new CodedError('no-leader', 'this server has no state yet');
   const row = decodeRow<MetaRow>(meta);
@@ -119,23 +120,8 @@ async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGen
   }
 }
 
-async function* pagesOf(snapshot: StorageSnapshot, prefix: string): AsyncGenerator<readonly Row[]> {
-  for (let from = prefix; ;) {
-    const rows = await page(snapshot, from, endOfPrefix(prefix));
-    if (rows.length > 0) yield rows;
-    const last = rows.at(-1);
-    if (last === undefined) return;
-    from = `${last.key}\0`;
-  }
-}
-
-function page(snapshot: StorageSnapshot, from: string, to: string): Promise<readonly Row[]> {
-  return new Promise((resolve, reject) => {
-    snapshot.scan({ ...PAGE, from, to }, (error, rows) => {
-      if (error === null) resolve(rows);
-      else reject(error);
-    });
-  });
+function pagesOf(snapshot: StorageSnapshot, prefix: string): AsyncIterable<readonly Row[]> {
+  return scanPages(snapshot, { ...PAGE, from: prefix, to: endOfPrefix(prefix) });
 }
 
 function textOf(bytes: Uint8Array): string {

@@ -1,4 +1,6 @@
 /** Reads the log that any release has stored, without repairing it on disk. */
+
+import { promisify } from 'node:util';
 import { CodedError } from '../base/errors.ts';
 import type { Identity } from '../cluster/identity.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
@@ -49,9 +51,7 @@ export function configurationOf(log: LogStore): Configuration {
 
 export async function* entriesOf(log: LogStore, afterIndex: number, lastIndex: number): AsyncIterable<Entry> {
   for (let from = afterIndex + 1; from <= lastIndex;) {
-    const entries = await new Promise<readonly Entry[]>((resolve, reject) =>
-      log.read(from, lastIndex + 1, BATCH_BYTES, (error, read) => (error === null ? resolve(read) : reject(error))),
-    );
+    const entries = await promisify(log.read.bind(log))(from, lastIndex + 1, BATCH_BYTES);
     if (entries.length === 0) throw new CodedError('directory-unusable', `entry ${from} is missing from the log`);
     yield* entries;
     from += entries.length;

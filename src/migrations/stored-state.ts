@@ -10,9 +10,10 @@ import { openChecked } from '../scheduler/storage/checked-storage.ts';
 import { whyDistrusted } from '../scheduler/storage/open-state.ts';
 import { FIRST_NAME, readStateNames } from '../scheduler/storage/state-names.ts';
 import { noteBadBlocks } from '../scheduler/storage/verify.ts';
+import { putRows, scanPages } from '../store/async-storage.ts';
 import type { Disk } from '../store/disk.ts';
 import { DamageError, isCorruptionError } from '../store/open-error.ts';
-import { isStorageKey, type Row, type Storage, type StorageSnapshot } from '../store/storage.ts';
+import { isStorageKey, type Storage } from '../store/storage.ts';
 
 export interface StoredState {
   readonly name: string;
@@ -23,7 +24,7 @@ export interface StoredState {
 
 /** The version of the `meta` row in data format 1. */
 const FORMAT_1_VERSION = 2;
-const PAGE = { to: '\x7f', limit: 2_000, enoughBytes: 2 ** 20 } as const;
+const ALL_ROWS = { from: '', to: '\x7f', limit: 2_000, enoughBytes: 2 ** 20 } as const;
 
 /** Reads only the `meta` row. Returns a reason if there is no state, or if it is from before the cluster was formed. */
 export async function findStoredState(disk: Disk): Promise<StoredState | string> {
@@ -58,7 +59,7 @@ async function describe(name: string, storage: Storage): Promise<StoredState | s
   const isFormat1 = version <= FORMAT_1_VERSION;
   // A format switch marks its result with level 11. Below that, it was a draft, which may lack rows.
   if (!isFormat1 && meta.featureLevel <= 10) return 'it is an unfinished conversion';
-  const bytes = (await storage.fileBytes?.('', PAGE.to)) ?? 0;
+  const bytes = (await storage.fileBytes?.('', ALL_ROWS.to)) ?? 0;
   return { name, meta: { ...meta, featureLevel: meta.featureLevel ?? 1 }, isFormat1, bytes };
 }
 
@@ -71,12 +72,12 @@ export async function copyStoredState(disk: Disk, state: StoredState, destinatio
   const snapshot = source.snapshot();
   try {
     let sum = 0;
-    for (let rows = await page(snapshot, ''); rows.length > 0; rows = await page(snapshot, `${rows.at(-1)?.key}\0`)) {
+    for await (const rows of scanPages(snapshot, ALL_ROWS)) {
       for (const { key, value } of rows) {
         if (!isStorageKey(key)) return 'a key is invalid';
         if (key !== keys.meta && key !== HASH_KEY) sum = (sum + hash(key, value)) >>> 0;
       }
-      await write(destination, rows);
+      await putRows(destination, rows);
     }
     return sum === readRowHash(source) ? null : 'its data does not match its checksum';
   } catch (error) {
@@ -94,17 +95,4 @@ function hashFormat1Row(key: string, value: Uint8Array): number {
 
 function findingOf(error: unknown): string {
   return error instanceof DamageError ? error.finding : messageOf(error);
-}
-
-function page(snapshot: StorageSnapshot, from: string): Promise<readonly Row[]> {
-  return new Promise((resolve, reject) =>
-    snapshot.scan({ ...PAGE, from }, (error, rows) => (error === null ? resolve(rows) : reject(error))),
-  );
-}
-
-function write(storage: Storage, rows: readonly Row[]): Promise<void> {
-  const batch = rows.map(({ key, value }) => ({ type: 'put', key, value }) as const);
-  return new Promise((resolve, reject) =>
-    storage.write(batch, (error) => (error === null ? resolve() : reject(error))),
-  );
 }

@@ -1,4 +1,6 @@
 /** Rebuilds an empty state from a log that began at an older feature level, as far as today's rules cannot. */
+
+import { promisify } from 'node:util';
 import type { Log } from '../base/telemetry.ts';
 import type { LogStore } from '../raft/log/log-store.ts';
 import type { Entry } from '../raft/model/raft-protocol.ts';
@@ -56,7 +58,5 @@ async function commandAfter(logStore: LogStore, index: number): Promise<Entry | 
 }
 
 function read(logStore: LogStore, index: number): Promise<readonly Entry[]> {
-  return new Promise((resolve, reject) =>
-    logStore.read(index, index + 1, 0, (error, entries) => (error === null ? resolve(entries) : reject(error))),
-  );
+  return promisify(logStore.read.bind(logStore))(index, index + 1, 0);
 }

@@ -10,6 +10,7 @@
  * A clock reset (`reset-clock.ts`) has lost no entries, so it keeps the active runs.
  */
 
+import { promisify } from 'node:util';
 import { CodedError } from '../base/errors.ts';
 import { offeredLevel } from '../base/offered-level.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -166,12 +167,8 @@ async function applyAll(state: State, store: LogStore): Promise<void> {
     const from = state.meta.appliedIndex + 1;
     const entries =
       store.slice(from, store.lastIndex + 1, BATCH_BYTES) ??
-      (await new Promise<ReturnType<LogStore['slice']>>((resolve, reject) =>
-        store.read(from, store.lastIndex + 1, BATCH_BYTES, (error, read) =>
-          error === null ? resolve(read) : reject(error),
-        ),
-      ));
-    if (entries === undefined || entries.length === 0)
+      (await promisify(store.read.bind(store))(from, store.lastIndex + 1, BATCH_BYTES));
+    if (entries.length === 0)
       throw new CodedError(
         'directory-unusable',
         `the state ends at entry ${from - 1}, and the next entry is missing from the log`,
@@ -186,5 +183,5 @@ async function applyAll(state: State, store: LogStore): Promise<void> {
 }
 
 function flush(state: State): Promise<void> {
-  return new Promise((resolve, reject) => state.flush((error) => (error === null ? resolve() : reject(error))));
+  return promisify(state.flush.bind(state))();
 }

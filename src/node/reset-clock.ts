@@ -8,6 +8,7 @@ import type { Zones } from '../jobs/schedule/time/zone.ts';
 import { FalseFuture } from '../scheduler/rewind/false-future.ts';
 import { rewindState } from '../scheduler/rewind/rewind-state.ts';
 import type { State } from '../scheduler/state/core/state.ts';
+import { scanPages } from '../store/async-storage.ts';
 import { DAMAGED_PARTS } from '../store/damage.ts';
 import { readDamage, writeDamage } from '../store/damage-records.ts';
 import type { Disk } from '../store/disk.ts';
@@ -40,13 +41,11 @@ export async function resetClock(disk: Disk, state: State, zones: Zones, nowMs: 
 
 /** Otherwise a time that runs again would show the output of its early run. */
 async function rewindOutputs(storage: Storage, future: FalseFuture): Promise<void> {
-  const [scan, write] = [promisify(storage.scan.bind(storage)), promisify(storage.write.bind(storage))];
-  for (let from = ORDER_PREFIX; ;) {
-    const rows = await scan({ from, to: endOfPrefix(ORDER_PREFIX), limit: ROWS_PER_PAGE });
+  const write = promisify(storage.write.bind(storage));
+  const range = { from: ORDER_PREFIX, to: endOfPrefix(ORDER_PREFIX), limit: ROWS_PER_PAGE };
+  for await (const rows of scanPages(storage, range)) {
     if (!rows.every(({ key }) => isStorageKey(key))) throw corruptionError('a key is invalid');
     const writes = rows.flatMap(({ key }) => moveOutput(storage, key, (id) => future.renamed(id), future.nowMs));
     if (writes.length > 0) await write(writes);
-    if (rows.length < ROWS_PER_PAGE) return;
-    from = `${rows.at(-1)?.key}\0`;
   }
 }

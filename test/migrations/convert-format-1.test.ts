@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { putRows } from '../../src/backup/verify/scratch.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { convertFormat1 } from '../../src/migrations/convert-format-1.ts';
 import { loadLevel17Replayer } from '../../src/migrations/replayers.ts';
 import { readRowHash } from '../../src/scheduler/state/core/overlay.ts';
 import { readMeta } from '../../src/scheduler/state/core/state.ts';
 import { OLDEST_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { putRows } from '../../src/store/async-storage.ts';
 import { FrozenMachine } from '../scheduler/frozen-machine.ts';
 import { newStorage, storageOf } from './format-1-state.ts';
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import type { BackupEnd, BackupHead, BackupRow } from '../../src/backup/backup-format.ts';
 import { type BackupRows, convertBackup } from '../../src/backup/converted-backup.ts';
-import { putRows } from '../../src/backup/verify/scratch.ts';
 import { convertFormat1 } from '../../src/migrations/convert-format-1.ts';
 import { HASH_KEY, readRowHash } from '../../src/scheduler/state/core/overlay.ts';
 import type { RestoredRow } from '../../src/scheduler/state/model/meta-fields.ts';
+import { putRows } from '../../src/store/async-storage.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { runningClock } from '../helpers/running-clock.ts';
 import type { FrozenMachine } from '../scheduler/frozen-machine.ts';

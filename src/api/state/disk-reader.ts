@@ -5,6 +5,7 @@ import type { RowSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, type RowOfKind, rangeOf, type ScannedKind } from '../../scheduler/state/model/row-keys.ts';
 import type { RowAt } from '../../scheduler/state/model/state-row.ts';
+import { scanPage } from '../../store/async-storage.ts';
 import type { StateDamage } from '../../store/damage.ts';
 import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
 
@@ -38,13 +39,8 @@ export class DiskReader {
   }
 
   /** At most `limit` rows of [from, to). */
-  page(from: string, to: string, limit: number, reverse = false): Promise<readonly Row[]> {
-    return new Promise((resolve, reject) => {
-      this.#storage().scan({ from, to, limit, reverse }, (error, rows) => {
-        if (error === null) resolve(rows);
-        else reject(error);
-      });
-    });
+  async page(from: string, to: string, limit: number, reverse = false): Promise<readonly Row[]> {
+    return await scanPage(this.#storage(), { from, to, limit, reverse });
   }
 
   /** See `Storage.fileBytes`. */

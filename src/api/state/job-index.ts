@@ -12,6 +12,7 @@ import { afterPrefix, keys, prefixOf, rangeOf } from '../../scheduler/state/mode
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { Changes } from '../../scheduler/storage/changes.ts';
+import { scanPage } from '../../store/async-storage.ts';
 import type { Row, StorageSnapshot } from '../../store/storage.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -203,10 +204,5 @@ export class JobIndex {
 
 function page(snapshot: StorageSnapshot, kind: 'job' | 'status', from: string): Promise<readonly Row[]> {
   const [prefix, to] = rangeOf(kind);
-  return new Promise((resolve, reject) => {
-    snapshot.scan({ from: `${prefix}${from}`, to, limit: JOBS_PER_TURN }, (error, rows) => {
-      if (error === null) resolve(rows);
-      else reject(error);
-    });
-  });
+  return scanPage(snapshot, { from: `${prefix}${from}`, to, limit: JOBS_PER_TURN });
 }

@@ -1,10 +1,10 @@
 /** Copies a backup's rows into an empty storage. Those of data format 1 are converted. */
 import { CodedError } from '../../base/errors.ts';
 import type { Violation } from '../../scheduler/invariants/inspection.ts';
+import { putRows } from '../../store/async-storage.ts';
 import { isStorageKey, type Row, type Storage } from '../../store/storage.ts';
 import type { BackupHead, BackupItem } from '../backup-format.ts';
 import { canCheckRows } from '../restorable.ts';
-import { putRows } from './scratch.ts';
 
 type Report = (violation: Violation) => void;
 

@@ -1,9 +1,8 @@
-/** Reads and writes the temporary storages of a verification, in bounded memory. */
-import { promisify } from 'node:util';
 import type { Pair, Totals } from '../../scheduler/invariants/totals.ts';
 import { escaped } from '../../scheduler/state/model/key-parts.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import type { StateRow } from '../../scheduler/state/model/state-row.ts';
+import { putRows, scanPages } from '../../store/async-storage.ts';
 import { endOfPrefix, type Row, type Storage } from '../../store/storage.ts';
 
 const ROWS_PER_PAGE = 100;
@@ -54,18 +53,8 @@ export function cachedRows(storage: Storage): (key: string) => StateRow | undefi
   };
 }
 
-export async function* pagesOf(storage: Storage, prefix = ''): AsyncIterable<readonly Row[]> {
-  const scan = promisify(storage.scan.bind(storage));
-  for (let from = prefix; ;) {
-    const rows = await scan({ from, to: endOfPrefix(prefix), limit: ROWS_PER_PAGE });
-    yield rows;
-    if (rows.length < ROWS_PER_PAGE) return;
-    from = `${rows.at(-1)?.key}\0`;
-  }
-}
-
-export async function putRows(storage: Storage, rows: readonly Row[]): Promise<void> {
-  await promisify(storage.write.bind(storage))(rows.map((row) => ({ type: 'put', ...row })));
+export function pagesOf(storage: Storage, prefix = ''): AsyncIterable<readonly Row[]> {
+  return scanPages(storage, { from: prefix, to: endOfPrefix(prefix), limit: ROWS_PER_PAGE });
 }
 
 function pairOf(value: Uint8Array | undefined): Pair {

@@ -9,7 +9,9 @@
  */
 import { CodedError } from '../../base/errors.ts';
 import { failsCrc, withCrc } from '../../base/json/checked-json.ts';
-import { endOfPrefix, type PutWrite, type Row, type Storage } from '../../store/storage.ts';
+import { tryParseJson } from '../../base/json/try-parse.ts';
+import { scanPages } from '../../store/async-storage.ts';
+import { endOfPrefix, type PutWrite, type Storage } from '../../store/storage.ts';
 import type { AttemptOrder, Finish } from '../protocol.ts';
 
 export interface StartRecord {
@@ -98,21 +100,10 @@ interface Found<Content> {
 }
 
 async function readAll<Content>(storage: Storage, prefix: string): Promise<readonly Found<Content>[]> {
-  const all: Row[] = [];
-  for (let from = prefix; ;) {
-    const range = { from, to: endOfPrefix(prefix), limit: SCAN_ROWS };
-    const rows = await new Promise<readonly Row[]>((resolve, reject) => {
-      storage.scan(range, (error, found) => (error === null ? resolve(found) : reject(error)));
-    });
-    all.push(...rows);
-    const last = rows.at(-1);
-    if (last === undefined || rows.length < SCAN_ROWS) break;
-    // Appending a space gives the next possible key.
-    from = `${last.key} `;
-  }
-  return all.map(({ key, value }) => {
+  const pages = await Array.fromAsync(scanPages(storage, { from: prefix, to: endOfPrefix(prefix), limit: SCAN_ROWS }));
+  return pages.flat().map(({ key, value }) => {
     const execution = key.slice(prefix.length);
-    const row = parse(value);
+    const row = tryParseJson<Record<string, unknown>>(Buffer.from(value).toString('utf8'));
     if (row === undefined || failsCrc(row)) return { execution, content: undefined };
     const { version, crc: _crc, ...content } = row;
     if (version !== ROW_VERSION) {
@@ -121,12 +112,4 @@ async function readAll<Content>(storage: Storage, prefix: string): Promise<reado
     }
     return { execution, content: content as Partial<Content> };
   });
-}
-
-function parse(value: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    return JSON.parse(Buffer.from(value).toString('utf8'));
-  } catch {
-    return undefined;
-  }
 }

@@ -3,6 +3,7 @@
  * with the stored row hash, because LevelDB can lose or alter rows without reporting an error.
  */
 import { messageOf } from '../../base/errors.ts';
+import { scanPages } from '../../store/async-storage.ts';
 import type { Disk } from '../../store/disk.ts';
 import { DamageError, isCorruptionError } from '../../store/open-error.ts';
 import type { Storage, StorageSnapshot } from '../../store/storage.ts';
@@ -15,7 +16,7 @@ const CLEAN_STOP_FILE = 'clean-stop';
 /** If not empty, the state is verified even after a clean shutdown. */
 const SUSPECT_FILE = 'suspect-state';
 const NO_BYTES: Uint8Array = new Uint8Array(0);
-const PAGE = { to: '\x7f', limit: 2_000, enoughBytes: 2 ** 20 } as const;
+const ALL_ROWS = { from: '', to: '\x7f', limit: 2_000, enoughBytes: 2 ** 20 } as const;
 
 /** Returns a description of the corruption, or null if there is none. Call it before the state is used. */
 export async function findCorruption(
@@ -69,25 +70,10 @@ function cleanStopRecord(name: string, storage: Storage): string {
 /** Also looks up each row in `lookups`, because scans bypass the filters and indexes of LevelDB's tables. */
 async function sumRows(snapshot: StorageSnapshot, lookups: Storage | null): Promise<RowSum> {
   const sum = new RowSum();
-  for (let from = ''; ;) {
-    const rows = await page(snapshot, from);
+  for await (const rows of scanPages(snapshot, ALL_ROWS)) {
     sum.add(rows);
     const lost = lookups && rows.find(({ key, value }) => Buffer.compare(lookups.get(key) ?? NO_BYTES, value) !== 0);
     if (lost) throw new DamageError(`row ${JSON.stringify(lost.key)} cannot be found by its key`);
-    const last = rows.at(-1);
-    if (last === undefined) return sum;
-    from = `${last.key}\0`;
   }
-}
-
-function page(
-  snapshot: StorageSnapshot,
-  from: string,
-): Promise<readonly { readonly key: string; readonly value: Uint8Array }[]> {
-  return new Promise((resolve, reject) => {
-    snapshot.scan({ ...PAGE, from }, (error, rows) => {
-      if (error === null) resolve(rows);
-      else reject(error);
-    });
-  });
+  return sum;
 }
