@@ -1,6 +1,6 @@
 /** Opens a backup location, which may be local or in S3. */
 import { createReadStream } from 'node:fs';
-import { CodedError } from '../base/errors.ts';
+import { CodedError, READ_ERRORS } from '../base/errors.ts';
 import type { TreeStore } from './backup-store.ts';
 import { openFolderStore } from './system-folder-store.ts';
 import { isS3, openS3Store, readS3File } from './system-s3-store.ts';
@@ -24,9 +24,3 @@ export async function* readBytes(path: string): AsyncGenerator<Uint8Array> {
     throw new CodedError('invalid', READ_ERRORS.get(code) ?? `it cannot be read: ${code}`, { cause });
   }
 }
-
-const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
-  ['ENOENT', 'there is no such file'],
-  ['EACCES', 'permission denied'],
-  ['EISDIR', 'it is a directory'],
-]);

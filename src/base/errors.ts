@@ -176,3 +176,10 @@ export function ignoringStopped(handle: (error: unknown) => void): (error: unkno
     if (!(error instanceof CodedError && error.code === 'stopped')) handle(error);
   };
 }
+
+/** The usual reasons why a file cannot be read, by the system's error code. */
+export const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
+  ['ENOENT', 'there is no such file'],
+  ['EACCES', 'permission denied'],
+  ['EISDIR', 'it is a directory'],
+]);

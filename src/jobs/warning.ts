@@ -1,4 +1,5 @@
 /** Warnings, and the headers that carry them. Shared by the server, the client and the web UI. */
+import { decodedOrLiteral } from '../base/net/percent-decode.ts';
 
 /** The warnings that code tells apart. */
 export const WARNING_REASONS = [
@@ -63,20 +64,11 @@ export function readWarnings(header: (name: string) => string | null | undefined
   const text = header(TEXT_HEADER);
   if (!text) return [];
   const items = header(REASONS_HEADER)?.split(',') ?? [];
-  return decode(text)
+  return decodedOrLiteral(text)
     .split(SEPARATOR)
     .map((message, index) => {
       const [name, length] = items[index]?.trim().split(';effect=') ?? [];
       const reason = WARNING_REASONS.find((known) => known === name);
       return { message, ...(reason && { reason }), ...(length && { effectLength: Number(length) }) };
     });
-}
-
-function decode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    // The text contains a literal percent sign.
-    return text;
-  }
 }

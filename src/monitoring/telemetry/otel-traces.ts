@@ -6,6 +6,7 @@
 
 import type { DiskReader } from '../../api/state/disk-reader.ts';
 import { messageOf } from '../../base/errors.ts';
+import { decodedOrLiteral } from '../../base/net/percent-decode.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { oneLine } from '../../messages/plain-text.ts';
@@ -187,16 +188,8 @@ function rejectedIn(answer: string): { readonly rejected: number; readonly reaso
 function readPairs(text: string): [string, string][] {
   return text.split(',').flatMap((part) => {
     const [, name = '', value = ''] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(part) ?? [];
-    return name === '' ? [] : [[decoded(name), decoded(value)]];
+    return name === '' ? [] : [[decodedOrLiteral(name), decodedOrLiteral(value)]];
   });
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 export interface ExportCursor {

@@ -1,5 +1,5 @@
 import { isS3 } from '../../backup/system-s3-store.ts';
-import { flag, forServers, type SettingDefinition, type SettingsOf } from './definition.ts';
+import { flag, forServers, type SettingDefinition } from './definition.ts';
 import { duration, integer } from './parsers.ts';
 
 export const BACKUP_SETTINGS = {
@@ -47,8 +47,6 @@ export const BACKUP_SETTINGS = {
     none: null,
   },
 } as const satisfies Record<string, SettingDefinition>;
-
-export type BackupSettings = SettingsOf<typeof BACKUP_SETTINGS>;
 
 /** Accepts a path or an S3 URL. Other URLs are rejected, because they would be mistaken for directories. */
 function readLocation(text: string): string | undefined {

@@ -1,17 +1,11 @@
 /** Reads a user's file, standard input or a download, up to the limit for its kind. */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { CodedError } from '../../../base/errors.ts';
+import { CodedError, READ_ERRORS } from '../../../base/errors.ts';
 import { decodeText } from '../../../base/text/decode.ts';
 import { type InputKind, InputMeter } from './input-limits.ts';
 
 const CHUNK_BYTES = 65_536;
 const EMPTY_PIPE_WAIT_MS = 5;
-
-const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
-  ['ENOENT', 'there is no such file'],
-  ['EACCES', 'permission denied'],
-  ['EISDIR', 'it is a directory'],
-]);
 
 /** `file` is `-` for standard input. `what` precedes it in errors. Files that share a meter share its limit. */
 export function readText(file: string, what: string, limit: InputKind | InputMeter): string {
