@@ -59,7 +59,7 @@ test('the TypeScript client packs to the same files without the dependencies of 
   assert.equal(out, '');
 });
 
-test('the Python client installs as a typed wheel with two dependencies, and its first example runs', async () => {
+test('the Python client installs as a typed wheel with one dependency, and its first example runs', async () => {
   const cwd = await temporaryDirectory();
   const python = join(cwd, 'venv/bin/python');
   const pip = (...args: string[]) => runProgram([python, '-m', 'pip', '--disable-pip-version-check', ...args]);
@@ -69,7 +69,7 @@ test('the Python client installs as a typed wheel with two dependencies, and its
   const [requirement] = /carillon @ file:[^`]+/.exec(page) ?? assert.fail('the page shows no requirement');
   await pip('wheel', '--wheel-dir', join(cwd, 'wheels'), requirement.replace('/srv/carillon', encodeURI(ROOT)));
   const wheels = await readdir(join(cwd, 'wheels'));
-  assert.deepEqual(wheels.map((file) => file.split('-')[0]).sort(), ['carillon', 'h11', 'websockets']);
+  assert.deepEqual(wheels.map((file) => file.split('-')[0]).sort(), ['carillon', 'websockets']);
 
   await pip('install', '--no-index', '--find-links', join(cwd, 'wheels'), 'carillon');
 

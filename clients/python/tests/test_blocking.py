@@ -22,10 +22,10 @@ class BlockingTest(ServerTest):
     def test_another_caller_repeats_the_request_of_an_interrupted_sender(self):
         read_body, interruptions = BlockingConnection.read_body, [False, True, False]
 
-        async def interrupt(connection):
+        async def interrupt(connection, head):
             if interruptions.pop(0):
                 raise KeyboardInterrupt
-            return await read_body(connection)
+            return await read_body(connection, head)
 
         self.call(self.mail.enqueue, 1)
         first = self.server.take()

@@ -2,6 +2,8 @@ import socket
 import time
 from unittest import mock
 
+import carillon
+
 from .server import OnLoop, ServerTest
 
 
@@ -44,6 +46,30 @@ class ConnectionTest(ServerTest):
 
         self.assertEqual(run().id, "2")
         self.assertNotIn(retry.connection, [request.connection for request in pooled])
+
+    def test_responses_of_each_framing_are_read_across_small_reads(self):
+        for response in (
+            b"HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok",
+            b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;a=b\r\no\r\n1\r\nk\r\n0\r\nA: b\r\n\r\n",
+            b"HTTP/1.0 200 OK\r\n\r\nok",
+        ):
+            with mock.patch("carillon._http._READ_BYTES", 3), mock.patch("carillon._blocking.wire._READ_BYTES", 3):
+                self.assertEqual(self.exchange(response), "ok")
+
+    def test_an_invalid_response_is_an_outage(self):
+        for response in (
+            b"HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nok",
+            b"HTTP/1.1 101 Switching Protocols\r\n\r\nok",
+            b"HTTP/1.1 103 Early Hints\r\n\r\n" * 100 + b"HTTP/1.1 200 OK\r\n\r\nok",
+        ):
+            self.assertRaises(carillon.UnavailableError, self.exchange, response)
+
+    def exchange(self, response):
+        value = self.call(self.connect(self.server.url, retry_for=0).request, "GET", "/text")
+        request = self.server.take()
+        request.wfile.write(response)
+        request.drop()
+        return value()
 
 
 class ConnectionOnLoopTest(OnLoop, ConnectionTest):

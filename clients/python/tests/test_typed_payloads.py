@@ -12,7 +12,6 @@ from decimal import Decimal
 from typing import Annotated, Any, Generic, Literal, TypeAliasType, TypeVar
 from uuid import UUID, uuid4
 
-import h11
 import pydantic
 import websockets
 from pydantic import BaseModel, Field, RootModel, SecretStr, computed_field
@@ -285,8 +284,7 @@ class TypedPayloadTest(unittest.TestCase):
         program = "from carillon.testing import *; print(FakeCluster().client().queue('q', int | str).enqueue(1).id)"
 
         with tempfile.TemporaryDirectory() as folder:
-            for package in (h11, websockets):
-                os.symlink(package.__path__[0], os.path.join(folder, package.__name__))
+            os.symlink(websockets.__path__[0], os.path.join(folder, "websockets"))
             environment = {**os.environ, "PYTHONPATH": folder}
             output = subprocess.check_output([sys.executable, "-SBc", program], cwd=SOURCE, env=environment)
 

@@ -277,7 +277,7 @@ class Cluster(BaseCluster):
             connection.close_after(within(deadline, timeout))
             connection.send(method, path, headers, body)
             head = await connection.read_head()
-            data = await connection.read_body()
+            data = await connection.read_body(head)
         except BaseException:
             connection.close()
             raise

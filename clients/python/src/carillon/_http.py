@@ -1,15 +1,13 @@
-"""HTTP/1.1 connections. `h11` does no I/O, so the blocking client and the I/O loop share the exchange."""
+"""A minimal HTTP/1.1 client, whose parser the blocking client and the I/O loop share."""
 
 import asyncio
 import math
 import re
 import ssl
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass
 from urllib.parse import urlsplit
-
-import h11
 
 from ._codec import loads
 from ._deadline import within
@@ -22,8 +20,8 @@ _BODY_BYTES_MAX = 256 * 1024 * 1024
 _HEAD_BYTES_MAX = _READ_BYTES = 256 * 1024
 _INTERIM_RESPONSES_MAX = 100
 
-NETWORK_ERRORS = (OSError, EOFError, ValueError, h11.ProtocolError)
-"""ValueError stands for a response that is too large, or is not valid JSON or a valid WebSocket frame."""
+NETWORK_ERRORS = (OSError, EOFError, ValueError)
+"""ValueError stands for a response that is too large, or is not valid HTTP, JSON or WebSocket framing."""
 
 
 @dataclass(frozen=True)
@@ -71,7 +69,9 @@ class BaseConnection(ABC):
 
     def __init__(self, address: Address) -> None:
         self.address = address
-        self._http = h11.Connection(h11.CLIENT, _HEAD_BYTES_MAX)
+        self._input = bytearray()
+        self._method = ""
+        self._will_close = False
 
     @abstractmethod
     def write(self, data: bytes) -> None: ...
@@ -82,52 +82,79 @@ class BaseConnection(ABC):
 
     @property
     def is_kept_alive(self) -> bool:
-        return self._http.our_state is h11.IDLE and not self._http.trailing_data[0]
+        """Whether another request may follow the response that was just read."""
+        return not (self._will_close or self._input)
 
-    @property
-    def upgraded_input(self) -> bytes:
-        """What has been read beyond the head of a 101 response."""
-        return self._http.trailing_data[0]
+    def take_input(self) -> bytes:
+        """Returns what has been read but not parsed, such as the frames after a 101 response."""
+        return self._input.take_bytes()
 
     def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes) -> None:
-        headers = {**headers, "Host": self.address.authority}
-        fields = [(name.encode(), value.encode()) for name, value in headers.items()]
-        if body or method != "GET":
-            fields.append((b"Content-Length", b"%d" % len(body)))
-        request = h11.Request(method=method, target=(self.address.prefix + path).encode(), headers=fields)
-        send = self._http.send
-        self.write(send(request) + (send(h11.Data(body)) if body else b"") + send(h11.EndOfMessage()))
+        framing = [f"Content-Length: {len(body)}"] if body or method != "GET" else []
+        lines = [f"{method} {self.address.prefix}{path} HTTP/1.1", f"Host: {self.address.authority}", *framing]
+        lines += [f"{name}: {value}" for name, value in headers.items() if name != "Host"]
+        self._method = method
+        self.write("\r\n".join([*lines, "", ""]).encode() + body)
 
     async def read_head(self) -> Head:
         for _ in range(_INTERIM_RESPONSES_MAX):
-            event = await self._next_event()
-            assert isinstance(event, h11.Response | h11.InformationalResponse)
-            if event.status_code >= 200 or event.status_code == 101:
-                return Head(
-                    event.status_code, {name.decode(): value.decode("latin-1") for name, value in event.headers}
-                )
+            first, *lines = (await self._read_until(b"\r\n\r\n")).decode("latin-1").split("\r\n")
+            status = int(first.partition(" ")[2][:3])
+            if status >= 200 or status == 101:
+                fields = (line.partition(":") for line in lines)
+                headers = {name.lower(): value.strip() for name, _, value in fields}
+                self._will_close = first.startswith("HTTP/1.0") or "close" in headers.get("connection", "").lower()
+                return Head(status, headers)
         raise ValueError("too many interim responses")
 
-    async def read_body(self) -> bytes:
+    async def read_body(self, head: Head) -> bytes:
         body = bytearray()
-        while isinstance(event := await self._next_event(), h11.Data):
-            body += event.data
-            if len(body) > _BODY_BYTES_MAX:
-                raise ValueError(f"the response exceeds {_BODY_BYTES_MAX} bytes")
-        if self._http.our_state is self._http.their_state is h11.DONE:
-            self._http.start_next_cycle()
-        return bytes(body)
+        async for part in self._read_parts(head):
+            body += part
+            _check_size(len(body))
+        return body.take_bytes()
 
-    async def _next_event(self) -> object:
-        data = None
-        try:
-            while (event := self._http.next_event()) is h11.NEED_DATA:
-                self._http.receive_data(data := await self.read())
-        except h11.RemoteProtocolError as cause:
-            if data == b"":
-                raise EOFError from cause
-            raise
-        return event
+    async def _read_parts(self, head: Head) -> AsyncIterator[bytes]:
+        if head.status == 101:
+            raise ValueError("unexpected status 101")
+        if head.status in (204, 304) or self._method == "HEAD":
+            return
+        if "chunked" in head.headers.get("transfer-encoding", "").lower():
+            while size := int((await self._read_until(b"\r\n")).partition(b";")[0], 16):
+                yield (await self._read_exactly(_check_size(size) + 2))[:-2]
+            while await self._read_until(b"\r\n"):
+                pass
+        elif "content-length" in head.headers:
+            yield await self._read_exactly(_check_size(int(head.headers["content-length"])))
+        else:
+            self._will_close = True
+            yield self.take_input()
+            while part := await self.read():
+                yield part
+
+    async def _read_until(self, separator: bytes) -> bytes:
+        """Consumes the separator, but does not return it."""
+        while (end := self._input.find(separator)) < 0:
+            if len(self._input) > _HEAD_BYTES_MAX:
+                raise ValueError(f"the response headers exceed {_HEAD_BYTES_MAX} bytes")
+            await self._read_more()
+        return self._input.take_bytes(end + len(separator))[:end]
+
+    async def _read_exactly(self, size: int) -> bytes:
+        while len(self._input) < size:
+            await self._read_more()
+        return self._input.take_bytes(size)
+
+    async def _read_more(self) -> None:
+        if not (data := await self.read()):
+            raise EOFError
+        self._input += data
+
+
+def _check_size(size: int) -> int:
+    if not 0 <= size <= _BODY_BYTES_MAX:
+        raise ValueError(f"the response size is not between 0 and {_BODY_BYTES_MAX} bytes")
+    return size
 
 
 class Connection(BaseConnection):

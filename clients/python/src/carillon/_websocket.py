@@ -52,7 +52,7 @@ class WebSocket[C: BaseConnection]:
         """Raises `UpgradeRefused`, or for a temporary failure `UnavailableError` or a network error."""
         address, head = self.connection.address, await self.connection.read_head()
         if head.status in (408, 429) or (head.status >= 500 and head.status != 501):
-            error = error_from_response(address, head, await self.connection.read_body())
+            error = error_from_response(address, head, await self.connection.read_body(head))
             if (seconds := head.headers.get("retry-after", "")).isdecimal():
                 error._retry_after_seconds = min(int(seconds), _RETRY_AFTER_SECONDS_MAX)
             if isinstance(error, UnavailableError):
@@ -61,7 +61,7 @@ class WebSocket[C: BaseConnection]:
             self._protocol.process_response(Response(head.status, "", Headers(head.headers)))
         except InvalidHandshake as cause:
             raise UpgradeRefused(f"{address.url} responded with {head.status}", head.status) from cause
-        self._parse(self.connection.upgraded_input)
+        self._parse(self.connection.take_input())
         return head
 
     @property

@@ -92,7 +92,8 @@ class BlockingCluster(BaseCluster):
             self._check_open()
             connection.set_timeout(within(deadline, timeout))
             connection.send(method, path, headers, body)
-            response = await connection.read_head(), await connection.read_body()
+            head = await connection.read_head()
+            response = head, await connection.read_body(head)
         except BaseException as error:
             connection.close()
             if isinstance(error, NETWORK_ERRORS):
