@@ -83,7 +83,7 @@ export const PAUSE = object(
     restore: optional(
       as(
         object({ earlier_reason: orNull(text('the reason of the pause that the restore replaced; null without one')) }),
-        'present if `carillon restore --job` has set the pause',
+        'present if `carillon restore --job NAME` has set the pause',
       ),
     ),
     by: optional(text('who paused, if known')),

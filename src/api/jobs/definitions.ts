@@ -203,7 +203,7 @@ export const JOB_OPERATIONS = {
       reason: param(plain, 'a human-readable reason, at most 500 characters'),
       earlier_reason: param(
         plain,
-        'for `carillon restore --job`: the reason of the pause that the restore has replaced',
+        'for `carillon restore --job NAME`: the reason of the pause that the restore has replaced',
       ),
       until: param(timeText, '`2h`, `06:00`, `Monday 06:00`, or a time; default: until resumed'),
       metadata: LABELS,
