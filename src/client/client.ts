@@ -3,6 +3,7 @@ import type { Agent } from 'node:http';
 import type { OperationName } from '../api/operation-table.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
 import { CodedError, type ErrorCode, type ErrorFacts, messageOf, type ValidationError } from '../base/errors.ts';
+import { tryParseJson } from '../base/json/try-parse.ts';
 import { isFinished } from '../jobs/run.ts';
 import { readStaleness, type Staleness } from '../jobs/staleness.ts';
 import { joinWarnings, readWarnings, type WarningFields } from '../jobs/warning.ts';
@@ -234,14 +235,10 @@ export function isNoResponders(cause: unknown): boolean {
   return cause instanceof Error && /NoResponders|no responders/i.test(`${cause.name} ${cause.message}`);
 }
 
+/** A text that is not JSON is probably a proxy's error page. */
 function readProblem(text: string): Problem {
-  try {
-    const value: unknown = JSON.parse(text);
-    return value !== null && typeof value === 'object' ? (value as Problem) : {};
-  } catch {
-    // Not JSON, so probably a proxy's error page.
-    return {};
-  }
+  const value = tryParseJson(text);
+  return value !== null && typeof value === 'object' ? (value as Problem) : {};
 }
 
 type Parse = (text: string) => unknown;

@@ -1,6 +1,7 @@
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../base/errors.ts';
 import { failsCrc, withCrc } from '../base/json/checked-json.ts';
+import { tryParseJson } from '../base/json/try-parse.ts';
 import { isId } from './transport/envelope.ts';
 
 /** A node's identity. It is created with the data directory and stored in `node.json`. */
@@ -198,14 +199,10 @@ function areIds(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every((id) => typeof id === 'string' && isId(id));
 }
 
+/** The caller reports an error with the file name. */
 function parseObject(content: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(content));
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
-  } catch {
-    // The caller reports the error with the file name.
-    return undefined;
-  }
+  const value = tryParseJson(new TextDecoder().decode(content));
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
 }
 
 export function rejectForeign(found: Identity, wanted: Omit<IdentityOptions, 'mint'>, label: string): void {

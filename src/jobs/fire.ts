@@ -37,3 +37,12 @@ export interface NotRun {
   readonly outcome: 'skipped' | 'missed';
   readonly reason: FireReason;
 }
+
+/** Consecutive scheduled times with the same outcome. */
+export interface FireRange {
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly count: number;
+  readonly outcome: FireOutcome;
+  readonly reason: FireReason;
+}

@@ -42,7 +42,7 @@ export function hasPauseEnded({ untilMs }: Pause, nowMs: number): boolean {
   return untilMs !== null && untilMs <= nowMs;
 }
 
-/** The reason of a pause in parentheses, to append to a sentence. */
+/** A reason, such as that of a pause, in parentheses, to append to a sentence. */
 export function reasonSuffix(reason: string): string {
   return reason === '' ? '' : ` (${reason})`;
 }

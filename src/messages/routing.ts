@@ -1,7 +1,7 @@
 /** Selects the recipients of a notification from the server's rules and the job's `notify` field. */
 import { sha256Hex } from '../base/hash.ts';
-import { findEmailAddresses } from '../jobs/fields/notify.ts';
-import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
+import { EVENT_TYPES, findEmailAddresses } from '../jobs/fields/notify.ts';
+import type { Happening } from '../jobs/happening.ts';
 import { CLUSTER_EVENT_NAMES, type ClusterEvent, isClusterEvent } from '../jobs/problems/cluster-events.ts';
 import type { JobNotification } from './notification.ts';
 import {
@@ -69,14 +69,12 @@ export function allRecipients(rules: Rules, message: JobNotification | null): re
   const all =
     message === null
       ? [...rules.receivers.keys(), ...rules.rules.flatMap(({ to }) => to.filter((name) => name.includes('@')))]
-      : EVENT_TYPE_NAMES.flatMap((happening) => recipientsOf(rules, { ...message, happening }));
+      : EVENT_TYPES.flatMap((happening) => recipientsOf(rules, { ...message, happening }));
   return [...new Set(all)];
 }
 
-const EVENT_TYPE_NAMES = Object.keys(HAPPENINGS) as Happening[];
-
 /** Everything that a rule's `on` may list. */
-export const RULE_EVENTS: readonly RuleEvent[] = [...EVENT_TYPE_NAMES, ...CLUSTER_EVENT_NAMES];
+export const RULE_EVENTS: readonly RuleEvent[] = [...EVENT_TYPES, ...CLUSTER_EVENT_NAMES];
 
 /** Returns the subscriptions that the leader stores in the state. Recipients are dropped to keep the list short. */
 export function storedSubscriptions(rules: Rules): readonly NotificationSubscription[] {

@@ -6,7 +6,7 @@
 import { OLD_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
 import { type Happening, PROBLEM_EVENTS, withIncludedEvents } from '../jobs/happening.ts';
-import { matchesSelector } from '../jobs/placement/placement.ts';
+import { hasTags } from '../jobs/placement/placement.ts';
 
 /** One subscription from the servers' rules. The leader stores it in the state. */
 export interface NotificationSubscription {
@@ -64,7 +64,7 @@ export function matchingSubscriptions(
     (subscription) =>
       subscription.receiver === undefined &&
       !(subscription.isDefault && notify !== null) &&
-      hasLabels(labels, subscription.labels),
+      hasTags(labels, Object.entries(subscription.labels)),
   );
   const fromRules =
     (job.defaults ?? OLD_DEFAULTS) !== OLD_DEFAULTS
@@ -99,10 +99,4 @@ function jobSubscriptions(subscriptions: readonly NotificationSubscription[], no
     const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? email ?? EMAIL_DEFAULTS;
     return { to, readers, happenings: notify.on ? withIncludedEvents(notify.on) : happenings };
   });
-}
-
-function hasLabels(own: Readonly<Record<string, string>>, wanted: NotificationSubscription['labels']): boolean {
-  return Object.entries(wanted).every(([name, value]) =>
-    matchesSelector(Object.hasOwn(own, name) ? own[name] : undefined, value),
-  );
 }

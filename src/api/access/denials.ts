@@ -16,14 +16,14 @@ const SUM_EVERY_MS = 10_000;
 const RETRY_MS = 5_000;
 const ABOUT_MAX = 255;
 
-interface Options {
+export interface RecorderOptions {
   readonly backend: Pick<Backend, 'submit'>;
   readonly clock: Clock;
   readonly makeRequestId: () => string;
 }
 
 export class DenialAuditor {
-  readonly #options: Options;
+  readonly #options: RecorderOptions;
   #notes: AuditNote[] = [];
   #overflow = 0;
   /** End of the current one-minute window. */
@@ -31,7 +31,7 @@ export class DenialAuditor {
   #windowCount = 0;
   #isBusy = false;
 
-  constructor(options: Options) {
+  constructor(options: RecorderOptions) {
     this.#options = options;
   }
 

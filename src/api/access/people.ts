@@ -88,12 +88,12 @@ export class People {
   async authenticateProxied(peer: Peer, nowMs: number): Promise<CallerPermissions | AuthFailure | undefined> {
     const { proxy } = this.#config;
     if (proxy === null || !proxy.trusts(peer.address)) return undefined;
-    const [user = '', ...others] = peer.header(proxy.userHeader).map(utf8);
+    const [user = '', ...others] = peer.header(proxy.userHeader).map(decodeHeader);
     if (user === '') return undefined;
     const [secret = ''] = peer.header('carillon-proxy-secret');
     if (proxy.secret !== null && !isSameToken(secret, proxy.secret)) return WRONG_PROXY_SECRET;
     // A proxy that appends to the client's headers would let the client choose its identity.
-    const lists = peer.header(proxy.groupsHeader).map(utf8);
+    const lists = peer.header(proxy.groupsHeader).map(decodeHeader);
     if (others.length > 0 || lists.length > 1 || !isUserName(user)) return WRONG_PROXY_HEADERS;
     // Names that differ only in bytes that are not UTF-8 would be the same name.
     if ([user, ...lists].some((text) => text.includes('\ufffd'))) return WRONG_PROXY_HEADERS;
@@ -147,7 +147,7 @@ export class People {
 }
 
 /** Node decodes header bytes as Latin-1. */
-function utf8(text: string): string {
+export function decodeHeader(text: string): string {
   return Buffer.from(text, 'latin1').toString();
 }
 

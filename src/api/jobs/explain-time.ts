@@ -4,7 +4,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { byCallerSuffix } from '../../jobs/caller.ts';
 import { BLACKOUT } from '../../jobs/execution.ts';
 import type { Job } from '../../jobs/job.ts';
-import { hasPauseEnded, type Pause, pausedThroughMs } from '../../jobs/pause.ts';
+import { hasPauseEnded, type Pause, pausedThroughMs, reasonSuffix } from '../../jobs/pause.ts';
 import { CAUSE, isFinished, isRequestedCause } from '../../jobs/run.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import {
@@ -41,7 +41,7 @@ import {
 import { requireJob } from '../require-job.ts';
 import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
-import { inParentheses, stepsOf } from '../runs/run-steps.ts';
+import { stepsOf } from '../runs/run-steps.ts';
 import { isOpen, writeInstantOrNull } from '../view-json.ts';
 import { describeDeliveries, writeDeliveries } from '../webhooks/describe-deliveries.ts';
 import type { RecentStep } from '../workflows/recent-steps.ts';
@@ -396,7 +396,7 @@ function pausedNow(subject: ExplainContext): string {
 function pauseText(subject: ExplainContext, pause: Pause): string {
   const end = pause.untilMs === null ? 'it is resumed' : formatInJobZone(subject, pause.untilMs);
   const is = hasPauseEnded(pause, subject.clusterMs) ? 'was' : 'is';
-  return `the job ${is} paused${byCallerSuffix(pause.by)} until ${end}${inParentheses(pause.reason)}`;
+  return `the job ${is} paused${byCallerSuffix(pause.by)} until ${end}${reasonSuffix(pause.reason)}`;
 }
 
 function nearest(subject: ExplainContext, { previousMs, nextMs }: ScheduledTime): string {

@@ -151,6 +151,6 @@ function subjectOf(value: object): ErrorSubject | string {
 /** Field paths include client-supplied map keys of any length. */
 const FIELD_LENGTH_MAX = 200;
 
-function withShortValue(fault: ValidationError): ValidationError {
+export function withShortValue(fault: ValidationError): ValidationError {
   return { ...fault, field: shorten(fault.field, FIELD_LENGTH_MAX), value: shortenValue(fault.value) };
 }

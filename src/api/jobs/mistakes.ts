@@ -7,9 +7,10 @@ import { fullJob, type Job } from '../../jobs/job.ts';
 import { jobMistakes, passedTime } from '../../jobs/job-mistakes.ts';
 import type { JsonMap } from '../../jobs/values/field-types.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
-import { shorten, shortenValue } from '../json.ts';
+import { shorten } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
+import { withShortValue } from './job-document.ts';
 
 export interface SaveRequest extends ApiRequest {
   /** The job is an earlier version of itself, or comes from a backup of Dkron. */
@@ -33,7 +34,8 @@ export async function refuseMistakes(
     const known = stored === undefined ? [] : [...jobMistakes(stored, programs), ...passedTime(stored, nowMs)];
     const ids = new Set(known.map(idOf));
     const added = all.filter((mistake) => !ids.has(idOf(mistake)));
-    if (added.length > 0) throw invalid(jobSubject(job.name), added.slice(0, VALIDATION_ERRORS_MAX).map(shortened));
+    if (added.length > 0)
+      throw invalid(jobSubject(job.name), added.slice(0, VALIDATION_ERRORS_MAX).map(withShortValue));
   }
   return mistakes.slice(0, VALIDATION_ERRORS_MAX).map(({ field, message }) => `${shorten(field, 200)} ${message}`);
 }
@@ -51,8 +53,4 @@ function isCopy({ id, success_count: successes, uid, modified_index: version }: 
 
 function idOf({ field, value, message }: ValidationError): string {
   return JSON.stringify([field, value, message]);
-}
-
-function shortened(fault: ValidationError): ValidationError {
-  return { ...fault, field: shorten(fault.field, 200), value: shortenValue(fault.value) };
 }

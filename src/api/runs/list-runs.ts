@@ -20,7 +20,7 @@ import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
-import { type DelayedKind, delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
+import { type DelayedKind, delayedRuns, delayedRunsWithKey, type FoundRunId } from './delayed-runs.ts';
 import { finishedRuns, finishedRunsExcept, nextTryMs } from './job-runs.ts';
 import { pageBudget } from './page-budget.ts';
 import { withRepair } from './repair-view.ts';
@@ -50,14 +50,9 @@ export interface RunsPage {
   readonly omitted?: OmittedRuns | undefined;
 }
 
-interface Found {
-  readonly place: RunCursor;
+interface Found extends FoundRunId {
   /** The state from the index of finished runs, which saves reading runs that do not match. */
   readonly state?: RunState;
-  /** Non-matching runs skipped before this one. */
-  readonly skipped?: number;
-  /** This row does not match the filter. It is yielded only to provide the next page's cursor. */
-  readonly isPassed?: true;
 }
 
 /** Rows scanned per page. A page that hits this limit is short, but has a cursor. */

@@ -95,10 +95,6 @@ export function attemptsOf(source: RowLookup, row: RunRow): readonly AttemptRow[
   return attempts;
 }
 
-export function isFailedAttempt({ state }: AttemptRow): boolean {
-  return state === 'failed' || state === 'timed-out' || state === 'lost';
-}
-
 /** Undefined unless the run waits to be retried or discarded. */
 export function keptFailureOf(source: RowLookup, { id, failure }: RunRow): FailureRow | undefined {
   const row = failure === undefined ? undefined : source.get(keys.failure(partsOfRun(id)[0], failure));

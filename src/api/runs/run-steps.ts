@@ -1,6 +1,7 @@
 /** Describes the history of a run as a list of timestamped steps, for the `why` operation. */
 
 import { byCallerSuffix } from '../../jobs/caller.ts';
+import { reasonSuffix } from '../../jobs/pause.ts';
 import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -48,7 +49,7 @@ export function stepsOf({ run, executions: attempts }: FinishedRun, lacking: Wai
   if (left > 0) steps.push({ atMs: (steps.at(-1) as Step).atMs, text: `and ${left} more attempts on other nodes` });
   const stopped = run.stoppedBy === undefined ? '' : `, stopped${byCallerSuffix(run.stoppedBy)}`;
   if (run.finishedMs !== null)
-    steps.push({ atMs: run.finishedMs, text: `the run has ended: ${run.state}${inParentheses(run.reason)}${stopped}` });
+    steps.push({ atMs: run.finishedMs, text: `the run has ended: ${run.state}${reasonSuffix(run.reason)}${stopped}` });
   return steps;
 }
 
@@ -73,9 +74,5 @@ function stepsOfAttempt(execution: ExecutionView): readonly Step[] {
     reason_code: execution.reasonCode,
   });
   const why = state === 'failed' && how !== state ? how + redirectSuffix(reason) + noRetrySuffix(reason) : reason;
-  return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${inParentheses(why)}` }];
-}
-
-export function inParentheses(text: string): string {
-  return text === '' ? '' : ` (${text})`;
+  return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${reasonSuffix(why)}` }];
 }

@@ -2,12 +2,13 @@
 
 import { cacheLast } from '../../base/cache-last.ts';
 import { MINUTE_MS } from '../../base/time-units.ts';
+import { hasError } from '../../jobs/runs/fingerprint.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { AttemptRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
-import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, ROW_VALUES, timeOf } from '../runs/run-fields.ts';
+import { attemptsOf, errorGroupIdOf, headerOf, ROW_VALUES, timeOf } from '../runs/run-fields.ts';
 import type { CountBy } from './definitions.ts';
 import type { Selection } from './scan.ts';
 import type { Match } from './scan-step.ts';
@@ -65,7 +66,7 @@ export class CountGroups {
       this.#bytes += Buffer.byteLength(JSON.stringify(group));
     }
     group.count += 1;
-    group.failed_attempts += attempts.filter(isFailedAttempt).length;
+    group.failed_attempts += attempts.filter(({ state }) => hasError(state)).length;
   }
 
   #describe(value: string, { reader, job, row }: Match, attempt: AttemptRow | undefined): string | undefined {

@@ -1,5 +1,6 @@
 /** Identifies the caller for the audit log. A name from a proxy or from NATS overrides `Carillon-Caller`. */
 import type { Caller } from '../../jobs/caller.ts';
+import { decodeHeader } from '../access/people.ts';
 import { CALLER_HEADER } from '../http-constants.ts';
 import { parseJson } from '../json.ts';
 
@@ -11,7 +12,7 @@ export function readHttpCaller(
   address: string | undefined,
 ): Caller {
   const header = (name: string): string => headers[name]?.toString() ?? '';
-  const names = [...USER_HEADERS, CALLER_HEADER.toLowerCase()].map((name) => clean(utf8(header(name))));
+  const names = [...USER_HEADERS, CALLER_HEADER.toLowerCase()].map((name) => clean(decodeHeader(header(name))));
   return {
     door: 'http',
     ...known('name', ...names),
@@ -67,9 +68,4 @@ function clean(text: unknown): string {
     .slice(0, LENGTH_MAX)
     .replace(/[\p{C}\s]+/gu, ' ')
     .trim();
-}
-
-/** Node decodes header bytes as Latin-1. */
-function utf8(text: string): string {
-  return Buffer.from(text, 'latin1').toString();
 }

@@ -3,10 +3,9 @@
  * proposes at most one small log entry per interval for all of them. Counts that it has not proposed yet are lost if
  * it stops.
  */
-import type { Clock } from '../../base/clock.ts';
 import { type RefusedDelivery, withRefusedDelivery } from '../../jobs/runs/refused-deliveries.ts';
 import type { NotedDeliveries } from '../../scheduler/state/model/intent.ts';
-import type { Backend } from '../backend.ts';
+import type { RecorderOptions } from '../access/denials.ts';
 import { shorten } from '../json.ts';
 
 export const RECORD_EVERY_MS = 2_000;
@@ -17,19 +16,13 @@ const MESSAGE_LENGTH_MAX = 300;
 
 export type UnusedDelivery = Omit<RefusedDelivery, 'count' | 'firstMs' | 'lastMs'>;
 
-interface Options {
-  readonly backend: Pick<Backend, 'submit'>;
-  readonly clock: Clock;
-  readonly makeRequestId: () => string;
-}
-
 export class DeliveryRecorder {
-  readonly #options: Options;
+  readonly #options: RecorderOptions;
   /** By job name, in the order of their first delivery. */
   readonly #waiting = new Map<string, readonly RefusedDelivery[]>();
   #isBusy = false;
 
-  constructor(options: Options) {
+  constructor(options: RecorderOptions) {
     this.#options = options;
   }
 

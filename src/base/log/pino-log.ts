@@ -1,6 +1,7 @@
 /** Implements `Log` with pino: JSON, or readable lines on a terminal. Writes are synchronous, to survive a crash. */
 import { isatty } from 'node:tty';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
+import { tryParseJson } from '../json/try-parse.ts';
 import type { Log, LogFields } from '../telemetry.ts';
 import { isJournal, withPriority } from './system-journald.ts';
 
@@ -90,13 +91,9 @@ const NO_FIELDS: LogFields = {};
 
 /** `12:00:00.123 WARN  message  key=value …` */
 function readableLine(json: string): string {
-  let line: Record<string, unknown>;
-  try {
-    line = JSON.parse(json) as Record<string, unknown>;
-  } catch {
-    // Pass through a line that is not JSON rather than lose it.
-    return json;
-  }
+  const line = tryParseJson<Record<string, unknown>>(json);
+  // Pass through a line that is not JSON rather than lose it.
+  if (line === undefined) return json;
   const { time, level, msg, ...fields } = line;
   const shown = Object.entries(fields).map(([key, value]) => `${key}=${valueText(value)}`);
   const clock = String(time).slice(11, 23);

@@ -27,7 +27,7 @@ const FAILURES_MAX = 1_000;
 const RECEIVERS_MAX = 100;
 const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or email addresses`;
 
-const EVENT_TYPES = Object.keys(HAPPENINGS) as Happening[];
+export const EVENT_TYPES = Object.keys(HAPPENINGS) as Happening[];
 
 const eventTypes: FieldType<readonly Happening[], readonly Happening[]> = {
   ...words(...EVENT_TYPES),

@@ -1,4 +1,5 @@
 /** Adds up the pages of a search, and describes its progress and omissions, for the command line and the web UI. */
+import { counted } from '../../base/text/pluralize.ts';
 
 /** As in the API's response. */
 type SearchPage<Hit = unknown> = {
@@ -49,8 +50,4 @@ export interface DroppedJobs {
 export function droppedRunsText({ jobs, has_more_jobs: hasMore, is_certain: isCertain }: DroppedJobs): string {
   const which = `${jobs.length === 1 && !hasMore ? 'job' : 'jobs'} ${jobs.join(', ')}${hasMore ? ' and others' : ''}`;
   return `a deletion or retention ${isCertain ? 'has' : 'may have'} dropped runs of ${which} in this period, so the result may be incomplete`;
-}
-
-function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 }

@@ -6,6 +6,7 @@ import { crontabMistake, withoutComments } from './cron/crontab-mistakes.ts';
 import { splitCycle, withCycle } from './cron/day-cycle.ts';
 import type { CronList } from './cron/match-list.ts';
 import { parseCron, SCHEDULE_LENGTH_MAX } from './cron/parse-cron.ts';
+import { truncateInput } from './cron/parse-field.ts';
 import { parseStoredDuration, toGoDuration } from './time/duration.ts';
 import { parseInstant, readInstant } from './time/instant.ts';
 
@@ -116,7 +117,7 @@ function parseLines(context: ParseContext, text: string): ParsedSchedule {
     if (parsed.schedule.type !== 'cron') {
       return invalidLine(
         'several cron lines, which can name a year, or this line alone',
-        `'${truncate(line)}' is not a cron expression`,
+        `'${truncateInput(line, 200)}' is not a cron expression`,
       );
     }
     for (const cronLine of parsed.schedule.lines) lines.set(cronLine.text, cronLine);
@@ -188,7 +189,9 @@ function parseLine({ whole, name, zone }: ParseContext, text: string): ParsedSch
   const [fields, cycle] = splitCycle(text);
   const parsed = parseCron(fields, name);
   if (parsed.type === 'fault') {
-    return suggestDescriptor(whole, text) ?? { type: 'fault', fault: { ...parsed.fault, value: truncate(whole) } };
+    return (
+      suggestDescriptor(whole, text) ?? { type: 'fault', fault: { ...parsed.fault, value: truncateInput(whole, 200) } }
+    );
   }
   const line = cycle === undefined ? parsed.line : withCycle(parsed.line, cycle);
   if (typeof line === 'string') return invalid(whole, CYCLE_SYNTAX, line);
@@ -246,13 +249,9 @@ function parseAt(whole: string, argument: string): ParsedSchedule {
   return { type: 'schedule', schedule: { type: 'at', atMs } };
 }
 
-function invalid(value: string, allowed: string, message: string): ParsedSchedule {
-  return { type: 'fault', fault: { field: 'schedule', value: truncate(value), allowed, message } };
-}
-
 /** Truncates the value, because validation errors are shown to users and logged. */
-function truncate(text: string): string {
-  return text.length <= 200 ? text : `${text.slice(0, 200)}…`;
+function invalid(value: string, allowed: string, message: string): ParsedSchedule {
+  return { type: 'fault', fault: { field: 'schedule', value: truncateInput(value, 200), allowed, message } };
 }
 
 /** Converts Dkron's `@after <time> <grace period>` to `@at` with `catch_up`. Returns undefined for any other text. */

@@ -1,5 +1,6 @@
 /** Words an incident report for people: what, how many, since when, the cause, a link and the next command. Nothing is escaped. */
 
+import { counted } from '../../base/text/pluralize.ts';
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
@@ -104,7 +105,7 @@ function notesOf({ jobs, names, expired, joined, recovered, otherCauses = [] }: 
 function listOf({ jobs, names }: Pick<Incident, 'jobs' | 'names'>, namesMax: number): string {
   const shown = names.slice(0, namesMax).map(oneLine);
   if (shown.length === 0) return '';
-  return `${shown.join(', ')}${jobs > shown.length ? `, … and ${formatCount(jobs - shown.length)} more` : ''}`;
+  return `${shown.join(', ')}${jobs > shown.length ? `, … and ${(jobs - shown.length).toLocaleString('en')} more` : ''}`;
 }
 
 /** `shown` is the number of changes for which the message has room. */
@@ -112,7 +113,7 @@ export function footerOf(text: ReportText, shown: number = text.changes.length):
   const hidden = text.changes.slice(shown);
   const more = hidden.length + text.omitted.open + text.omitted.resolved;
   const ended = hidden.filter(({ change }) => change.change === 'resolved').length + text.omitted.resolved;
-  const split = `${formatCount(more - ended)} open, ${formatCount(ended)} ended`;
+  const split = `${(more - ended).toLocaleString('en')} open, ${ended.toLocaleString('en')} ended`;
   return [
     more === 0 ? '' : `… and ${counted(more, 'more change')} (${split}): carillon run failures`,
     text.open === 0 ? `Cluster ${text.cluster}` : `${counted(text.open, 'open incident')} in cluster ${text.cluster}`,
@@ -204,7 +205,7 @@ function problemOf(change: IncidentChange): string {
 function detailOf(change: IncidentChange): string {
   const { kind, jobs, count, cause, advice, isEscalated, isUndercounted, isPast, percent, runType } = change;
   if (kind === DROPPED_FAILURES)
-    return `${formatCount(count)} dropped so far (${lifetimeOf(jobs)}). Dropped runs cannot be retried. ${advice}`;
+    return `${count.toLocaleString('en')} dropped so far (${lifetimeOf(jobs)}). Dropped runs cannot be retried. ${advice}`;
   if (kind === 'unretried-failures' && isMiss(cause)) return remedyOfMiss(cause);
   if (!isFailing(change)) return advice || definitionOf(kind).remedy;
   const type = runType === undefined ? '' : ` (${count > 1 ? 'such as ' : ''}type ${runType})`;
@@ -251,12 +252,4 @@ function isOfJobs({ kind }: IncidentChange): boolean {
 
 function jobsOf({ jobs, names: [first] }: IncidentChange): string {
   return jobs === 1 && first !== undefined ? first : counted(jobs, 'job');
-}
-
-function counted(count: number, noun: string): string {
-  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
-}
-
-function formatCount(count: number): string {
-  return String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 }

@@ -6,7 +6,6 @@
  *   pages of jobs ──► pages of each marked queue's schedules ──► another pass, until one finds nothing left
  */
 
-import type { Log } from '../../base/telemetry.ts';
 import { isMigrated } from '../../jobs/fields/defaults-field.ts';
 import type { Job } from '../../jobs/job.ts';
 import { keptValuesOf } from '../../jobs/kept-values.ts';
@@ -14,16 +13,15 @@ import { migratedTiming, migrationChanges } from '../../jobs/migration.ts';
 import { endOfPrefix } from '../../store/storage.ts';
 import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
-import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Command, type JobMigration, type TimingMigration } from '../state/model/command.ts';
 import { keys, rangeOf } from '../state/model/row-keys.ts';
 import { findSchedule, scheduleSummary } from '../state/model/schedule-lookup.ts';
 import type { ScheduleRow, SchedulesRow } from '../state/model/schedule-rows.ts';
 import type { StateRow } from '../state/model/state-row.ts';
-import { afterRead, type Leader } from './leader.ts';
+import { afterRead } from './leader.ts';
 import { closeChain, reopenChain } from './planning/chain.ts';
 import { planTiming, workOf } from './planning/schedule-steps.ts';
-import type { Schedules } from './planning/schedules.ts';
+import type { PassOptions } from './replanner.ts';
 
 const [FIRST_JOB, JOBS_END] = rangeOf('job');
 const [FIRST_QUEUE, QUEUES_END] = rangeOf('schedules');
@@ -37,15 +35,8 @@ const PASS_PAUSE_MS_MAX = 60_000;
 
 type Page = readonly { readonly key: string; readonly row: StateRow }[];
 
-export interface MigratorOptions {
-  readonly state: State;
-  readonly schedules: Schedules;
-  readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'bindToActor' | 'quarantine'>;
-  readonly log: Log;
-}
-
 export class Migrator {
-  readonly #options: MigratorOptions;
+  readonly #options: PassOptions;
   #isRunning = false;
   /** Whether the current pass has found a row to convert. */
   #hasWork = false;
@@ -53,7 +44,7 @@ export class Migrator {
   /** The uids of the jobs that this leader has logged. It is cleared when the migration ends. */
   readonly #listed = new Set<string>();
 
-  constructor(options: MigratorOptions) {
+  constructor(options: PassOptions) {
     this.#options = options;
   }
 

@@ -26,7 +26,8 @@ import type { Schedules } from './planning/schedules.ts';
 
 const [FIRST_JOB, JOBS_END] = rangeOf('job');
 
-export interface ReplannerOptions {
+/** What a pass over all jobs needs. */
+export interface PassOptions {
   readonly state: State;
   readonly schedules: Schedules;
   readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'bindToActor' | 'quarantine'>;
@@ -58,7 +59,7 @@ interface Page {
 }
 
 export class Replanner {
-  readonly #options: ReplannerOptions;
+  readonly #options: PassOptions;
   #isScanning = false;
   /** False if only calendars have changed. */
   #hasNewZones = false;
@@ -69,7 +70,7 @@ export class Replanner {
   /** Jobs on the current page that are already counted in `#moved`. */
   readonly #counted = new Set<string>();
 
-  constructor(options: ReplannerOptions) {
+  constructor(options: PassOptions) {
     this.#options = options;
   }
 

@@ -1,5 +1,6 @@
 /** Formats a backup's contents and the list of backups, as text and as JSON. */
 import type { BackupContents } from '../../../backup/backup-file.ts';
+import { counted } from '../../../base/text/pluralize.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { relativeTime, table } from '../common/output.ts';
 import { printProgress } from '../common/terminal.ts';
@@ -12,9 +13,9 @@ export function contentsText(
   const { jobs, runs, limits, pauses, tokens, secrets, outputs, missingOutputs } = counts;
   const rest = { 'shared limit': limits, pause: pauses, token: tokens, secret: secrets };
   const contained = [
-    plural(jobs, 'job'),
-    ...(head.isJobsOnly ? [] : [plural(runs, 'run')]),
-    ...Object.entries(rest).flatMap(([noun, count]) => (count === 0 ? [] : [plural(count, noun)])),
+    counted(jobs, 'job'),
+    ...(head.isJobsOnly ? [] : [counted(runs, 'run')]),
+    ...Object.entries(rest).flatMap(([noun, count]) => (count === 0 ? [] : [counted(count, noun)])),
   ];
   const more = missingOutputs > missing.length ? ` and ${missingOutputs - missing.length} more` : '';
   const rows = [
@@ -23,16 +24,18 @@ export function contentsText(
     ['entry', `${head.index}${showsLevel ? `, at feature level ${head.featureLevel}` : ''}`],
     ['written by', `carillon ${head.version}`],
     ['holds', `${contained.join(', ')}${head.isJobsOnly ? '; jobs only' : ''}`],
-    ...(head.isJobsOnly ? [] : [['outputs', head.hasOutputs ? plural(outputs, 'long output') : OUTPUTS_OMITTED]]),
+    ...(head.isJobsOnly ? [] : [['outputs', head.hasOutputs ? counted(outputs, 'long output') : OUTPUTS_OMITTED]]),
     ...(head.isJobsOnly && scheduledQueues > 0 ? [['omits', omittedSchedules(scheduledQueues)]] : []),
-    ...(missingOutputs > 0 ? [['not found', `${plural(missingOutputs, 'output')}: ${missing.join(', ')}${more}`]] : []),
+    ...(missingOutputs > 0
+      ? [['not found', `${counted(missingOutputs, 'output')}: ${missing.join(', ')}${more}`]]
+      : []),
   ];
   const width = Math.max(...rows.map(([name = '']) => name.length));
   return rows.map(([name = '', text]) => `${name.padEnd(width)}  ${text}\n`).join('');
 }
 
 export function omittedSchedules(queues: number): string {
-  return `the schedules of ${plural(queues, 'queue')}: only a full backup contains them`;
+  return `the schedules of ${counted(queues, 'queue')}: only a full backup contains them`;
 }
 
 const OUTPUTS_OMITTED =
@@ -88,10 +91,6 @@ export function contentsJson(contents: BackupContents, more: object = {}): objec
   };
 }
 
-function plural(count: number, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 const SHOWN_EVERY_MS = 200;
 
 export class Progress {
@@ -106,7 +105,7 @@ export class Progress {
   show(rows: number): void {
     if (!this.#isShown || performance.now() - this.#shownMs < SHOWN_EVERY_MS) return;
     this.#shownMs = performance.now();
-    printProgress(`${plural(rows, 'row')}, ${megabytes(this.bytes)} `);
+    printProgress(`${counted(rows, 'row')}, ${megabytes(this.bytes)} `);
   }
 
   end(): void {

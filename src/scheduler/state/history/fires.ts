@@ -6,7 +6,7 @@
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
 
-import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import type { FireRange, FireReason } from '../../../jobs/fire.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
@@ -17,12 +17,7 @@ import type { FireRow, JobRow } from '../model/rows.ts';
 import type { RunRequest, RunRow } from '../model/run-row.ts';
 import { countTimes } from './count-statistics.ts';
 
-export interface NewFire {
-  readonly firstMs: number;
-  readonly lastMs: number;
-  readonly count: number;
-  readonly outcome: FireOutcome;
-  readonly reason: FireReason;
+export interface NewFire extends FireRange {
   readonly isTrigger?: true;
 }
 

@@ -8,7 +8,7 @@
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { AttemptState, ReasonCode, RecordedError } from '../../../jobs/execution.ts';
-import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import type { FireRange } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job.ts';
 import type { MachineStart } from '../../../jobs/machine-boot.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
@@ -190,14 +190,9 @@ export interface OpenRow {
 }
 
 /** `fire/<uid>/<first time>`: a range of scheduled times or parent triggers with the same outcome. */
-export interface FireRow {
+export interface FireRow extends FireRange {
   readonly type: 'fire';
   readonly generation: number;
-  readonly firstMs: number;
-  readonly lastMs: number;
-  readonly count: number;
-  readonly outcome: FireOutcome;
-  readonly reason: FireReason;
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly latenessMs: number | null;

@@ -1,6 +1,7 @@
 /** Reads a result that is stored in parts (`stored-results.ts`). Lists do not, to stay small. */
 
 import { compactJson } from '../../../base/json/json-parts.ts';
+import { isJson } from '../../../base/text/decode.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../../base/text/json-depth.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { keys } from './row-keys.ts';
@@ -13,12 +14,7 @@ export function withStoredResult(source: RowLookup, run: RunRow, view: Execution
   if (length === undefined) return view;
   const text = Array.from({ length }, (_, index) => resultPartOf(source, run, index)).join('');
   // The text goes into responses as it is, and an agent's parts could not be validated one by one.
-  try {
-    JSON.parse(text);
-    return depthOfJson(text) > JSON_DEPTH_MAX ? view : { ...view, result: compactJson(text) };
-  } catch {
-    return view;
-  }
+  return isJson(text) && depthOfJson(text) <= JSON_DEPTH_MAX ? { ...view, result: compactJson(text) } : view;
 }
 
 /** Ignores a part that an earlier attempt has left. */

@@ -2,7 +2,7 @@
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { AttemptState, ReasonCode } from '../../../jobs/execution.ts';
-import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import type { FireRange } from '../../../jobs/fire.ts';
 import type { Job, JobStatus } from '../../../jobs/job.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
@@ -167,12 +167,7 @@ export interface ExecutionView {
 }
 
 /** One scheduled time that ran or is open, or a range that was skipped or missed. */
-export interface FireView {
-  readonly firstMs: number;
-  readonly lastMs: number;
-  readonly count: number;
-  readonly outcome: FireOutcome;
-  readonly reason: FireReason;
+export interface FireView extends FireRange {
   /** Run id, for a single time that ran or is open. */
   readonly run: string | null;
   readonly latenessMs: number | null;
