@@ -6,10 +6,8 @@
 
 import { crc32Of } from '../base/hash.ts';
 import type { Finish, ResultPart } from '../jobs/execution.ts';
-import type { MachineStart } from '../jobs/machine-boot.ts';
+import type { NodeDescription } from '../jobs/node-description.ts';
 import type { PackedFinish } from '../jobs/packed-finish.ts';
-import type { Sharing } from '../jobs/placement/queue-shares.ts';
-import type { WorkerTypes } from '../jobs/placement/worker-types.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { AlikeOrder } from './alike-order.ts';
 import type { AttemptSpec, OutputPart, OutputRange } from './executor.ts';
@@ -99,25 +97,9 @@ export type LeaseStatus = readonly [
 ];
 
 /** Node attributes that are fixed until the node restarts, apart from a worker's `slots`. */
-export interface NodeFacts {
-  readonly node: string;
-  readonly boot: number;
-  readonly name: string;
-  readonly isServer: boolean;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly slots: number;
-  readonly version: string;
+export interface NodeFacts extends NodeDescription {
   /** The highest feature level (version of the replicated state machine) that the build supports. */
   readonly knownLevel: number;
-  readonly address: string;
-  /** ID of the server that proxies this node's messages in both directions. Absent if it connects directly. */
-  readonly via?: string;
-  readonly sharing?: Sharing;
-  readonly types?: WorkerTypes;
-  /** Tells the leader whether the machine has rebooted. Absent if unknown. */
-  readonly machine?: MachineStart;
-  /** How long the node's shell jobs can outlive it. Absent if they die with it. */
-  readonly outlivedMs?: number;
 }
 
 /** Node attributes that change over time. */

@@ -61,21 +61,30 @@ export interface RecordedError {
   readonly fingerprint?: string;
 }
 
+/** How an attempt ended, and what it produced. */
+export interface AttemptReport {
+  readonly reason: string;
+  /** Absent if `reason` is empty. An outbox may have stored a result without it, so the leader adds it (`reason-code.ts`). */
+  readonly reasonCode?: ReasonCode;
+  readonly exitCode: number | null;
+  readonly signal: string | null;
+  readonly result: string | null;
+  /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
+  readonly outputTail: string;
+  readonly outputBytes: number;
+  /** How many bytes from the end of the output were stored separately; 0 if `outputTail` is the whole output. */
+  readonly storedBytes: number;
+}
+
 /** The result of an attempt, as written to the Raft log. The leader adds the error if the node has not. */
-export interface Finish extends RecordedError {
+export interface Finish extends AttemptReport, RecordedError {
   readonly execution: string;
   /** Set by the leader if the reporting node is not trusted. The finish then counts only if that node ran the attempt. */
   readonly reporter?: string;
   readonly outcome: AttemptOutcome;
-  readonly reason: string;
-  /** Absent if `reason` is empty. An outbox may have stored a result without it, so the leader adds it (`reason-code.ts`). */
-  readonly reasonCode?: ReasonCode;
   /** By the node's wall clock. Null if the attempt never started or the time is unknown. */
   readonly startedAtMs: number | null;
   readonly finishedAtMs: number;
-  readonly exitCode: number | null;
-  readonly signal: string | null;
-  readonly result: string | null;
   /** The result was sent ahead in this many parts. Unless they are stored, it is omitted as `RESULT_TOO_LARGE`. */
   readonly resultParts?: number;
   /** What the job's code asked for about a retry. */
@@ -83,11 +92,6 @@ export interface Finish extends RecordedError {
   /** `retryInMs` replaces the backoff, instead of being its minimum. Only from workers. */
   readonly isExact?: true;
   readonly excuse?: Excuse;
-  /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
-  readonly outputTail: string;
-  readonly outputBytes: number;
-  /** How many bytes from the end of the output were stored separately; 0 if `outputTail` is the whole output. */
-  readonly storedBytes: number;
 }
 
 export const UNKNOWN_FINISH = {

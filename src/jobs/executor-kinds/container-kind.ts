@@ -8,6 +8,13 @@ import { executorKind } from './executor-kind.ts';
 
 const COMMAND_SYNTAX = 'words with closed quotes and no operators of a shell, such as sh -c "a | b"; or a JSON list';
 
+export const COMMAND_OPTION = words({
+  isCommandLine: true,
+  meaning: 'the container\'s command, split into words; use `sh -c "…"` for a shell',
+  standard: 'set by the image',
+  form: { label: 'Command', placeholder: 'echo hello' },
+});
+
 export const CONTAINER = executorKind({
   label: 'Container',
   meaning:
@@ -17,12 +24,7 @@ export const CONTAINER = executorKind({
   hasMemoryLimit: true,
   options: {
     image: requiredOption(text({ meaning: 'the image', form: { label: 'Image', placeholder: 'alpine:3.22' } })),
-    command: words({
-      isCommandLine: true,
-      meaning: 'the container\'s command, split into words; use `sh -c "…"` for a shell',
-      standard: 'set by the image',
-      form: { label: 'Command', placeholder: 'echo hello' },
-    }),
+    command: COMMAND_OPTION,
     env: environment({
       meaning: 'environment variables, as an object or as `A=1,B=2`',
       form: { label: 'Variables', placeholder: 'A=1,B=2' },

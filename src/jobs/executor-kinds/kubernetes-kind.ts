@@ -3,17 +3,12 @@
 import { tryParseJson } from '../../base/json/try-parse.ts';
 import { duration, type OptionValues, size, text } from '../options/option.ts';
 import type { OptionReader } from '../options/option-reader.ts';
-import { environment, words } from './container-kind.ts';
+import { COMMAND_OPTION, environment } from './container-kind.ts';
 import { executorKind } from './executor-kind.ts';
 
 const options = {
   image: text({ meaning: 'the image', form: { label: 'Image', placeholder: 'alpine:3.22' } }),
-  command: words({
-    isCommandLine: true,
-    meaning: 'the container\'s command, split into words; use `sh -c "…"` for a shell',
-    standard: 'set by the image',
-    form: { label: 'Command', placeholder: 'echo hello' },
-  }),
+  command: COMMAND_OPTION,
   env: environment({ meaning: 'environment variables, as an object or as `A=1,B=2`' }),
   namespace: text({
     meaning: 'the namespace of the Job',

@@ -13,7 +13,7 @@ import { checkBackfill } from './check-backfill.ts';
 import { unmetParents, unmetParentsText, wavesOf } from './dependency-order.ts';
 import { excludedText, fetchMissed, type MissedFlags, whyText } from './missed-times.ts';
 
-interface Flags extends MissedFlags {
+export interface AllJobsFlags extends MissedFlags {
   readonly from?: string;
   readonly to?: string;
   readonly dryRun?: boolean;
@@ -21,7 +21,7 @@ interface Flags extends MissedFlags {
 }
 
 /** Backfills up to `parallel` jobs at once, one run per job at a time. */
-export async function backfillAll(session: Session, flags: Flags, parallel: number): Promise<number> {
+export async function backfillAll(session: Session, flags: AllJobsFlags, parallel: number): Promise<number> {
   const { isJson, note, print } = session;
   const found = await fetchMissed(session, { ...flags, from: flags.from ?? '24h' });
   const lines = found.filter(({ count }) => count > 0);

@@ -24,26 +24,22 @@ import {
   withoutWarnings,
 } from '../common/session.ts';
 import { withRetries } from '../run/wait.ts';
-import { backfillAll } from './backfill-all.ts';
+import { type AllJobsFlags, backfillAll } from './backfill-all.ts';
 import { backfillPeriod } from './backfill-period.ts';
 import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedText } from './backfill-runs.ts';
 import { backfillMissing } from './backfill-schedules.ts';
 import { checkBackfill, localWarnings, refuseUnknown } from './check-backfill.ts';
 import { printTime } from './follow-backfill.ts';
-import { addMissedOptions, excludedText, fetchMissed, fetchWithSchedules, type MissedFlags } from './missed-times.ts';
+import { addMissedOptions, excludedText, fetchMissed, fetchWithSchedules } from './missed-times.ts';
 
-interface BackfillFlags extends ClientFlags, MissedFlags {
+interface BackfillFlags extends ClientFlags, AllJobsFlags {
   readonly all?: boolean;
-  readonly from?: string;
-  readonly to?: string;
   readonly parallel?: string;
   readonly missing?: boolean;
   readonly refuseUnknown?: boolean;
   readonly detach?: boolean;
   readonly input?: readonly string[];
-  readonly dryRun?: boolean;
   readonly yes?: boolean;
-  readonly waitWorkflow?: boolean;
 }
 
 export function addBackfill(job: Command): void {

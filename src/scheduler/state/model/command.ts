@@ -6,10 +6,10 @@
 
 import { copyJson } from '../../../base/json/copy-json.ts';
 import type { Finish, ResultPart } from '../../../jobs/execution.ts';
-import type { FireReason } from '../../../jobs/fire.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
 import { packFinish, unpackFinish } from '../../../jobs/packed-finish.ts';
 import type { NodeShortage } from '../../../jobs/run.ts';
+import type { PlannedFire } from '../../../jobs/schedule/catch-up.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { Undelivered } from '../../../messages/notification.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
@@ -39,16 +39,11 @@ export interface Target {
  * A "link": the outcome of a job's scheduled times in (previousMs, lastMs]. It applies only if previousMs is the job's
  * cursor, the last time with an outcome. nextMs is the first time after lastMs. A `run` link covers exactly one time.
  */
-export interface FireItem extends UtcOffset {
+export interface FireItem extends PlannedFire, UtcOffset {
   readonly uid: string;
   readonly generation: number;
   readonly previousMs: number;
-  readonly firstMs: number;
-  readonly lastMs: number;
-  readonly count: number;
   readonly nextMs: number | null;
-  readonly plan: 'run' | 'skipped' | 'missed';
-  readonly reason: FireReason;
   /** For a `run` link; empty if the run must wait for a slot. */
   readonly targets: readonly Target[];
   /** Why there are no targets. */

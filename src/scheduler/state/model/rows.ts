@@ -7,14 +7,12 @@
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { AttemptState, ReasonCode, RecordedError } from '../../../jobs/execution.ts';
+import type { RecordedError } from '../../../jobs/execution.ts';
 import type { FireRange } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job.ts';
-import type { MachineStart } from '../../../jobs/machine-boot.ts';
+import type { NodeDescription } from '../../../jobs/node-description.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
-import type { Sharing } from '../../../jobs/placement/queue-shares.ts';
-import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AgentCounts } from './agent-rows.ts';
@@ -25,6 +23,7 @@ import type { MessageCounts } from './notification-rows.ts';
 import type { RecordCounts } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { StatisticsMeta } from './statistics-rows.ts';
+import type { AttemptFields } from './views.ts';
 
 export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
@@ -147,11 +146,8 @@ export interface GenerationRow extends ScheduleSettings {
 }
 
 /** An attempt: in its run's row, or else in `execution/<uid>/<cause><key>/<ordinal>/<attempt>`. */
-export interface AttemptRow extends RecordedError {
+export interface AttemptRow extends AttemptFields, RecordedError {
   readonly type: 'execution';
-  readonly id: string;
-  readonly node: string;
-  readonly nodeName: string;
   readonly session: number;
   /** Fencing token, derived from the index of the log entry that assigned the attempt. */
   readonly fence: number;
@@ -159,26 +155,14 @@ export interface AttemptRow extends RecordedError {
   readonly tries: number;
   /** Start deadline, in cluster time. It is kept when a refused attempt is reassigned. */
   readonly startByMs: number;
-  readonly assignedMs: number;
   /** The attempt is retried if it is lost. Fixed at assignment, because its node relies on it despite later edits. */
   readonly isTriedAgain?: true;
   /** A worker job's `lease`, fixed at assignment for the same reason. */
   readonly leaseMs?: number;
   /** On the first attempt of a further target: its attempt count. Absent if 1, and in rows stored before level 9. */
   readonly attempts?: number;
-  readonly state: AttemptState;
-  readonly reason: string;
-  readonly reasonCode?: ReasonCode;
-  readonly startedMs: number | null;
-  readonly finishedMs: number | null;
-  readonly exitCode: number | null;
-  readonly signal: string | null;
-  readonly result: string | null;
   /** In place of `result`: the number of its stored parts. */
   readonly resultParts?: number;
-  readonly outputTail: string;
-  readonly outputBytes: number;
-  readonly storedBytes: number;
 }
 
 /** `open/<execution>`: an unfinished attempt of a deleted job, whose run still holds shared-limit units. */
@@ -210,18 +194,10 @@ export interface FireRow extends FireRange {
 }
 
 /** `node/<nodeId>`: a registered node and its current session. `boot` grows each time its process starts. */
-export interface NodeRow {
+export interface NodeRow extends NodeDescription {
   readonly type: 'node';
-  readonly node: string;
-  readonly boot: number;
-  readonly name: string;
-  readonly isServer: boolean;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly slots: number;
-  readonly version: string;
   /** The highest feature level that its build supports. Absent in the oldest stored rows, where it means 1. */
   readonly knownLevel?: number;
-  readonly address: string;
   readonly session: number;
   readonly isOpen: boolean;
   /** Cluster time at which the session was opened. Absent in the oldest stored rows. */
@@ -235,16 +211,6 @@ export interface NodeRow {
   readonly drainedBy?: Caller;
   /** Absent if the node has not reported them. */
   readonly executors?: readonly string[];
-  /** Absent if the node has not reported it. */
-  readonly machine?: MachineStart;
-  /** How long the node's shell jobs can outlive it. Absent if they die with it. */
-  readonly outlivedMs?: number;
-  /** The server that proxies the node's messages. Absent if it connects directly. */
-  readonly via?: string;
-  /** How a worker's queues share its slots. Absent if they take turns. */
-  readonly sharing?: Sharing;
-  /** Absent if the node takes runs of every type. */
-  readonly types?: WorkerTypes;
   /** A worker that sends only heartbeats, because a handler blocks it. */
   readonly isStalled?: true;
   /** It takes no work because its disk is nearly full. */

@@ -3,59 +3,39 @@
  * the targets of a run on several nodes have further rows. `core/transitions.ts` has the diagram of the phases.
  */
 
-import type { Attributed, Caller } from '../../../jobs/caller.ts';
+import type { Caller } from '../../../jobs/caller.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
-import type { Cause, NodeShortage, RunEnd, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { NodeShortage, RunEnd, RunState } from '../../../jobs/run.ts';
 import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
-import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
-import type { WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import { type AttemptRow, NEVER_MS } from './rows.ts';
-import type { ParentRunEnd } from './status-row.ts';
+import type { RunFields } from './views.ts';
 
 export type RunRow = Run & Phase;
 export type EndedRun = Extract<RunRow, { readonly phase: RunEnd }>;
 
-/** A run as requested, before admission. `by`: who requested the run. */
-export interface RunRequest extends Attributed, WithOverrides {
-  readonly cause: Cause;
-  readonly createdMs: number;
-  readonly scheduledAtMs: number | null;
-  /** When its delay, or its wait behind a concurrency key, ends or ended. */
-  readonly beginsMs?: number;
+/** A run as requested, before admission. */
+export interface RunRequest extends RunFields {
   /** While it is delayed by a duration, not until a date: when that duration began. */
   readonly delayFromMs?: number;
   /** Only while it is delayed by a duration. */
   readonly pendingJump?: PendingJump;
-  readonly options?: RunOptions;
   /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). */
   readonly expiryFromMs?: number;
   /** The jump that was pending when its own `start_within` began, until it is settled. */
   readonly expiryJump?: PendingJump;
-  /** Priority among the job's waiting runs. */
-  readonly priority?: number;
-  /** Deduplication key, unique among the job's active runs. Empty for gathered events. */
-  readonly key?: string;
   /** Concurrency key. Empty in the job-wide queue of `queue-all`. */
   readonly line?: string;
   /** Its position among the runs of its concurrency key: when it fell due. Defaults to `createdMs`. */
   readonly linedUpMs?: number;
-  /** The key of the queue schedule that enqueued it. */
-  readonly schedule?: string;
   readonly batch?: string;
   /** The batch whose end started it. */
   readonly afterBatch?: EndedBatch;
-  /** The parent runs that triggered it or that it waited for. */
-  readonly parents?: readonly ParentRunEnd[];
-  /** The run needs parent runs that end at or after this time. */
-  readonly needsSinceMs?: number;
   /** For a run triggered by a parent: the `firstMs` of its `FireRow`. */
   readonly triggeredMs?: number;
   /** The run is a backfill counted in its fire's `fills`. */
   readonly isFilling?: true;
-  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). */
-  readonly leftOut?: SkippedNodes;
 }
 
 /** At cluster time `sinceMs`, the clock was ahead by `aheadMs` (`pending-jump.ts`). */

@@ -1,12 +1,12 @@
 /** Views: the state as presented to the API, which converts them to Dkron-style JSON. Times are in ms. */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { AttemptState, ReasonCode } from '../../../jobs/execution.ts';
+import type { AttemptReport, AttemptState } from '../../../jobs/execution.ts';
 import type { FireRange } from '../../../jobs/fire.ts';
 import type { Job, JobStatus } from '../../../jobs/job.ts';
+import type { NodeSummary } from '../../../jobs/node-description.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
-import type { WorkerTypes } from '../../../jobs/placement/worker-types.ts';
 import type { Cause, NodeShortage, RunPhase, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
@@ -82,27 +82,40 @@ export type TriggerView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'outco
 
 export type MissView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'reason'>;
 
-/** `by`: who requested the run. */
-export interface RunView extends Attributed, WithOverrides {
+/** The fields that a run's request, row and view share. `by`: who requested the run. */
+export interface RunFields extends Attributed, WithOverrides {
+  readonly cause: Cause;
+  readonly createdMs: number;
+  readonly scheduledAtMs: number | null;
+  /** When its delay, or its wait behind a concurrency key, ends or ended. */
+  readonly beginsMs?: number;
+  readonly options?: RunOptions;
+  /** Priority among the job's waiting runs. Defaults to 0. */
+  readonly priority?: number;
+  /** Deduplication key, unique among the job's active runs. Empty for gathered events. */
+  readonly key?: string;
+  /** The key of the queue schedule that enqueued it. */
+  readonly schedule?: string;
+  /** The parent runs that triggered it or that it waited for. */
+  readonly parents?: readonly ParentRunEnd[];
+  /** The run needs parent runs that end at or after this time. */
+  readonly needsSinceMs?: number;
+  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). */
+  readonly leftOut?: SkippedNodes;
+}
+
+export interface RunView extends RunFields {
   readonly id: string;
   readonly job: string;
-  readonly cause: Cause;
   readonly phase: RunPhase;
   readonly state: RunState;
   /** Why it ended as it did, or ''. */
   readonly reason: string;
-  readonly scheduledAtMs: number | null;
-  readonly createdMs: number;
   readonly finishedMs: number | null;
   /** Dkron's run identifier: creation time in ms × 10⁶ + a tie-breaker, as decimal text. */
   readonly group: string;
   readonly targets: number;
   readonly lack?: NodeShortage;
-  readonly leftOut?: SkippedNodes;
-  readonly options?: RunOptions;
-  readonly parents?: readonly ParentRunEnd[];
-  /** The run needs parent runs that end at or after this time. */
-  readonly needsSinceMs?: number;
   readonly workflow?: WorkflowContext;
   readonly hasExpiredRetry?: true;
   readonly stoppedBy?: Caller;
@@ -113,14 +126,7 @@ export interface RunView extends Attributed, WithOverrides {
   /** Only in API reads of unsuccessful runs. */
   readonly repair?: Work;
   readonly isDiscarded?: true;
-  /** When a delayed run's delay ends or ended. */
-  readonly beginsMs?: number;
-  readonly key?: string;
   readonly concurrencyKey?: string;
-  /** The key of the queue schedule that enqueued it. */
-  readonly schedule?: string;
-  /** Priority among the job's waiting runs. Defaults to 0. */
-  readonly priority?: number;
   /** When it started waiting for a slot; absent or null if it is not waiting. */
   readonly waitingSinceMs?: number | null;
   /** Shared-limit units held until the run ends. */
@@ -142,28 +148,24 @@ export interface ListedRun {
   readonly telling?: ExecutionView | undefined;
 }
 
-export interface ExecutionView {
+/** The fields that an attempt's row and its view share. */
+export interface AttemptFields extends AttemptReport {
   readonly id: string;
-  readonly run: string;
-  readonly job: string;
-  readonly attempt: number;
-  readonly group: string;
   readonly node: string;
   readonly nodeName: string;
   readonly state: AttemptState;
-  readonly reason: string;
-  readonly reasonCode?: ReasonCode;
-  readonly scheduledAtMs: number | null;
   /** Commit time of the entry that assigned it. */
   readonly assignedMs: number;
   readonly startedMs: number | null;
   readonly finishedMs: number | null;
-  readonly exitCode: number | null;
-  readonly signal: string | null;
-  readonly result: string | null;
-  readonly outputTail: string;
-  readonly outputBytes: number;
-  readonly storedBytes: number;
+}
+
+export interface ExecutionView extends AttemptFields {
+  readonly run: string;
+  readonly job: string;
+  readonly attempt: number;
+  readonly group: string;
+  readonly scheduledAtMs: number | null;
 }
 
 /** One scheduled time that ran or is open, or a range that was skipped or missed. */
@@ -181,11 +183,7 @@ export interface FireView extends FireRange {
   readonly index: number;
 }
 
-export interface NodeView {
-  readonly node: string;
-  readonly name: string;
-  readonly boot: number;
-  readonly isServer: boolean;
+export interface NodeView extends NodeSummary {
   readonly isLeader: boolean;
   readonly isAlive: boolean;
   /** The node left gracefully instead of timing out. */
@@ -196,14 +194,9 @@ export interface NodeView {
   /** Absent if the node has the cluster key. `api`: a worker, which connects through the API. */
   readonly credential?: 'identity' | 'revoked' | 'api';
   readonly session: number;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly slots: number;
   readonly slotsUsed: number;
   readonly isStalled?: true;
-  readonly types?: WorkerTypes;
   /** It takes no work because its disk is nearly full. */
   readonly isDiskFull?: true;
-  readonly version: string;
-  readonly address: string;
   readonly executors: readonly string[];
 }
