@@ -15,17 +15,11 @@ import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import { Backlog } from './backlog.ts';
 import { type Burst, BurstPace } from './burst-pace.ts';
-import type { LeaderCache } from './cache/leader-cache.ts';
 import type { Placed } from './cache/roster.ts';
-import type { LeaderQuarantine } from './leader-quarantine.ts';
 import { delayMs, dueItems, undecided } from './planning/chain.ts';
-import type { Schedules } from './planning/schedules.ts';
+import type { LeaderParts } from './slot-offers.ts';
 
-export interface FiringOptions {
-  readonly state: State;
-  readonly schedules: Schedules;
-  readonly cache: LeaderCache;
-  readonly quarantine: LeaderQuarantine;
+export interface FiringOptions extends LeaderParts {
   readonly random: Random;
   /** Whether this leader has had time to learn which nodes are alive. No backlogged time is missed before then. */
   readonly isSettled: () => boolean;

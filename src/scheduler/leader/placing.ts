@@ -43,10 +43,10 @@ import { DUE_PRIORITY, PriorityTurns } from './cache/priorities.ts';
 import type { Placed } from './cache/roster.ts';
 import type { Head, Lane, OpenLane } from './cache/wait-queue.ts';
 import type { CompletionContext } from './completion-context.ts';
-import { type OfferRound, SlotOffers, type SlotOffersOptions } from './slot-offers.ts';
+import { type LeaderParts, type OfferRound, SlotOffers } from './slot-offers.ts';
 import { TargetSpread } from './target-spread.ts';
 
-export interface PlacingOptions extends SlotOffersOptions {
+export interface PlacingOptions extends LeaderParts {
   readonly random: Random;
 }
 

@@ -17,7 +17,7 @@ import { offerKey } from './cache/reservations.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 import type { Schedules } from './planning/schedules.ts';
 
-export interface SlotOffersOptions {
+export interface LeaderParts {
   readonly state: State;
   readonly schedules: Schedules;
   readonly cache: LeaderCache;
@@ -39,10 +39,10 @@ interface WantedSlots {
 }
 
 export class SlotOffers {
-  readonly #options: SlotOffersOptions;
+  readonly #options: LeaderParts;
   #lastId = 0;
 
-  constructor(options: SlotOffersOptions) {
+  constructor(options: LeaderParts) {
     this.#options = options;
   }
 
