@@ -1,11 +1,10 @@
 /** What a node is started with: its configuration, and the platform that provides its clock, disk and network. */
+
 import { askPromise } from '../actors/ask.ts';
 import type { ActorSystem, Turns } from '../actors/system.ts';
 import type { HealthView } from '../api/backend.ts';
 import type { WaitingServer } from '../api/cluster/reads.ts';
-import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
-import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Formation } from '../cluster/formation/formation.ts';
 import type { Identity } from '../cluster/identity.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
@@ -20,6 +19,7 @@ import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Consensus, ConsensusProbes } from './consensus.ts';
+import type { ConnectionServices } from './nats-connections.ts';
 import type { Self, Timing } from './self.ts';
 
 export interface NodeConfig {
@@ -54,14 +54,11 @@ export interface NodeConfig {
   readonly isExposed?: boolean;
 }
 
-export interface Platform {
+export interface Platform extends ConnectionServices {
   /** Receives what the node is waiting for while it starts and stops. */
   readonly phases?: { starting(what: string): void; stopping(what: string): void };
-  readonly clock: Clock;
   readonly random: Random;
   readonly turns: Turns;
-  readonly log: Log;
-  readonly metrics: Metrics;
   readonly disk: Disk;
   readonly zones: Zones;
   readonly gunzip: Gunzip;
@@ -79,8 +76,6 @@ export interface Platform {
   readonly metricsText?: () => Promise<string>;
   /** Called when a Raft membership change is committed in this server's log. */
   readonly onConfiguration?: (message: ConfigurationMessage) => void;
-  /** Reports why one of the consensus thread's NATS connections is down, or null once it has reconnected. */
-  readonly onNatsProblem?: (purpose: string, problem: string | null) => void;
   /** Returns the discovered servers that have not joined a cluster yet. */
   readonly waitingServers?: () => readonly WaitingServer[];
   /** Returns the name that a node, including this one, has announced. */

@@ -5,7 +5,13 @@
  *
  * A discovery message is an envelope on channel `alive` whose cluster and recipient are `NULL_ID`.
  */
-import { decodeEnvelope, type EnvelopeRejection, encodeEnvelope, NULL_ID } from '../transport/envelope.ts';
+import {
+  type Addressee,
+  decodeEnvelope,
+  type EnvelopeRejection,
+  encodeEnvelope,
+  NULL_ID,
+} from '../transport/envelope.ts';
 
 export interface DiscoveryMessage {
   /** The sender's node ID. */
@@ -39,15 +45,7 @@ export interface Discovery {
   close(): Promise<void>;
 }
 
-export interface LocalParticipant extends Participant {
-  readonly boot: number;
-  /** The cluster key. If empty, only unsigned messages are accepted. */
-  readonly key: Uint8Array;
-  /** A second key that is accepted during key rotation. */
-  readonly otherKey?: Uint8Array;
-  /** See `Addressee`. */
-  readonly hasIdentity?: true;
-}
+export type LocalParticipant = Participant & Omit<Addressee, 'cluster' | 'nodeId'>;
 
 export type DecodedDiscoveryMessage =
   | { readonly type: 'word'; readonly word: DiscoveryMessage }

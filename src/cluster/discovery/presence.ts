@@ -29,10 +29,14 @@ import type { Discovery, DiscoveryMessage } from './discovery.ts';
 import type { LinkReport } from './link-report.ts';
 import { type Peer, Peers } from './peers.ts';
 
-export interface PresenceOptions extends SupportedLevels {
+/** What a node needs to announce itself, during formation and afterwards. */
+export interface ParticipantOptions extends SupportedLevels {
+  /** Used only by this process. The caller closes it. */
   readonly discovery: Discovery;
+  /** Freshly opened, so its boot number (the count of this node's process starts) is new. */
   readonly identity: Identity;
   readonly isServer: boolean;
+  /** The number of founding servers; null if this node does not bootstrap. Ignored once it belongs to a cluster. */
   readonly expect: number | null;
   /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
@@ -40,17 +44,20 @@ export interface PresenceOptions extends SupportedLevels {
   readonly isExposed?: boolean;
   readonly clock: Clock;
   readonly log: Log;
+  /**
+   * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
+   * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
+   */
+  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
+}
+
+export interface PresenceOptions extends ParticipantOptions {
   /** A random ID of this incarnation (this process of the node): 32 hex characters. */
   readonly life: string;
   /** Called once if this incarnation has been replaced and must stop. */
   readonly onMustStop: (error: CodedError) => void;
   /** Servers only. Persists the peers' boot numbers (their counts of process starts) across restarts. */
   readonly bootHistory?: BootHistory;
-  /**
-   * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
-   * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
-   */
-  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
 }
 
 /** Node IDs, ascending. */

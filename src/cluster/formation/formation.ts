@@ -10,13 +10,12 @@
 
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError, ignoringStopped, unreachable } from '../../base/errors.ts';
-import { offeredLevel, type SupportedLevels } from '../../base/offered-level.ts';
+import { offeredLevel } from '../../base/offered-level.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { isSuccessor } from '../discovery/announcement.ts';
 import { openBootHistory } from '../discovery/boot-history.ts';
 import { checkLevels, checkStart } from '../discovery/conflict-rules.ts';
-import type { Discovery } from '../discovery/discovery.ts';
-import { Presence } from '../discovery/presence.ts';
+import { type ParticipantOptions, Presence } from '../discovery/presence.ts';
 import { FORMER_MAX, type Identity, type IdentityFiles, joinCluster, saveIdentity, savePromise } from '../identity.ts';
 import {
   bootstrappingServers,
@@ -37,29 +36,16 @@ export interface Formation {
   readonly isLevelKnown?: true;
 }
 
-export interface FormationOptions extends SupportedLevels {
-  /** Used only by this process. The caller closes it. */
-  readonly discovery: Discovery;
-  /** Freshly opened, so its boot number (the count of this node's process starts) is new. */
-  readonly identity: Identity;
+export interface FormationOptions extends ParticipantOptions {
   readonly files: IdentityFiles;
-  readonly isServer: boolean;
   /** The NATS address, for use in messages. */
   readonly natsAddress: string;
   /** Returns why NATS is unreachable, if known. */
   readonly natsProblem?: () => string | undefined;
-  /** The number of founding servers; null if this node does not bootstrap. Ignored once it belongs to a cluster. */
-  readonly expect: number | null;
-  /** `host:port` of this node's embedded `nats-server`. */
-  readonly natsPeer?: string;
-  readonly encryption?: string;
-  readonly isExposed?: boolean;
   /** Set on an agent with an identity, which may move to another cluster. Deletes its records of the old one's attempts. */
   readonly discardWork?: () => Promise<void>;
   /** Returns which servers currently answer at the configured join addresses. */
   readonly meeting?: () => JoinProbe;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Returns a new random ID of 32 hex characters. */
   readonly mint: () => string;
   /** Called repeatedly with what the node is waiting for. `isAlone`: no member of a cluster is reachable. */
@@ -67,8 +53,6 @@ export interface FormationOptions extends SupportedLevels {
   readonly signal: AbortSignal;
   /** Called once if the process must stop after start-up, because a newer one replaced it or the disk failed. */
   readonly onMustStop: (error: unknown) => void;
-  /** Called with a peer's boot number from its first announcement after the starting stage on. */
-  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
 }
 
 export interface Formed {
