@@ -19,7 +19,7 @@ import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { isResultOmitted } from '../jobs/stored-wording.ts';
 import { inputText, WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
-import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
+import type { AttemptView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
 import { type JsonOut, RawJson, shorten } from './json.ts';
 import { writeOptions } from './raw-options.ts';
 import { writeErrorLines } from './runs/output-text.ts';
@@ -34,7 +34,7 @@ export interface OutputText {
 }
 
 /** Dkron has `output_truncated` only in lists; we also set it elsewhere when it is true. */
-export function writeAttempt(view: ExecutionView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
+export function writeAttempt(view: AttemptView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
   return {
     id: view.id,
     job_name: view.job,

@@ -26,7 +26,7 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
-import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../src/scheduler/state/model/views.ts';
+import type { AttemptView, FireView, JobView, NodeView, RunView } from '../../src/scheduler/state/model/views.ts';
 import { ALL_CHANGED, NOTHING_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { schedules } from '../scheduler/machine.ts';
@@ -57,11 +57,11 @@ export class FakeBackend implements Backend {
     node('n2', 'beta', { isServer: false, isAlive: false }),
   ];
   /** The running attempts. */
-  busyItems: ExecutionView[] = [];
+  busyItems: AttemptView[] = [];
   /** If set, submissions return this instead of being applied. */
   answer: Result | Failed | undefined;
   /** Field overrides for the attempts of manual runs, and their number of targets. */
-  shape: Partial<ExecutionView> = {};
+  shape: Partial<AttemptView> = {};
   targets = 1;
   /** If set, a wait ends with this failure instead of the finished run. */
   waitAnswer: Failed | 'gone' | undefined;

@@ -1,6 +1,6 @@
 /** Builders for backend views, with defaults for the fields that a test does not set. */
 import { fullJob } from '../../src/jobs/job.ts';
-import type { ExecutionView, JobView, RunView } from '../../src/scheduler/state/model/views.ts';
+import type { AttemptView, JobView, RunView } from '../../src/scheduler/state/model/views.ts';
 
 export const NOW_MS = Date.UTC(2026, 10, 25, 12, 0, 0);
 export const GROUP = '1795608000000000007';
@@ -46,7 +46,7 @@ export function runView(id: string, changes: Partial<RunView> = {}): RunView {
   };
 }
 
-export function attemptView(id: string, changes: Partial<ExecutionView> = {}): ExecutionView {
+export function attemptView(id: string, changes: Partial<AttemptView> = {}): AttemptView {
   const outputTail = changes.outputTail ?? 'hello\n';
   const sizeBytes = Buffer.byteLength(outputTail);
   return {

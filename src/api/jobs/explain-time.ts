@@ -23,7 +23,7 @@ import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedul
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { recentMisses } from '../../scheduler/state/model/schedule-misses.ts';
-import type { ExecutionView, JobView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, JobView } from '../../scheduler/state/model/views.ts';
 import type { KeyedSchedules } from '../fires/reads.ts';
 import type { ScheduledTime } from '../fires/scheduled-time.ts';
 import type { JsonOut } from '../json.ts';
@@ -321,7 +321,7 @@ function blackoutText({ run, executions: attempts }: FinishedRun): string {
 }
 
 function lostText(job: Job, { run, executions: attempts }: FinishedRun): string {
-  const wordsOf = ({ state, attempt }: ExecutionView): string =>
+  const wordsOf = ({ state, attempt }: AttemptView): string =>
     describeLostRetry(withRunOptions(job, run.options), { outcome: state, attempt });
   const lost = attempts.find((attempt) => wordsOf(attempt) !== '');
   if (lost === undefined || run.state === 'cancelled') return '';
@@ -329,7 +329,7 @@ function lostText(job: Job, { run, executions: attempts }: FinishedRun): string 
 }
 
 /** A run stays `running` between attempts, although nothing is executing. */
-function runningText(attempts: readonly ExecutionView[]): string {
+function runningText(attempts: readonly AttemptView[]): string {
   const last = attempts.toSorted((left, right) => left.assignedMs - right.assignedMs).at(-1);
   if (last === undefined || attempts.some(({ state }) => isOpen(state))) return 'it is running now';
   return `attempt ${last.attempt} ended as ${last.state}, and will be retried`;

@@ -8,7 +8,7 @@ import { CAUSE } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { attemptViewsOf, jobView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionView, JobView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, JobView } from '../../scheduler/state/model/views.ts';
 import { endedRuns } from '../runs/list-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -26,7 +26,7 @@ export interface FailureFilter extends JobScope {
 export interface JobFailures extends JobFailureSummary {
   readonly view: JobView;
   /** The attempt that explains why `run` failed. */
-  readonly execution: ExecutionView | null;
+  readonly execution: AttemptView | null;
 }
 
 export interface FailuresPage {

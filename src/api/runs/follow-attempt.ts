@@ -7,7 +7,7 @@ import { pauseOn } from '../../base/clock.ts';
 import type { OutputPart } from '../../executors/executor.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext, LogEvent } from '../request.ts';
 import { isOpen, readResult } from '../view-json.ts';
 import { OutputText } from './output-text.ts';
@@ -36,7 +36,7 @@ const ARRIVAL_MS = 5_000;
 
 export async function* followAttempt(
   context: ApiContext,
-  first: ExecutionView,
+  first: AttemptView,
   options: FollowOptions,
 ): AsyncGenerator<AttemptEvent> {
   const { backend } = context;
@@ -110,7 +110,7 @@ function splitByStream(from: number, bytes: Uint8Array, changes: NonNullable<Out
 }
 
 /** Returns the end of the output: from the output store or, failing that, the few KiB in the attempt's row. */
-async function storedOutput({ backend }: ApiContext, view: ExecutionView): Promise<Uint8Array> {
+async function storedOutput({ backend }: ApiContext, view: AttemptView): Promise<Uint8Array> {
   const tail = bytesOfTail(view);
   if (view.storedBytes === 0) return tail;
   const search = { forMs: ARRIVAL_MS, waitMs: ARRIVAL_MS };
@@ -118,7 +118,7 @@ async function storedOutput({ backend }: ApiContext, view: ExecutionView): Promi
 }
 
 /** The row stores each invalid UTF-8 byte as a three-byte U+FFFD. Map it back to one byte to keep offsets right. */
-function bytesOfTail({ outputTail, outputBytes }: ExecutionView): Uint8Array {
+function bytesOfTail({ outputTail, outputBytes }: AttemptView): Uint8Array {
   const bytes = Buffer.from(outputTail, 'utf8');
   if (bytes.length <= Math.min(outputBytes, FINISH_TAIL_BYTES)) return bytes;
   const parts = outputTail.split('\ufffd').map((part) => Buffer.from(part, 'utf8'));

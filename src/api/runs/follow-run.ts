@@ -6,7 +6,7 @@ import { parseAttemptId } from '../../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isFinished } from '../../jobs/run.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView } from '../../scheduler/state/model/views.ts';
 import { problem } from '../problem.ts';
 import { type LogsQuery, readLogsQuery } from '../query.ts';
 import { LOGS_END } from '../query-parsers.ts';
@@ -53,7 +53,7 @@ async function* counted<Value>({ waiting }: ApiContext, events: AsyncGenerator<V
 }
 
 interface Step {
-  readonly view: ExecutionView;
+  readonly view: AttemptView;
   readonly source: AsyncGenerator<AttemptEvent>;
   readonly result: IteratorResult<AttemptEvent, void>;
 }
@@ -66,11 +66,11 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
   const completions = new CompletionQueue<Step | null>();
   /** Active attempts. Each has one outstanding read. */
   let runningCount = 0;
-  const withCursor = ({ event, next }: AttemptEvent, view: ExecutionView): StreamEvent => {
+  const withCursor = ({ event, next }: AttemptEvent, view: AttemptView): StreamEvent => {
     offsets.set(offsetKey(view), next ?? 'end');
     return { id: [...offsets].map(([key, offset]) => `${key}:${offset}`).join(','), event };
   };
-  const step = (view: ExecutionView, source: AsyncGenerator<AttemptEvent>): void =>
+  const step = (view: AttemptView, source: AsyncGenerator<AttemptEvent>): void =>
     completions.wait(source.next().then((result) => ({ view, source, result })));
   const schedulePoll = (): Timer =>
     clock.after(runningCount === 0 ? POLL_MS : SLOW_POLL_MS, () => completions.put(null));
@@ -120,12 +120,12 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
   }
 }
 
-function matchesNode({ node, nodeName }: ExecutionView, query: LogsQuery): boolean {
+function matchesNode({ node, nodeName }: AttemptView, query: LogsQuery): boolean {
   return query.node === null || query.node === nodeName || query.node === node;
 }
 
 /** `target-attempt`, kept short because it appears in every event ID. */
-function offsetKey({ id }: ExecutionView): string {
+function offsetKey({ id }: AttemptView): string {
   const { ordinal = 0, attempt = 1 } = parseAttemptId(id) ?? {};
   return `${ordinal}-${attempt}`;
 }

@@ -10,7 +10,7 @@ import { groupOfEntry, OPEN_SECTIONS, SECTION, waitIdOfEntry } from '../../sched
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { isFannedOut, type RunRow, type WaitRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { failureRows } from '../state/failure-rows.ts';
 import { historyPages } from '../state/history-pages.ts';
@@ -57,7 +57,7 @@ export async function listJobExecutions(
   reader: DiskReader,
   uid: string,
   order: ExecutionOrder,
-): Promise<Page<ExecutionView>> {
+): Promise<Page<AttemptView>> {
   const { openRuns = 0, backoffRuns = 0 } = reader.get(keys.status(uid)) ?? {};
   const isLong = openRuns > LIST_MAX;
   const page = await listExecutions(reader, runsOfJob(reader, uid, isLong ? ACTIVE_MAX : LIST_MAX), order);

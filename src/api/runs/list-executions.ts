@@ -10,7 +10,7 @@ import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, findAttempt, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
-import type { ExecutionView, NodeView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, NodeView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { Order, Page } from '../state/page.ts';
 
@@ -35,7 +35,7 @@ export async function listExecutions(
   source: RowSource,
   runs: AsyncIterable<RunRow>,
   order: ExecutionOrder,
-): Promise<Page<ExecutionView>> {
+): Promise<Page<AttemptView>> {
   const refs: ExecutionRef[] = [];
   let isCut = false;
   let rows = 0;
@@ -48,7 +48,7 @@ export async function listExecutions(
     }
     if (isCut) break;
   }
-  const items: ExecutionView[] = [];
+  const items: AttemptView[] = [];
   for (const { run, ordinal, attempt } of pageOf(refs, order, ({ sortKey }) => sortKey)) {
     const row = attemptOf(source, run, ordinal, attempt);
     // The run may have been pruned meanwhile.
@@ -70,7 +70,7 @@ export function pageOf<Item>(
   return sorted.slice(start, end ?? undefined);
 }
 
-type Times = Pick<ExecutionView, 'startedMs' | 'assignedMs' | 'finishedMs'>;
+type Times = Pick<AttemptView, 'startedMs' | 'assignedMs' | 'finishedMs'>;
 
 export function sortKeyOf(sort: ExecutionSort, attempt: number, times: () => Times): number {
   switch (sort) {
@@ -102,7 +102,7 @@ function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): E
 }
 
 /** Reads an attempt by ID. Undefined if it is unknown or has been pruned. */
-export function readAttempt(reader: DiskReader, id: string): ExecutionView | undefined {
+export function readAttempt(reader: DiskReader, id: string): AttemptView | undefined {
   const found = findAttempt(reader, id);
   return found && withStoredResult(reader, found.run, attemptView(found.run, found.row));
 }
@@ -150,8 +150,8 @@ function credentialOf(reader: DiskReader, { node, via, revokedMs, isRetired }: N
 }
 
 /** Active attempts, in order of assignment. */
-export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
-  const attempts: ExecutionView[] = [];
+export async function listBusy(reader: DiskReader): Promise<AttemptView[]> {
+  const attempts: AttemptView[] = [];
   await eachAssigned(reader, (run, row) => attempts.push(attemptView(run, row)));
   return attempts.sort((left, right) => left.assignedMs - right.assignedMs);
 }

@@ -6,7 +6,7 @@ import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { Checkpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView } from '../../scheduler/state/model/views.ts';
 import { maySeeSecrets } from '../access/redact.ts';
 import { type JsonOut, RawJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
@@ -115,7 +115,7 @@ export async function writeFinishedRun(context: ApiContext, ended: FinishedRun):
 
 async function writeAttempts(
   context: ApiContext,
-  views: readonly ExecutionView[],
+  views: readonly AttemptView[],
   bytesMax: number | null,
   waitMs?: number,
 ): Promise<JsonOut[]> {

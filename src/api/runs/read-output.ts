@@ -4,7 +4,7 @@ import { type Clock, withinTime } from '../../base/clock.ts';
 import { continuationBytes, decodeOutput } from '../../base/text/decode.ts';
 import type { OutputPart } from '../../executors/executor.ts';
 import { FINISH_TAIL_BYTES } from '../../executors/results/finishes.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext } from '../request.ts';
 import { isOpen, type OutputText } from '../view-json.ts';
 import type { OutputSearch } from './execution-reads.ts';
@@ -19,14 +19,14 @@ const SEARCH_MS = 1_000;
 export const ARRIVAL_MS = SEARCH_MS;
 
 interface WithOutput {
-  readonly view: ExecutionView;
+  readonly view: AttemptView;
   readonly output: OutputText;
 }
 
 /** Returns at most the last `bytesMax` bytes of each output, waiting up to `waitMs` for output still in transit. */
 export async function readOutputs(
   context: ApiContext,
-  views: readonly ExecutionView[],
+  views: readonly AttemptView[],
   bytesMax: number | null,
   waitMs = 0,
 ): Promise<readonly WithOutput[]> {
@@ -47,7 +47,7 @@ export async function readOutputs(
 }
 
 /** Appends the failure reason, which counts towards `bytesMax`. */
-function withEnding({ state, reason }: ExecutionView, output: OutputText, bytesMax: number | null): OutputText {
+function withEnding({ state, reason }: AttemptView, output: OutputText, bytesMax: number | null): OutputText {
   const ended = { outcome: isOpen(state) ? null : state, reason };
   const text = withEndingLine(output.text, ended);
   if (bytesMax === null || text === output.text) return { ...output, text };
@@ -57,20 +57,20 @@ function withEnding({ state, reason }: ExecutionView, output: OutputText, bytesM
 /** For active attempts, whose output is not stored yet. */
 export async function readActiveOutputs(
   context: ApiContext,
-  views: readonly ExecutionView[],
+  views: readonly AttemptView[],
 ): Promise<readonly WithOutput[]> {
   const statuses = await fetchLiveStatus(context, views);
   return views.map((view) => ({ view, output: { ...tailOf(view), ...statuses.get(view.id) } }));
 }
 
 /** Returns the output's tail: the last few KiB, which are kept in the attempt's row, not in the output store. */
-export function tailOf(view: ExecutionView): OutputText {
+export function tailOf(view: AttemptView): OutputText {
   return endOf(Buffer.from(view.outputTail, 'utf8'), OUTPUT_BYTES_MAX, isMoreThanTail(view));
 }
 
 async function readOutput(
   { backend }: ApiContext,
-  view: ExecutionView,
+  view: AttemptView,
   bytesMax: number,
   searchNow: () => OutputSearch,
 ): Promise<OutputText> {
@@ -86,7 +86,7 @@ async function readOutput(
 }
 
 /** Whether the output is longer than its tail. Decoding can lengthen a tail, because invalid UTF-8 bytes expand. */
-function isMoreThanTail({ outputBytes, outputTail }: ExecutionView): boolean {
+function isMoreThanTail({ outputBytes, outputTail }: AttemptView): boolean {
   return outputBytes > FINISH_TAIL_BYTES || outputBytes > Buffer.byteLength(outputTail, 'utf8');
 }
 
@@ -143,7 +143,7 @@ export type LiveStatus = Pick<OutputPart, 'waitsFor' | 'progress'>;
  */
 export async function fetchLiveStatus(
   { backend, clock }: Pick<ApiContext, 'backend' | 'clock'>,
-  views: readonly ExecutionView[],
+  views: readonly AttemptView[],
 ): Promise<ReadonlyMap<string, LiveStatus>> {
   const statuses = new Map<string, LiveStatus>();
   const untilMs = clock.now() - STATUS_MIN_AGE_MS;

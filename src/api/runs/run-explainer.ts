@@ -22,7 +22,7 @@ import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { redirectSuffix } from '../../jobs/stored-wording.ts';
 import { missingParents } from '../../jobs/triggers.ts';
-import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import type { Backend } from '../backend.ts';
 import { isOpen } from '../view-json.ts';
 import type { RunFilter } from './list-runs.ts';
@@ -183,7 +183,7 @@ const RUNNING: RunFilter = {
   cursor: null,
 };
 
-export function endingOf({ state, exitCode, signal, reason, reasonCode }: ExecutionView): string {
+export function endingOf({ state, exitCode, signal, reason, reasonCode }: AttemptView): string {
   const ending = describeEnding({
     outcome: isOpen(state) ? null : state,
     exit_code: exitCode,

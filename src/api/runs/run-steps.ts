@@ -8,7 +8,7 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { noRetrySuffix, redirectSuffix } from '../../jobs/stored-wording.ts';
 import { shortDuration } from '../../jobs/values/field-types.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, RunView } from '../../scheduler/state/model/views.ts';
 import { isOpen } from '../view-json.ts';
 
 interface Step {
@@ -60,7 +60,7 @@ function waitReasonText({ reason, lack, state }: RunView, lacking: WaitContext):
   return isKnown ? ` ${describeWait(reason, lacking)}` : ' for its turn';
 }
 
-function stepsOfAttempt(execution: ExecutionView): readonly Step[] {
+function stepsOfAttempt(execution: AttemptView): readonly Step[] {
   const { nodeName, attempt, assignedMs, startedMs, finishedMs, state, exitCode, signal, reason } = execution;
   const steps: Step[] = [{ atMs: assignedMs, text: `attempt ${attempt} was sent to ${nodeName}` }];
   if (startedMs !== null) steps.push({ atMs: startedMs, text: `it started on ${nodeName}` });

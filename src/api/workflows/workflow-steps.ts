@@ -1,6 +1,5 @@
 /** Reads the steps of a workflow run, with what each is waiting for or why it could not run. */
 
-import { isInCycle, isOvertaken } from '../../scheduler/state/workflows/cycles.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { WaitContext } from '../../jobs/runs/describe-wait.ts';
 import type { Work } from '../../jobs/runs/work-state.ts';
@@ -10,9 +9,10 @@ import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { findRun, stateOfRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { ParentRunEnd } from '../../scheduler/state/model/status-row.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView } from '../../scheduler/state/model/views.ts';
 import type { StepRow, StepRun, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { StepView } from '../../scheduler/state/model/workflow-views.ts';
+import { isInCycle, isOvertaken } from '../../scheduler/state/workflows/cycles.ts';
 import { readListedRun } from '../runs/list-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { type MergedStep, mergeStep } from './merge-steps.ts';
@@ -22,7 +22,7 @@ export interface ExplainedStep extends StepView {
   /** The parents that a waiting step still needs, or those that kept an `upstream-failed` step from running. */
   readonly blockers: readonly string[];
   /** The attempt that made its run fail, while the run is retained. */
-  readonly failedAttempt?: ExecutionView | undefined;
+  readonly failedAttempt?: AttemptView | undefined;
   /** Why its missed run could not start, while the run is retained. */
   readonly waitContext?: WaitContext | undefined;
   readonly repair?: Work;

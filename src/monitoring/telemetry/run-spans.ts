@@ -12,7 +12,7 @@ import { nameOfCause } from '../../jobs/run.ts';
 import { renamedAttributes } from '../../jobs/runs/run-attributes.ts';
 import { callerTraceOf } from '../../jobs/runs/trace-context.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { AttemptView } from '../../scheduler/state/model/views.ts';
 
 export interface Span {
   readonly traceId: string;
@@ -79,11 +79,7 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
 }
 
 /** Nodes use their own clocks, so an attempt may appear to end before it started. */
-function attemptSpan(
-  execution: ExecutionView,
-  { traceId, spanId }: Span,
-  ofRun: Readonly<Record<string, string>>,
-): Span {
+function attemptSpan(execution: AttemptView, { traceId, spanId }: Span, ofRun: Readonly<Record<string, string>>): Span {
   const { id, job, attempt, nodeName, assignedMs, startedMs, finishedMs, state, reason, exitCode, signal } = execution;
   return {
     traceId,

@@ -10,7 +10,7 @@ import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
 import { numberOfAttempt, type Run, type RunRow } from '../model/run-row.ts';
 import type { IndexSource } from '../model/sorted-index.ts';
-import type { ExecutionView } from '../model/views.ts';
+import type { AttemptView } from '../model/views.ts';
 
 /** Maximum attempts that an entry reads or removes at once. */
 export const ATTEMPTS_PER_ENTRY_MAX = 200;
@@ -38,8 +38,8 @@ export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordina
 }
 
 /** Returns the deciding attempt, followed by the last attempt of each of the first `max` targets. */
-export function lastAttemptRows(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
-  const ids = new Map<string, ExecutionView>();
+export function lastAttemptRows(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly AttemptView[] {
+  const ids = new Map<string, AttemptView>();
   const add = (row: AttemptRow | undefined) => row && ids.set(row.id, attemptView(run, row));
   if (run.judgedBy !== undefined) add(attemptOf(source, run, ...run.judgedBy));
   for (let ordinal = 0; ordinal < Math.min(run.targets, max); ordinal += 1) add(lastOfTarget(source, run, ordinal));

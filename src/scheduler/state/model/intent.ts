@@ -31,7 +31,7 @@ import type { QueueSchedule, SchedulesChanged } from './schedule-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { Occurrence, ResultSummary } from './status-row.ts';
 import type { NoteStream, SettleRanges } from './stream-intents.ts';
-import type { ExecutionView, JobView, RunView } from './views.ts';
+import type { AttemptView, JobView, RunView } from './views.ts';
 import type { WorkflowRetry } from './workflow-rows.ts';
 
 export interface VersionCondition {
@@ -434,7 +434,7 @@ export type CompleteAnswer =
 /** An ended run with its executions, as returned to a client that waits for it. */
 export interface FinishedRun {
   readonly run: RunView;
-  readonly executions: readonly ExecutionView[];
+  readonly executions: readonly AttemptView[];
   /** The job including this run's result, or null if it was deleted. */
   readonly job: JobView | null;
 }

@@ -11,7 +11,7 @@ import { numberOfAttempt, type RunRow, reasonOf, stateOf } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
 import type { StatusRow } from './status-row.ts';
 import { withStoredResult } from './stored-result.ts';
-import type { ExecutionView, JobView, MissView, PauseView, RunView } from './views.ts';
+import type { AttemptView, JobView, MissView, PauseView, RunView } from './views.ts';
 
 export interface RowSource extends RowLookup {
   /** Pauses by label or of all jobs. */
@@ -163,7 +163,7 @@ export function runView(row: RunRow): RunView {
   return view;
 }
 
-export function attemptView(run: RunRow, row: AttemptRow): ExecutionView {
+export function attemptView(run: RunRow, row: AttemptRow): AttemptView {
   return {
     id: row.id,
     run: run.id,
@@ -215,8 +215,8 @@ function viewOfJob(source: RowSource, uid: string): JobView | null {
 }
 
 /** Returns all attempts of a run, ordered by target and then by attempt. */
-export function attemptViewsOf(source: RowSource, run: RunRow): readonly ExecutionView[] {
-  const attempts: ExecutionView[] = [];
+export function attemptViewsOf(source: RowSource, run: RunRow): readonly AttemptView[] {
+  const attempts: AttemptView[] = [];
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
       const row = attemptOf(source, run, ordinal, attempt);

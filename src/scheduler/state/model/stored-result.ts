@@ -7,9 +7,9 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { keys } from './row-keys.ts';
 import type { RunRow } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
-import type { ExecutionView } from './views.ts';
+import type { AttemptView } from './views.ts';
 
-export function withStoredResult(source: RowLookup, run: RunRow, view: ExecutionView): ExecutionView {
+export function withStoredResult(source: RowLookup, run: RunRow, view: AttemptView): AttemptView {
   const length = run.attempt?.id === view.id ? run.attempt.resultParts : undefined;
   if (length === undefined) return view;
   const text = Array.from({ length }, (_, index) => resultPartOf(source, run, index)).join('');

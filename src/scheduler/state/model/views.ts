@@ -145,7 +145,7 @@ export interface ListedRun {
   /** For a run awaiting a retry: when the next attempt may start. */
   readonly nextTryMs?: number;
   /** The attempt that explains the failure, if any. */
-  readonly telling?: ExecutionView | undefined;
+  readonly telling?: AttemptView | undefined;
 }
 
 /** The fields that an attempt's row and its view share. */
@@ -160,7 +160,7 @@ export interface AttemptFields extends AttemptReport {
   readonly finishedMs: number | null;
 }
 
-export interface ExecutionView extends AttemptFields {
+export interface AttemptView extends AttemptFields {
   readonly run: string;
   readonly job: string;
   readonly attempt: number;

@@ -7,14 +7,14 @@ import type { RunSummary } from '../model/notification-rows.ts';
 import { attemptView, attemptViewsOf } from '../model/reader.ts';
 import { attemptOf } from '../model/run-lookup.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
-import type { ExecutionView } from '../model/views.ts';
+import type { AttemptView } from '../model/views.ts';
 
 const NODES_MAX = 20;
 
 interface Attempts {
   /** The last attempt of each target. */
-  readonly last: readonly ExecutionView[];
-  readonly all: readonly ExecutionView[];
+  readonly last: readonly AttemptView[];
+  readonly all: readonly AttemptView[];
 }
 
 export function summarizeRun(state: State, run: RunRow): RunSummary {
@@ -57,17 +57,17 @@ function attemptsOf(state: State, run: RunRow): Attempts {
 }
 
 /** Counts a target's attempts except refused ones. For a large run, falls back to the attempt number. */
-function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
+function countOf(all: readonly AttemptView[], last: AttemptView): number {
   const position = all.indexOf(last) + 1;
   if (position < last.attempt) return last.attempt;
   return all.slice(position - last.attempt, position).filter(({ state }) => state !== 'refused').length;
 }
 
 /** Returns the newest unsuccessful attempt, or the newest attempt if all succeeded. */
-function decidingAttempt({ phase }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
+function decidingAttempt({ phase }: RunRow, last: readonly AttemptView[]): AttemptView | undefined {
   const bad = last.filter((attempt) => attempt.state !== 'succeeded');
   const candidates = phase === 'succeeded' || bad.length === 0 ? last : bad;
-  return candidates.reduce<ExecutionView | undefined>(
+  return candidates.reduce<AttemptView | undefined>(
     (newest, one) => ((one.finishedMs ?? 0) >= (newest?.finishedMs ?? 0) ? one : newest),
     undefined,
   );
