@@ -22,8 +22,6 @@ import { pinToHalf } from './pin.ts';
 export interface Trial {
   readonly node: NodeProcess;
   readonly build: Baseline;
-  /** False for the release. */
-  readonly isCurrent: boolean;
   readonly count: number;
   /** Waits for the other build. Both must call it equally often. */
   readonly barrier: Barrier;
@@ -55,7 +53,7 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'same-second': { count: 1, unit: 'burst', isLateness: true, run: sameSecond },
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}) },
-  'typed-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}, trial.isCurrent) },
+  'typed-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}, true) },
   'typed-backlog': { count: 20_000, unit: 'run', isOptional: true, run: typedBacklog },
   'queued-10kB': { count: 1_000, unit: 'run', run: (trial) => queuedRuns(trial, { items: orderItems(10_000) }) },
   idle: { count: 10, unit: 'second', run: idle },
@@ -192,15 +190,12 @@ function queuedRuns(trial: Trial, content: Pick<Payload, 'items'>, isTyped = fal
 
 /** Runs of all types wait at once, so the scheduler has to merge their lanes. */
 function typedBacklog(trial: Trial): Promise<number> {
-  const isTyped = trial.isCurrent;
   return withQueue(trial, (queue) =>
     warmCpuMs(trial, async (count) => {
       const handled = new Set<number>();
       for (const part of partsOf(count))
-        await queue.enqueueMany(
-          part.map((number) => ({ payload: payloadOf(number), ...(isTyped && { type: typeOf(number) }) })),
-        );
-      const worker = queue.work(({ customer }) => void handled.add(customer), workOptions(isTyped));
+        await queue.enqueueMany(part.map((number) => ({ payload: payloadOf(number), type: typeOf(number) })));
+      const worker = queue.work(({ customer }) => void handled.add(customer), workOptions(true));
       await until('all runs are handled', () => handled.size === count);
       await worker.close();
     }),

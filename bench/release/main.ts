@@ -108,7 +108,7 @@ async function measureSide(
   const node = await startNode({ program: builds[side].program, directory, args: flags });
   try {
     await step.barrier();
-    const trial = { ...step, node, build: builds[side], isCurrent: side === 'current', count: scale * count };
+    const trial = { ...step, node, build: builds[side], count: scale * count };
     const timeMs = (await run(trial)) / trial.count;
     await step.barrier();
     const megabytes = peakResidentBytes(node.pid) / 1e6;
