@@ -132,7 +132,7 @@ export const BUGS: readonly Bug[] = [
     },
     changes: [
       {
-        file: 'api/selection/run-fields.js',
+        file: 'api/runs/run-fields.js',
         from: 'selector[field] === undefined',
         to: "field === 'key' || !selector[field]",
       },

@@ -1,5 +1,5 @@
 /** Adds up the pages of a search, and describes its progress and omissions, for the command line and the web UI. */
-import { counted } from '../../base/text/pluralize.ts';
+import { counted } from '../../base/text/counted.ts';
 
 /** As in the API's response. */
 type SearchPage<Hit = unknown> = {

@@ -1,6 +1,6 @@
 /** Words an incident report for people: what, how many, since when, the cause, a link and the next command. Nothing is escaped. */
 
-import { counted } from '../../base/text/pluralize.ts';
+import { counted } from '../../base/text/counted.ts';
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';

@@ -1,6 +1,6 @@
 /** Formats a backup's contents and the list of backups, as text and as JSON. */
 import type { BackupContents } from '../../../backup/backup-file.ts';
-import { counted } from '../../../base/text/pluralize.ts';
+import { counted } from '../../../base/text/counted.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { relativeTime, table } from '../common/output.ts';
 import { printProgress } from '../common/terminal.ts';
