@@ -23,6 +23,8 @@ const TEXTS = (await fc.sample(jsonTexts, { numRuns: casesBySize(42) })).map((te
   return padding ? `["${'x'.repeat(padding)}",${text}]` : text;
 });
 
+/** The release rewords the parser's message, and this build passes it on. */
+const withoutSyntaxError = (detail?: string) => detail?.replace(/(is not JSON): .*/s, '$1');
 const listOf = (texts: readonly string[]): string => `"runs":[${texts.map((text) => `{"payload":${text}}`)}]`;
 const post = async (url: string, body: string, headers = {}): Promise<string> =>
   (await fetch(url, { method: 'POST', body, headers })).text();
@@ -65,7 +67,7 @@ async function outcomesOn(context: TestContext, command: DevNodeOptions['command
       const body = JSON.parse(await send(text));
       const runs: { id?: string; detail?: string; problem?: { detail: string } }[] = body.runs ?? [body.run ?? body];
       for (const { id } of runs) if (id) accepted.add(id);
-      answers.push(runs.map(({ id, detail, problem }) => id ?? detail ?? problem?.detail));
+      answers.push(runs.map(({ id, detail, problem }) => id ?? withoutSyntaxError(detail ?? problem?.detail)));
     }
     assert.ok(accepted.size > TEXTS.length / 3, `${name} accepts runs: ${answers[0]}`);
     const echoes = await echo((seen) => [...accepted].every((id) => seen.has(id)));
