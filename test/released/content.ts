@@ -1,6 +1,7 @@
 /** Compares a released build's recorded HTTP responses about its jobs with those of the current build. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient, Fire } from '../helpers/fires.ts';
 import { hasNewDstRule, migratedFields, migratedSettings } from './migration.ts';
 import { valueMismatches } from './shape.ts';
@@ -184,6 +185,9 @@ function isSame(field: string, released: unknown, item: Item): boolean {
   if (field === 'output_sha256') return createHash('sha256').update(String(item['output'])).digest('hex') === released;
   const current = item[field];
   if (field === 'output' && item['success'] === false) return String(current).startsWith(String(released));
+  // A restore's pause, which a release marked only by its reason, now also has a field.
+  if (field === 'paused' && (released as Item | null)?.['reason'] === 'restored from a backup')
+    return isDeepStrictEqual(current, { ...(released as Item), restore: { earlier_reason: null } });
   return JSON.stringify(current) === JSON.stringify(released);
 }
 
