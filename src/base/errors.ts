@@ -53,13 +53,13 @@ export const ERROR_REASONS = [
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 
-/** What an error is about, such as the job `report`. */
+/** The subject of an error, such as the job `report`. */
 export interface ErrorSubject {
   readonly kind: string;
   readonly name: string;
 }
 
-/** What code may know about an error besides its code. It must never read the message. */
+/** The machine-readable details of an error, which callers use instead of its message. */
 export interface ErrorFacts {
   readonly reason?: ErrorReason | undefined;
   readonly subject?: ErrorSubject | undefined;

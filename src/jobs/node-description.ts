@@ -16,7 +16,7 @@ export interface NodeSummary {
   readonly types?: WorkerTypes;
 }
 
-/** What a node reports about itself. Its row stores these fields under the same names. */
+/** A node's description of itself. Its row stores these fields under the same names. */
 export interface NodeDescription extends NodeSummary {
   /** ID of the server that proxies this node's messages in both directions. Absent if it connects directly. */
   readonly via?: string;

@@ -29,7 +29,7 @@ import type { Discovery, DiscoveryMessage } from './discovery.ts';
 import type { LinkReport } from './link-report.ts';
 import { type Peer, Peers } from './peers.ts';
 
-/** What a node needs to announce itself, during formation and afterwards. */
+/** The options with which a node announces itself, during formation and afterwards. */
 export interface ParticipantOptions extends SupportedLevels {
   /** Used only by this process. The caller closes it. */
   readonly discovery: Discovery;

@@ -4,7 +4,7 @@ import { executorsOf, type HasExecutors, workerExecutorName } from './node-execu
 import { hasTags, parseTags, type Tags } from './placement.ts';
 import { type HasTypes, takesType } from './worker-types.ts';
 
-/** What a run requires of a node, prepared once for comparison with many nodes. */
+/** A run's placement requirements, prepared once for comparison with many nodes. */
 export interface Requirements {
   readonly job: string;
   /** The name or ID of the node that the run is pinned to. */

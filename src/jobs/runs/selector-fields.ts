@@ -119,7 +119,7 @@ export const FAILURE_FIELDS = {
   run: { kind: 'run', meaning: 'one run', argument: 'id', help: 'only this run' },
 } as const satisfies SelectorFields;
 
-/** What runs can be counted by, apart from `label:NAME` and `header:NAME`. */
+/** The fields by which run counts can be grouped, apart from `label:NAME` and `header:NAME`. */
 export const COUNT_FIELDS = [
   ...(['job', ...(Object.keys(ATTRIBUTES) as (keyof typeof ATTRIBUTES)[]), 'phase', 'hour', 'day'] as const),
   ...(['key', 'concurrency_key', 'schedule_key', 'batch', 'node', 'group'] as const),

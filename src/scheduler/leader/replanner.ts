@@ -26,7 +26,7 @@ import type { Schedules } from './planning/schedules.ts';
 
 const [FIRST_JOB, JOBS_END] = rangeOf('job');
 
-/** What a pass over all jobs needs. */
+/** The dependencies of a pass over all jobs. */
 export interface PassOptions {
   readonly state: State;
   readonly schedules: Schedules;

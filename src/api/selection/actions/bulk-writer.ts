@@ -29,7 +29,7 @@ export class BulkWriter {
   changed = 0;
   readonly skipped: Record<string, number> = {};
   skippedBecause: string | undefined;
-  /** What has ended the step early, such as a full backlog. The next request gets the error if it persists. */
+  /** The error that ended the step early, such as a full backlog. The next request gets the error if it persists. */
   blockedBy: CodedError | undefined;
   readonly isPreview: boolean;
   /** In a preview: the IDs of the runs that would be skipped. */
