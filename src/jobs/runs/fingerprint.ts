@@ -59,7 +59,7 @@ function sourceOf(line: string, lines: readonly string[]): string {
 /** The codes that `pattern` lacks, because they were in JSON, in quoted text or beyond its end. */
 function codesIn(source: string, pattern: string): readonly string[] {
   const shown = new Set(pattern.match(/[\w.-]*\w/g));
-  const codes = [...source.matchAll(CODES)].flatMap(([, label, value = '']) =>
+  const codes = [...source.replaceAll('\\"', '"').matchAll(CODES)].flatMap(([, label, value = '']) =>
     shown.has(value) ? [] : `${label} ${value}`,
   );
   // The order of JSON fields may vary.
@@ -68,7 +68,7 @@ function codesIn(source: string, pattern: string): readonly string[] {
 
 /** Such a code identifies a thing, not an error. */
 const OTHER_CODE =
-  '(?:zip|post|postal|area|country|currency|language|promo|coupon|discount|voucher|product|item|customer|invite|tracking|verification|qr) ';
+  '(?:zip|post|postal|area|country|currency|language|promo|coupon|discount|voucher|product|item|customer|invite|tracking|verification|qr|(?:invalid|unknown|expired|wrong)(?= code)) ';
 const CODE_PREFIX = '(?:(?:http|status|err|error|exit|decline|failure|response|result|return|reason)_?){0,2}';
 /**
  * `error` and `reason` count only as keys: in a sentence, the user's own value often follows them. A URL's parameters
@@ -77,7 +77,7 @@ const CODE_PREFIX = '(?:(?:http|status|err|error|exit|decline|failure|response|r
 const LABEL = String.raw`(?<![?&])\b((?i:(?<!${OTHER_CODE})${CODE_PREFIX}(?:code|status)|sqlstate|(?:error(?<!: ?\[[^\]]*)|reason)(?=["']:|=)))`;
 /** Such as `429`, `42P01`, `P2002`, `AUTH-401` or `0x80070005`. */
 const NUMERIC_CODE = String.raw`0x[\dA-Fa-f]{1,8}|(?:[A-Z]{2,8}[_-]|-?[A-Z]{0,4})\d{1,6}(?:[A-Z]\d{1,3})?`;
-const NAMED_CODE = String.raw`(?<=["'=])(?:[A-Za-z]{2,40}\d?|(?:[A-Za-z]\d|\d[A-Za-z]{2})(?=_))(?:[_.-][A-Za-z]{1,40}\d?){0,8}(?! \w+[ "'])`;
+const NAMED_CODE = String.raw`(?:(?<=["'=])[A-Za-z]{2,40}\d?|(?:[A-Za-z]\d|\d[A-Za-z]{2})(?=_))(?:[_.-][A-Za-z]{1,40}\d?){0,8}(?! \w+[ "'])`;
 /** Captures the label and the code. */
 const CODE = String.raw`${LABEL}["']?(?: ?[:=] ?|[ [])["']?(${NUMERIC_CODE}|${NAMED_CODE})(?![\w@-]|\.\w|/\d)["']?`;
 const CODES = new RegExp(CODE, 'g');
@@ -93,8 +93,8 @@ const PARTS = new RegExp(
     String.raw`(?<text>"[^"]*"|(?<!\w)'[^']*'(?!\w))`,
     // A short hexadecimal ID may have only digits, so it shares the placeholder of numbers.
     String.raw`(?<n>\b(?i:(?=[a-f]*\d)[\da-f]{6,23}|[a-f]{7,23})\b)`,
-    // A long word with a digit, but not a quantity such as `30000ms`; `job_7`; and `cus_NffrFeUfNVabib`.
-    String.raw`(?<id>\b(?!\d+[A-Za-z]{0,2}\b)(?:(?=\w*\d)\w{7,}|[A-Za-z]+_\w*\d\w*|[A-Za-z]{3,}\d+|[a-z]{2,8}_(?=[a-z]*[A-Z])[A-Za-z]{12,})\b)`,
+    // A long word with a digit, but not `30000ms` or `redis12`; `job_7`; and `cus_NffrFeUfNVabib`.
+    String.raw`(?<id>\b(?!\d+[A-Za-z]{0,2}\b|[A-Za-z]{3,5}\d+\b)(?:(?=\w*\d)\w{7,}|[A-Za-z]+_\w*\d\w*|[a-z]{2,8}_(?=[a-z]*[A-Z])[A-Za-z]{12,})\b)`,
     String.raw`(?<n>\d+(?:\.\d+)*)`,
   ].join('|'),
   'g',
@@ -108,9 +108,9 @@ const REWRITES: readonly (readonly [variable: RegExp, replacement: string])[] = 
   [/\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b/g, '<month>'],
   // The random part of a temporary name may have no digit.
   [/(\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-])\w{6,}/g, '$1<id>'],
-  // A count, as in `returned 450 rows` or `got 450 of 900`, is no status.
+  // A count, as in `returned 450 rows`, `got 450 of 900` or `expected 600, got 450`, is no status.
   [
-    /\b(replied|responded|returned|answered|response|returned error|failed(?= with)|got|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! (?:[a-z]+s|of)\b)/gi,
+    /\b(replied|responded|returned|answered|response|returned error|failed(?= with)|(?<!expected (?!20\d\b)\d+,? (?:but )?)got|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! (?:[a-z]+s|of)\b)/gi,
     '$1 status $2',
   ],
   [/\b(https?:\/\/)(?:[^\s/@]*@)?([^\s/?"']+)[^\s"']*/g, '$1$2'],

@@ -63,6 +63,11 @@ const PATTERNS = [
   ['exit code 137: status 503 for item 503', 'exit code 137: status 503 for item <n>'],
   ['the query returned 450 rows', 'the query returned <n> rows'],
   ['incomplete: got 450 of 900', 'incomplete: got <n> of <n>'],
+  ['expected 600, got 450', 'expected <n>, got <n>'],
+  ['redis1 refused', 'redis<n> refused'],
+  ['bad sha1', 'bad sha<n>'],
+  ['invalid code 482913', 'invalid code <n>'],
+  ['unknown code "SUMMER"', 'unknown code <text>'],
   ['GET https://example.org/callback?code=kwJxPq&status=open failed', 'GET https://example.org failed'],
 ] as const;
 
@@ -80,6 +85,10 @@ const CODES = [
   ['{"error":{"code":"card_declined","decline_code":"%"}}', 'stolen_card', 'insufficient_funds'],
   ['msg="charge failed" error=declined decline_code=%', 'stolen_card', 'insufficient_funds'],
   ["rejected: {'error': '%'}", 'invalid_grant', 'slow_down'],
+  [String.raw`rejected {"body":"{\"code\":\"%\"}"}`, 'stolen_card', 'processing_error'],
+  ['upload failed with code %', 's3_denied', 's3_missing'],
+  ['expected 200, got %', '429', '403'],
+  ['invalid status %', '429', '403'],
   ['upstream said "status %"', '429', '403'],
   ['request failed, status=%', '429', '403'],
   ['request failed: statusCode: %', '429', '403'],
