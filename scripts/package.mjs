@@ -129,6 +129,8 @@ function addLicence(from) {
   writeJson(`${to}/package.json`, { name, version, license });
   const licences = readdirSync(from).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
   for (const file of licences) writeFileSync(`${to}/${file}`, readFileSync(`${from}/${file}`));
+  // This licence must accompany every copy, but some packages omit its text.
+  if (licences.length === 0 && license === 'Apache-2.0') cpSync('LICENSE', `${to}/LICENSE`);
   return { name, version, identifier: license };
 }
 
