@@ -1,6 +1,7 @@
 /** How a caller asks for each gated feature, on a node from `held-node.ts`. A new feature needs an entry in one of the lists. */
 import type { Feature } from '../../src/base/features.ts';
 import type { ClientCall } from '../../src/client/client.ts';
+import { restoredRun, restoreStep } from './job-restore.ts';
 
 export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['corrected-defaults', { errexit: true }],
@@ -13,6 +14,14 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
       operation: 'put',
       query: { stream_position: '42@1798000000000' },
       body: JSON.stringify({ name: 'orders', command: 'true', nats_subjects: ['orders.new'], nats_stream: 'ORDERS' }),
+    },
+  ],
+  [
+    'purged-payloads',
+    {
+      operation: 'job-restore',
+      name: 'orders',
+      body: JSON.stringify({ restore: restoreStep('0-1', { runs: [restoredRun({ reusesPayload: true })] }) }),
     },
   ],
 ];

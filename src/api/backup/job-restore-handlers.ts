@@ -31,6 +31,8 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
   const { runs, isLast, backupMs } = step.restore;
   if (runs.some(({ change: overrides }) => overrides?.isByOperator !== undefined))
     await requireFeatureLevel(context, "restoring an operator's overrides", levelOf('corrected-defaults'));
+  if (runs[0]?.reusesPayload !== undefined)
+    await requireFeatureLevel(context, "reusing a purged run's payload", levelOf('purged-payloads'));
   const intent = { type: 'restore-runs', name, ...step.restore, runs: runs.map(withRecordedError) } as const;
   const result = await submit(context, request, intent, { body });
   const { job } = expectResult(result, 'job');

@@ -57,6 +57,8 @@ function whyOutOfRange(step: JobRestoreStep): string | undefined {
   )
     return 'the statistics are invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
+  if (runs.length > 1 && runs.some(({ reusesPayload }) => reusesPayload))
+    return 'a run that reuses a payload needs its own step';
   for (const {
     dueMs,
     reservedMs,
@@ -139,6 +141,7 @@ const RUN = shapeOf<RestoredRun>({
   cause: word([CAUSE.hand, CAUSE.event, CAUSE.backfill]),
   original: optional(TEXT),
   isSettled: optional(bool()),
+  reusesPayload: optional(bool()),
   dueMs: NUMBER,
   scheduledAtMs: orNull(INTEGER),
   change: optional(OVERRIDES),

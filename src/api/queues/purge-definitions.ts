@@ -25,6 +25,7 @@ const PURGE = object(
     started_at: time('when the purge was accepted'),
     finished_at: optional(time('when the last run was recorded as cancelled')),
     deletes_payloads: optional(bool('true if it also deletes payloads')),
+    earlier_payloads: optional(integer("how many large payloads of earlier purges' runs it has deleted")),
   },
   'Purge',
 );
@@ -48,7 +49,10 @@ export const PURGE_OPERATIONS = {
     nats: 'queue.purge',
     query: {
       only: param(oneOf(...PURGED_KINDS), 'cancel only the runs of this kind'),
-      delete_payloads: param(yesOrNo, '`true`: also delete their payloads, to free disk space'),
+      delete_payloads: param(
+        yesOrNo,
+        '`true`: also delete their payloads and, without `only`, the large ones of earlier purges, to free disk space',
+      ),
       preview: PREVIEW,
     },
     answer: PURGE,

@@ -58,7 +58,7 @@ async function previewPurge(context: ApiContext, request: ApiRequest, only: Purg
 
 function writePurge({ job: { name }, purge }: JobView): Purge {
   if (purge === undefined) throw new CodedError('not-found', `job '${name}' has never been purged`);
-  const { only, runs, cancelled, sinceMs, endedMs, cursor, evictsPayloads } = purge;
+  const { only, runs, cancelled, sinceMs, endedMs, cursor, evictsPayloads, earlierPayloads } = purge;
   const done = cursor === null;
   return {
     name,
@@ -69,5 +69,6 @@ function writePurge({ job: { name }, purge }: JobView): Purge {
     started_at: writeInstant(sinceMs),
     ...(endedMs !== undefined && { finished_at: writeInstant(endedMs) }),
     ...(evictsPayloads && { deletes_payloads: true }),
+    ...(earlierPayloads !== undefined && { earlier_payloads: earlierPayloads }),
   };
 }

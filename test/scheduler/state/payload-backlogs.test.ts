@@ -10,6 +10,7 @@ import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { cancelActiveRun } from '../../../src/scheduler/state/runs/apply-ends.ts';
 import { webhookFixture } from '../../api/webhook-job.ts';
+import { restoredRun, restoreStep } from '../../helpers/job-restore.ts';
 import { shrinkPayloadQuota } from '../../helpers/small-payload-quota.ts';
 import { allRows } from '../invariants/busy-state.ts';
 import { violationsIn } from '../invariants.ts';
@@ -266,6 +267,45 @@ test('without disk space, a job may fill the quota; further payloads are refused
     remedy();
     assert.equal(submit().type, 'run');
   }
+});
+
+test('a purge with its payloads also deletes those of earlier purges, but not those of failures', (context) => {
+  const { machine, uid, submit, enqueue, end, hasPayload, finishPurge, setShortage } = backlog(context);
+  const [failure = '', ...purged] = enqueue(200);
+  end([failure], 'failed');
+  setShortage('s1');
+  const purge = (fields: Partial<Extract<Intent, { type: 'purge-queue' }>>) => {
+    machine.submit({ type: 'purge-queue', name, only: null, ...fields });
+    finishPurge();
+  };
+  purge({});
+  purge({ only: 'delayed', evictsPayloads: true });
+  const refused = submit();
+  assert.match(refused.type === 'refused' ? refused.message : '', /queue purge deploy --delete-payloads/);
+
+  purge({ evictsPayloads: true });
+
+  assert.deepEqual([purged.filter(hasPayload), hasPayload(failure), violationsOf(machine)], [[], true, []]);
+  assert.deepEqual([machine.status(uid).purge?.earlierPayloads, submit().type], [199, 'run']);
+});
+
+test('a restore needs no disk space for the payloads that purged runs still have', (context) => {
+  const { machine, uid, enqueue, finishPurge, setShortage, payloadRows } = backlog(context);
+  const purged = enqueue(QUOTA).map((id) => machine.run(id) ?? assert.fail());
+  setShortage('s1');
+  machine.submit({ type: 'purge-queue', name, only: null });
+  finishPurge();
+  const restore = (position: number, { id: original, change = {} }: (typeof purged)[number]) => {
+    const runs = [restoredRun({ original, change, reusesPayload: true })];
+    return machine.submit({ type: 'restore-runs', name, ...restoreStep(uid, { position, runs }) });
+  };
+  const before = payloadRows().length;
+
+  const results = purged.map((run, position) => restore(position, run).type);
+  const gone = restore(QUOTA, { ...(purged[0] ?? assert.fail()), change: { storedPayload: { id: 'gone', bytes: 1 } } });
+
+  assert.deepEqual([new Set(results), payloadRows().length, violationsOf(machine)], [new Set(['job']), before, []]);
+  assert.deepEqual([gone.type === 'refused' && gone.code, machine.status(uid).openRuns], ['not-found', QUOTA]);
 });
 
 test('uploads in progress have a quota of their own, which abandoned ones give up', (context) => {

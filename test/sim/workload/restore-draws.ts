@@ -1,5 +1,7 @@
 import { randomInteger } from '../../../src/base/random.ts';
 import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { restoredRun, restoreStep } from '../../helpers/job-restore.ts';
 import { chance, pick } from '../draw.ts';
@@ -23,6 +25,9 @@ export const RESTORE_DRAWS: Pick<IntentDraws, 'restore-runs'> = {
           ...(ended && chance(random, 0.4) && { original: `${row.uid}-${ended.run}` }),
         }),
       );
+      const change = ended && state.get(keys.run(row.uid, ended.run))?.change;
+      if (change?.storedPayload !== undefined && hasFeature(state, 'purged-payloads') && chance(random, 0.5))
+        runs.splice(0, 2, restoredRun({ change, original: `${row.uid}-${ended?.run}`, reusesPayload: true }));
       const fields = { runs, position: pick(random, [0, 0, 2]), reachesDeletion: chance(random, 0.5) };
       const known = chance(random, 0.3) && { knownRetries: randomInteger(random, 0, 1) };
       const latest = chance(random, 0.3) && { hasLatestPayloads: true };

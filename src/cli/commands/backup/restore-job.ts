@@ -6,8 +6,11 @@
  */
 
 import type { Backup } from '../../../backup/backup-file.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import type { Pause } from '../../../jobs/pause.ts';
 import { statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { keptStatisticsOf } from '../../../scheduler/state/history/kept-statistics.ts';
@@ -78,7 +81,17 @@ export async function restoreJob(session: Session, plan: Plan, flags: JobRestore
   if (flags.yes !== true && isInteractive()) await confirm(`Restore job ${name}?`, `job ${name} was not restored`);
   await startEmpty(session);
   const pause = findPause(plan, plan.backup, plan.cluster);
-  const { runs: sent, missed, skipped } = await restore(session, plan, flags, pause);
+  const {
+    runs: sent,
+    missed,
+    skipped,
+  } = await restore(session, plan, flags, pause).catch((error: unknown) => {
+    if (!(error instanceof CodedError) || error.code !== 'overloaded') throw error;
+    const remedy = `to let workers make room: carillon job resume ${shellQuote(name)}${where}`;
+    const resumable = plan.cause === 'deletion' ? '' : `\n${remedy}`;
+    const state = `job ${name} may be partly restored, and paused: repeat this command to continue`;
+    throw new CodedError(error.code, `${error.message}\n${state}${resumable}`, { cause: error });
+  });
   const runs = sent - skipped;
   if (skipped > 0) note(`omitted ${pluralize(skipped, 'run')} whose work has been done, retried or restored since`);
   report(
@@ -156,7 +169,9 @@ async function restore(
     const sender = senderTo((live ?? row).uid);
     await sender.send({});
     await keepPauseReason(session, row.job.name, pause);
-    await sender.sendRuns(plan.runs());
+    // After a rollback, the cluster's payload with the same ID may be an older version of a gathered list.
+    const isOwnPurge = plan.cause === 'purge' && live?.uid === row.uid;
+    await sender.sendRuns(plan.runs(), isOwnPurge && plan.cluster.feature_level >= levelOf('purged-payloads'));
     return sender.send({ isLast: true });
   }
   await restoreDependencies(session, plan);

@@ -38,7 +38,8 @@ export class RunSender {
     return progress;
   }
 
-  async sendRuns(all: AsyncIterable<RestoredRun>): Promise<void> {
+  /** With `reusesPayloads`, a large payload is uploaded only if the cluster no longer has it. */
+  async sendRuns(all: AsyncIterable<RestoredRun>, reusesPayloads = false): Promise<void> {
     const skipped = this.#stored;
     const batch: RestoredRun[] = [];
     let [position, read, bytes] = [skipped, 0, 0];
@@ -55,16 +56,28 @@ export class RunSender {
       const isAlone = run.change?.storedPayload !== undefined;
       if (isAlone || bytes + size > STEP_BYTES) await flush();
       bytes += size;
-      if (batch.push(await this.#withUpload(run)) === RESTORED_RUNS_MAX || isAlone) await flush();
+      if (isAlone && reusesPayloads && (await this.#sendWithoutUpload(run, position)))
+        [position, bytes] = [position + 1, 0];
+      else if (batch.push(await this.#withUpload(run)) === RESTORED_RUNS_MAX || isAlone) await flush();
       if (read % PROGRESS_EVERY === 0) this.#session.note(`${read} runs so far`);
     }
     await flush();
   }
 
+  async #sendWithoutUpload(run: RestoredRun, position: number): Promise<boolean> {
+    try {
+      await this.send({ position, runs: [{ ...run, reusesPayload: true }] });
+      return true;
+    } catch (error) {
+      if (error instanceof CodedError && error.code === 'not-found') return false;
+      throw error;
+    }
+  }
+
   /** Stages a large payload, whose last part travels with the run. A failure's payload may have been evicted. */
   async #withUpload(run: RestoredRun): Promise<RestoredRun> {
     const stored = run.change?.storedPayload;
-    if (stored === undefined) return run;
+    if (stored === undefined || run.isSettled) return run;
     const parts = [...this.#partsOf(stored.id)];
     const [id, last] = [randomUUID(), parts.pop()];
     if (last === undefined) return run;

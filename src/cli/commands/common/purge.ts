@@ -41,9 +41,11 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
   } finally {
     if (showsProgress) printProgress('');
   }
-  return { ...started, ...definedFields({ finished_at: last.finished_at }), remaining: 0, done: true };
+  const { finished_at, earlier_payloads } = last;
+  return { ...started, ...definedFields({ finished_at, earlier_payloads }), remaining: 0, done: true };
 }
 
-export function purgeText({ name, runs, done }: Purge): string {
-  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}\n`;
+export function purgeText({ name, runs, done, earlier_payloads: earlier }: Purge): string {
+  const deleted = earlier === undefined ? '' : `, and deleted ${pluralize(earlier, 'payload')} of earlier purges`;
+  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}${deleted}\n`;
 }

@@ -22,7 +22,10 @@ export function addPurge(queue: Command): void {
     .description("cancel all of a job's waiting, delayed and retrying runs; running attempts continue")
     .argument('<name>', 'job name')
     .addOption(new Option('--only <kind>', 'cancel only the runs of this kind').choices(PURGED_KINDS))
-    .option('--delete-payloads', 'also delete their payloads, to free disk space; the runs then cannot be repeated')
+    .option(
+      '--delete-payloads',
+      'also delete their payloads and the large ones of earlier purges, to free disk space; the runs then cannot be repeated',
+    )
     .option(...DRY_RUN)
     .option('--yes', 'do not ask for confirmation on a terminal')
     .option('--no-wait', 'return once the purge is accepted; the cluster finishes it')

@@ -8,12 +8,14 @@
 
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import type { RunOverrides, StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX } from '../../../jobs/runs/stored-payload.ts';
-import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, findStatus, jobNamed, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { noteRefusal } from '../limits/backlog-caps.ts';
 import { lacksPayloadSpace } from '../limits/backpressure.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
 import { FOLLOW_UP, PAYLOAD_QUOTA } from '../model/payload-rows.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -176,11 +178,15 @@ function noRoom(state: State, row: JobRow): Refusal {
 }
 
 function noRoomMessage(state: State, { uid, job: { name } }: JobRow): string {
+  const purged =
+    findStatus(state, uid)?.purge && hasFeature(state, 'purged-payloads')
+      ? `. Purged runs keep their payloads until you run \`carillon queue purge ${shellQuote(name)} --delete-payloads\`, which also cancels the current backlog`
+      : '';
   if (lacksPayloadSpace(state, uid))
     return (
       `job '${name}' has no room for large payloads: it holds at least ${QUOTA_TEXT}, and the remaining disk space of ` +
       `${state.meta.payloadShortage?.join(', ')} is reserved for other work. Add disk space or workers, or retry or ` +
-      'discard its failed runs; `carillon cluster disk` lists the largest jobs'
+      `discard its failed runs; \`carillon cluster disk\` lists the largest jobs${purged}`
     );
   return `job '${name}' has no room for large payloads: uploads in progress are limited to ${QUOTA_TEXT}. Try again later`;
 }

@@ -28,7 +28,7 @@ export interface RestoreRuns {
   readonly isMerged: boolean;
   /** The number of runs in earlier steps. */
   readonly position: number;
-  /** A run that completes the upload of its payload must be alone. */
+  /** A run that completes the upload of its payload, or reuses one, must be alone. */
   readonly runs: readonly RestoredRun[];
   /** Counts towards `max_runs`. Like `stream`, it applies only in the first step. */
   readonly startedRuns?: number;
@@ -65,6 +65,8 @@ export interface RestoredRun
   readonly original?: string;
   /** Its work has been done since. It only keeps its position, so that an interrupted restore can resume. */
   readonly isSettled?: boolean;
+  /** It comes without an upload, since the purged run may still have the payload. If not, the step is refused as `not-found`. */
+  readonly reusesPayload?: boolean;
   /** When it fell or falls due. */
   readonly dueMs: number;
   /** The end of its key's reservation. */

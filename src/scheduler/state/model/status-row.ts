@@ -180,6 +180,8 @@ export interface QueuePurge extends Attributed {
   readonly endedMs?: number;
   /** A cancellation writes the run's row again, so without this a purge needs space instead of freeing it. */
   readonly evictsPayloads?: true;
+  /** How many runs of earlier purges have lost their payloads to this one. */
+  readonly earlierPayloads?: number;
   /** Disk space was low when it was requested. */
   readonly wasDiskLow?: true;
   /** How many cancelled runs have been retried since the job's first purge. */

@@ -21,9 +21,15 @@ import {
 } from '../core/apply-context.ts';
 import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purged-runs.ts';
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
+import { patchRun } from '../core/run-store.ts';
+import type { State } from '../core/state.ts';
+import { isPurgeUndoable } from '../events/payload-quota.ts';
+import { entryOf } from '../events/payload-store.ts';
 import { evictPayload } from '../events/stored-payloads.ts';
 import { isFreeingSpace } from '../limits/backpressure.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
+import { FOLLOW_UP } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { partsOfTimer, waitIdOfEntry } from '../model/run-index.ts';
@@ -36,6 +42,9 @@ import { hasDropBudget } from './retention.ts';
 
 export const CANCELLED_PER_ENTRY = 80;
 const VISITED_PER_ENTRY = 1_000;
+/** The stages of a purge, whose names sort in this order. The last one has the payloads kept to undo earlier purges. */
+const INDEXES = { runs: keys.runs, timers: keys.timers, undo: keys.pinnedPayloads };
+type Stage = keyof typeof INDEXES;
 
 export function purgeQueue(
   applying: ApplyContext,
@@ -105,16 +114,39 @@ function cancelSome(applying: ApplyContext, uid: string): void {
   ) {
     const { purge } = statusRow(state, uid);
     if (!purge?.cursor) return;
-    const [index, from] = purge.cursor.split(' ') as ['runs' | 'timers', string];
-    const entry = state.index(keys[index](uid)).first('', from);
-    const following = index === 'runs' && purge.only === null ? 'timers ' : null;
-    const cursor = entry === undefined ? following : `${index} ${entry}\0`;
+    const [index, from] = purge.cursor.split(' ') as [Stage, string];
+    const entry = state.index(INDEXES[index](uid)).first('', from);
+    const cursor = entry === undefined ? cursorAfter(state, purge, index) : `${index} ${entry}\0`;
     const end = cursor === null && { endedMs: applying.loggedMs };
     patchStatus(state, uid, { purge: { ...purge, cursor, ...end } });
+    if (index === 'undo' && entry !== undefined) {
+      evictOfEarlierPurge(applying, uid, entry);
+      if (!hasDropBudget(applying)) return;
+      continue;
+    }
     const id = entry && (index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0]);
     const run = id === undefined ? undefined : findRun(state, id);
     if (run === undefined || !cancelIfPurged(applying, run)) continue;
     if (run.change?.storedPayload !== undefined && !hasDropBudget(applying)) return;
     cancelled += 1;
+  }
+}
+
+function cursorAfter(state: State, { only, evictsPayloads }: QueuePurge, stage: Stage): string | null {
+  if (only !== null) return null;
+  if (stage === 'runs') return 'timers ';
+  return stage === 'timers' && evictsPayloads && hasFeature(state, 'purged-payloads') ? 'undo ' : null;
+}
+
+function evictOfEarlierPurge(applying: ApplyContext, uid: string, payload: string): void {
+  const { state } = applying;
+  for (const key of entryOf(state, uid, payload)?.runs ?? []) {
+    const run = key === FOLLOW_UP ? undefined : state.get(keys.run(uid, key));
+    if (run === undefined || !isPurgeUndoable(run)) continue;
+    const { change } = evictPayload(applying, run);
+    if (change === undefined || change === run.change) continue;
+    patchRun(state, uid, key, { change });
+    const purge = statusRow(state, uid).purge as QueuePurge;
+    patchStatus(state, uid, { purge: { ...purge, earlierPayloads: (purge.earlierPayloads ?? 0) + 1 } });
   }
 }

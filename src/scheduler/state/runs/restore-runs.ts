@@ -71,6 +71,8 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   const added = runs.slice(before.runs - position);
   if (statusRow(state, row.uid).purge?.cursor && source.startsWith(`${restoreSourceOf(row)}~`))
     return refused('overloaded', `job '${name}' is still being purged: try again when that is done`);
+  if (added[0]?.reusesPayload && admitPayload(applying, row, added[0].change) !== undefined)
+    return refused('not-found', 'the purged run no longer has its payload: send it with the run');
   const noRoom = added[0]?.change?.storedPayload?.upload && admitPayload(applying, row, added[0].change);
   if (noRoom) return { result: noRoom, answer: noRoom };
 
@@ -84,7 +86,7 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   const retries = statusRow(state, row.uid).purge?.retries ?? 0;
   const hasUnknownRetries = (step.knownRetries ?? retries) !== retries;
   let { missed, skipped = 0 } = before;
-  for (const { isSettled, ...given } of added) {
+  for (const { isSettled, reusesPayload: _checked, ...given } of added) {
     const { original = '' } = given;
     const purged = parseRunId(original)?.uid === row.uid ? findRun(state, original) : undefined;
     if (isSettled || (purged !== undefined && !isLost(purged))) {
