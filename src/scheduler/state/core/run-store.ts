@@ -49,7 +49,7 @@ export function storeTargetWait(applying: Writing, run: Run, ordinal: number, wa
 
 type Patch = RunNotes &
   Partial<
-    Pick<Run, 'targets' | 'attempts' | 'attempt'> &
+    Pick<Run, 'targets' | 'attempts' | 'attempt' | 'change'> &
       Pick<Ending, 'failure' | 'retriedAs' | 'supersededBy' | 'isRetryTracked' | 'isDiscarded'>
   >;
 
