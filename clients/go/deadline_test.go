@@ -18,7 +18,7 @@ func TestEveryCallKeepsItsDeadline(t *testing.T) {
 		"RequestID":   func(ctx context.Context, q queue) error { return errorOf(q.Enqueue(ctx, 1, RequestID("r"))) },
 		"EnqueueMany": func(ctx context.Context, q queue) error { return errorOf(q.EnqueueMany(ctx, make([]Item[int], 501))) },
 		"Wait":        func(ctx context.Context, q queue) error { return errorOf(q.Wait(ctx, "r")) },
-		"Cancel":      func(ctx context.Context, q queue) error { return q.Cancel(ctx, "r") },
+		"Cancel":      func(ctx context.Context, q queue) error { _, err := q.Cancel(ctx, "r"); return err },
 		"Schedule":    func(ctx context.Context, q queue) error { return errorOf(q.Schedule(ctx, Schedule[int]{})) },
 	} {
 		for _, host := range []string{"down", "silent"} {

@@ -86,7 +86,7 @@ func ExampleQueue_Wait() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := mail.Cancel(ctx, id); err != nil {
+	if _, err := mail.Cancel(ctx, id); err != nil {
 		log.Fatal(err)
 	}
 

@@ -68,6 +68,8 @@ type workerAnswer struct {
 	Done    []string     `json:"done"`
 	ValidMs int64        `json:"valid_ms"`
 	Problem *Error       `json:"problem"`
+	// Why each attempt in Stop must stop.
+	StopReasons map[string]string `json:"stop_reasons"`
 	// Why some queues are not served. Only answers without tasks have it.
 	Unserved []string `json:"unserved"`
 }

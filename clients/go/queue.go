@@ -205,4 +205,6 @@ func (q *Queue[P, R]) Run(ctx context.Context, payload P, options ...Option) (R,
 }
 
 // Cancel cancels a run, and returns without waiting for a running attempt to stop.
-func (q *Queue[P, R]) Cancel(ctx context.Context, id string) error { return q.client.Cancel(ctx, id) }
+func (q *Queue[P, R]) Cancel(ctx context.Context, id string) (CancelResult, error) {
+	return q.client.Cancel(ctx, id)
+}

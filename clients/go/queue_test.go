@@ -198,7 +198,8 @@ func TestAnUnusablePayloadOrNameFailsWithoutARequest(t *testing.T) {
 		contains(t, (<-enqueue(t.Context(), n, make(chan int))).err.Error(), "encoding the payload")
 		contains(t, (<-enqueue(t.Context(), n, json.RawMessage("\"\xff\""))).err.Error(), "UTF-8")
 		is(t, (<-enqueue(t.Context(), n, strings.Repeat("x", 2<<20))).err, ErrTooLarge)
-		is(t, n.client.Cancel(t.Context(), ""), ErrInvalid)
+		_, cancelErr := n.client.Cancel(t.Context(), "")
+		is(t, cancelErr, ErrInvalid)
 		_, err := NewQueue[int, int](n.client, "q").EnqueueMany(t.Context(), []Item[int]{{Options: []Option{RequestID("x")}}})
 		is(t, err, ErrInvalid)
 

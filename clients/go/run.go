@@ -115,10 +115,39 @@ func (c *Client) Output(ctx context.Context, id string) (string, error) {
 	return string(reply.body), nil
 }
 
+// CancelOutcome is what [Client.Cancel] did.
+type CancelOutcome string
+
+const (
+	// CancelOutcomeCancelled means that no attempt was running, and none will start.
+	CancelOutcomeCancelled CancelOutcome = "cancelled"
+	// CancelOutcomeStopping means that the running attempt is told to stop.
+	CancelOutcomeStopping CancelOutcome = "stopping"
+	// CancelOutcomeAlreadyFinished means that nothing has changed.
+	CancelOutcomeAlreadyFinished CancelOutcome = "already-finished"
+)
+
+// CancelResult is the result of [Client.Cancel].
+type CancelResult struct {
+	Outcome CancelOutcome
+	// State is the state of the run after the call.
+	State State
+}
+
 // Cancel cancels a run, and returns without waiting for a running attempt to stop.
-func (c *Client) Cancel(ctx context.Context, id string) error {
-	_, err := c.callRun(ctx, id, request{method: http.MethodPost, path: "/stop?wait=false"})
-	return err
+func (c *Client) Cancel(ctx context.Context, id string) (CancelResult, error) {
+	reply, err := c.callRun(ctx, id, request{method: http.MethodPost, path: "/stop?wait=false"})
+	if err != nil {
+		return CancelResult{}, err
+	}
+	var answer struct {
+		Outcome CancelOutcome `json:"cancel_outcome"`
+		Run     struct {
+			State State `json:"state"`
+		} `json:"run"`
+	}
+	err = reply.decode(&answer)
+	return CancelResult{answer.Outcome, answer.Run.State}, err
 }
 
 // callRun sends a request whose path is relative to a run.

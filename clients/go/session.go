@@ -63,8 +63,7 @@ type session struct {
 type execution struct {
 	id     string
 	cancel context.CancelCauseFunc
-	// Both are zero if the attempt has no time limit.
-	timeout  time.Duration
+	// Zero if the attempt has no time limit.
 	deadline time.Time
 	// Closed when the handler has returned.
 	returned    chan struct{}
@@ -273,8 +272,8 @@ func (s *session) apply(answer workerAnswer) (inTime bool) {
 		delete(s.executions, id)
 	}
 	for _, id := range answer.Stop {
-		if e := s.executions[id]; e != nil && e.end == nil && !e.isTimingOut() {
-			e.cancel(ErrStopped)
+		if e := s.executions[id]; e != nil && e.end == nil {
+			e.stop(answer.StopReasons[id])
 		}
 	}
 	for _, task := range answer.Start {
@@ -323,17 +322,25 @@ func (s *session) add(task assignment) *execution {
 	}
 	e := &execution{id: task.Execution, leased: task.Again, lease: task.lease()}
 	if task.TimeoutMs > 0 {
-		e.timeout = time.Duration(task.TimeoutMs) * time.Millisecond
-		e.deadline = time.Now().Add(e.timeout)
+		e.deadline = time.Now().Add(time.Duration(task.TimeoutMs) * time.Millisecond)
 	}
 	s.executions[e.id] = e
 	return e
 }
 
-// isTimingOut reports whether a stop should leave the attempt to its deadline. The server's timer starts before the
-// worker's, and its stop has no reason, so a handler would otherwise see a timeout as a cancellation.
-func (e *execution) isTimingOut() bool {
-	return e.timeout > 0 && time.Until(e.deadline) <= min(e.timeout/10, timerLeadMax)
+// stop ends the handler's context for a reason from a server.
+func (e *execution) stop(reason string) {
+	switch reason {
+	case "timeout":
+		// The server's timer starts before the worker's. Only the deadline makes ctx.Err return DeadlineExceeded too.
+		if e.deadline.IsZero() || time.Until(e.deadline) > timerLeadMax {
+			e.cancel(context.DeadlineExceeded)
+		}
+	case "lease-expired":
+		e.cancel(ErrLeaseExpired)
+	default:
+		e.cancel(ErrStopped)
+	}
 }
 
 // watchLease stops an attempt whose lease has expired, or else makes sure that it is checked again in time.

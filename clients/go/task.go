@@ -21,7 +21,8 @@ type Handler[P, R any] func(ctx context.Context, task *Task[P]) (R, error)
 
 // The causes for which a handler's context ends.
 var (
-	ErrStopped      = errors.New("carillon: the cluster stopped the attempt")
+	// ErrStopped means that the run was cancelled.
+	ErrStopped      = errors.New("carillon: the run was cancelled")
 	ErrLeaseExpired = errors.New("carillon: the lease of the attempt expired")
 	ErrShutdown     = errors.New("carillon: the worker shut down")
 )

@@ -29,6 +29,7 @@ import { RefusedRunsError } from './refused-runs-error.ts';
 import { ResultOmittedError } from './result-omitted-error.ts';
 import { RunFailedError } from './run-failed-error.ts';
 import { runType } from './typed-queue.ts';
+import { AttemptAbortedError } from './work/attempt-aborted-error.ts';
 import { isFinalFailure } from './work/final-failure.ts';
 
 export type { Member } from '../api/cluster/schemas.ts';
@@ -55,18 +56,20 @@ export type {
   RetryOptions,
   RunOptions,
 } from './options.ts';
-export type { Queue } from './queue.ts';
+export type { CancelResult, Queue } from './queue.ts';
 export type { BulkOptions, CountOptions, FindOptions, RunSelection, RunSelector } from './run-selection.ts';
 export type { BulkResult, RunCount } from './scans.ts';
 export type { KeyedSchedule, ListedSchedule, ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 export type { TypeHandle } from './type-handle.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { RunType, RunTypes, TypedQueue, TypedRun, TypeHandlers } from './typed-queue.ts';
+export type { AbortReason } from './work/attempt-aborted-error.ts';
 export type { Handler, HandlerContext, PendingSave, Work, WorkContext } from './work/handler.ts';
 export type { QueueHandler } from './work/pool.ts';
 export type { CloseOptions, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failed request; its `code` identifies the failure. */
 export {
+  AttemptAbortedError,
   CodedError,
   type Connection,
   isFinalFailure,

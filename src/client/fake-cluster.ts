@@ -2,6 +2,7 @@
 
 import type { ScheduleDocument } from '../api/queue-schedules/schemas.ts';
 import { CodedError, noSuch } from '../base/errors.ts';
+import { cancelOutcomeOf } from '../jobs/runs/cancel-outcome.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import { attributesOf, type RunAttributes } from '../jobs/runs/run-attributes.ts';
 import type { FollowUp } from './batches.ts';
@@ -12,6 +13,7 @@ import { type RequestKind, refusalOf } from './fake-validation.ts';
 import { wrapHandler } from './middleware.ts';
 import type { EnqueueOptions } from './options.ts';
 import { type HandlerOutcome, runHandler } from './run-handler.ts';
+import { AttemptAbortedError } from './work/attempt-aborted-error.ts';
 import type { Handler } from './work/handler.ts';
 import { type PoolQueues, poolOf } from './work/pool.ts';
 import { checkSlots, type Worker } from './worker.ts';
@@ -186,10 +188,12 @@ export class FakeCluster {
         return query['wait'] === undefined ? describe(this.#find(id)) : this.#finish(this.#find(id));
       case 'run-stop': {
         const run = this.#find(id);
-        if (run.state === 'pending' || run.state === 'running') run.state = 'cancelled';
-        run.abort.abort();
+        const state = run.state === 'pending' ? 'cancelled' : run.state;
+        const hadEnded = run.state !== 'pending' && run.state !== 'running';
+        if (!hadEnded) run.state = 'cancelled';
+        if (state === 'running') run.abort.abort(new AttemptAbortedError('cancelled'));
         this.#startFollowUps();
-        return { run: describe(run) };
+        return { cancel_outcome: cancelOutcomeOf(state, hadEnded), run: { ...describe(run), state } };
       }
       default:
         throw new Error(`FakeCluster does not support the operation ${operation}: test it against carillon dev`);

@@ -4,6 +4,8 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
+import type { RunState } from '../jobs/run.ts';
+import type { CancelOutcome } from '../jobs/runs/cancel-outcome.ts';
 import { type BatchOptions, startBatches } from './batches.ts';
 import { checkOptions } from './check-options.ts';
 import type { EndedRun } from './ended-run.ts';
@@ -42,6 +44,16 @@ interface QueueConnection extends OperationCaller {
   failures(job: string, query: CallOf<'queue-failures'>['query'], options?: CallOptions): Promise<KeptFailures>;
   retryFailures(job: string, filter: FailureFilter, options?: OrIndex<CallOptions>): Promise<RetriedFailures>;
   discardFailures(job: string, filter: FailureFilter, options?: OrIndex<CallOptions>): Promise<DiscardedFailures>;
+}
+
+export interface CancelResult {
+  /**
+   * `cancelled`: no attempt was running, and none will start. `stopping`: the running attempt is being aborted.
+   * `already-finished`: nothing has changed.
+   */
+  readonly outcome: CancelOutcome;
+  /** The run's state after the call. */
+  readonly state: RunState;
 }
 
 const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId', 'signal'];
@@ -102,8 +114,13 @@ export class Queue<Payload = unknown, Result = unknown> {
   }
 
   /** Cancels a run. If it is running, its handler's `signal` is aborted; this call does not wait for that. */
-  async cancel(run: string, options?: OrIndex<CallOptions>): Promise<void> {
-    await this.#connection.call('run-stop', { id: run, query: { wait: false }, signal: options?.signal });
+  async cancel(run: string, options?: OrIndex<CallOptions>): Promise<CancelResult> {
+    const answer = await this.#connection.call('run-stop', {
+      id: run,
+      query: { wait: false },
+      signal: options?.signal,
+    });
+    return { outcome: answer.cancel_outcome, state: answer.run.state };
   }
 
   /** Creates the schedule with this key, or replaces all of it. Each of its times enqueues a run. */

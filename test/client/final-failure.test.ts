@@ -36,28 +36,35 @@ test('a failure is final if it rules out a retry or the attempt is the last, and
   }
 });
 
-test('the error of a last attempt is final after a timeout, but not after a hand-back', async () => {
+test('an abort has its reason, and the error of a last attempt is final after a timeout, but not after a hand-back', async () => {
   const task: AttemptSpec = {
     ...TASK,
     again: true,
     last_attempt: true,
   };
   const stops: readonly ((attempt: Attempt) => void)[] = [
-    (attempt) => attempt.abort(),
+    (attempt) => attempt.abort('timeout'),
+    (attempt) => attempt.interrupt(),
     (attempt) => attempt.handBack('shutdown'),
     (attempt) => attempt.expire(),
   ];
-  const found: boolean[] = [];
+  const found: unknown[] = [];
 
   for (const stop of stops) {
     const attempt = new Attempt(task, () => {});
     const running = attempt.run(async (_payload, context) => {
       await once(context.signal, 'abort');
-      found.push(isFinalFailure(context.signal.reason, { ...context }));
+      const { reason } = context.signal;
+      found.push([reason.name, reason.reason, isFinalFailure(reason, { ...context })]);
     }, task);
     stop(attempt);
     await running;
   }
 
-  assert.deepEqual(found, [true, false, false]);
+  assert.deepEqual(found, [
+    ['AbortError', 'timeout', true],
+    ['AbortError', 'shutdown', false],
+    ['AbortError', 'shutdown', false],
+    ['AbortError', 'lease-expired', false],
+  ]);
 });

@@ -22,6 +22,7 @@ export interface DriverEvent {
   readonly run?: string;
   readonly attempt?: number;
   readonly omitted?: boolean;
+  readonly reason?: string;
   readonly type?: string;
   readonly checkpoint?: unknown;
   readonly retries_used?: number | null;

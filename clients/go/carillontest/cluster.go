@@ -6,6 +6,7 @@ package carillontest
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,6 +46,7 @@ type storedRun struct {
 	output string
 	// A handler is processing it.
 	claimed    bool
+	stop       context.CancelCauseFunc
 	finished   chan struct{}
 	checkpoint json.RawMessage
 	// The batches that wait for it, and the batch whose follow-up it is.
@@ -323,8 +325,15 @@ func (c *Cluster) withRun(handle func(*storedRun) any) func(*http.Request) any {
 }
 
 func (c *Cluster) cancel(run *storedRun) any {
+	outcome, state := carillon.CancelOutcomeCancelled, carillon.StateCancelled
+	if run.State.Finished() {
+		outcome, state = carillon.CancelOutcomeAlreadyFinished, run.State
+	} else if run.claimed {
+		outcome, state = carillon.CancelOutcomeStopping, run.State
+		run.stop(carillon.ErrStopped)
+	}
 	c.finish(run, carillon.StateCancelled)
-	return run.Run
+	return map[string]any{"cancel_outcome": outcome, "run": map[string]any{"id": run.ID, "state": state}}
 }
 
 func (c *Cluster) finish(run *storedRun, state carillon.State) {

@@ -132,7 +132,8 @@ func TestDrainFinishesRunsForWaitingProducers(t *testing.T) {
 		cluster, queue := open(t)
 		failing, _ := queue.Enqueue(t.Context(), "")
 		cancelled, _ := queue.Enqueue(t.Context(), "cancelled")
-		equal(t, queue.Cancel(t.Context(), cancelled), nil)
+		_, cancelErr := queue.Cancel(t.Context(), cancelled)
+		equal(t, cancelErr, nil)
 		result := make(chan int)
 		go func() {
 			value, _ := queue.Run(t.Context(), "later")

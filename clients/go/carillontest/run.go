@@ -77,8 +77,10 @@ func DrainRoutes(ctx context.Context, cluster *Cluster, routes ...carillon.Route
 func drain[R any](ctx context.Context, cluster *Cluster, routes []carillon.Route) []Outcome[R] {
 	var outcomes []Outcome[R]
 	for position := 0; ctx.Err() == nil; {
-		run, handler, found := cluster.claim(routes, &position)
+		ctx, stop := context.WithCancelCause(ctx)
+		run, handler, found := cluster.claim(routes, &position, stop)
 		if !found {
+			stop(nil)
 			break
 		}
 		for _, middleware := range slices.Backward(cluster.middleware) {
@@ -89,6 +91,7 @@ func drain[R any](ctx context.Context, cluster *Cluster, routes []carillon.Route
 		task.ExecutionID, task.Fence = fmt.Sprintf("%s-%d", run.ID, task.Attempt), int64(task.Attempt)
 		task.Type, task.EnqueuedAt, task.Checkpoint, task.Batch = run.Type, run.CreatedAt, run.checkpoint, run.follows
 		outcome, result := call[R](ctx, handler, task, run.Payload)
+		stop(nil)
 		ended := carillon.Attempt{ID: task.ExecutionID, Result: result}
 		if outcome.Omission != "" {
 			ended.ResultOmitted, ended.Reason = true, "result omitted: "+outcome.Omission
@@ -100,7 +103,9 @@ func drain[R any](ctx context.Context, cluster *Cluster, routes []carillon.Route
 }
 
 // claim returns the next run to process from a position on, with its handler, and advances the position.
-func (c *Cluster) claim(routes []carillon.Route, position *int) (storedRun, carillon.RawHandler, bool) {
+func (c *Cluster) claim(
+	routes []carillon.Route, position *int, stop context.CancelCauseFunc,
+) (storedRun, carillon.RawHandler, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for *position < len(c.runs) {
@@ -110,7 +115,7 @@ func (c *Cluster) claim(routes []carillon.Route, position *int) (storedRun, cari
 			return route.Queue == run.Job && (route.Types == nil || slices.Contains(route.Types, run.Type))
 		})
 		if index >= 0 && !run.claimed && !run.State.Finished() {
-			run.claimed, run.State = true, carillon.StateRunning
+			run.claimed, run.State, run.stop = true, carillon.StateRunning, stop
 			return *run, routes[index].Handler, true
 		}
 	}

@@ -1,4 +1,5 @@
-import { anything, listOf } from '../../base/json/shape.ts';
+import { anything, extend, listOf, word } from '../../base/json/shape.ts';
+import { CANCEL_OUTCOMES } from '../../jobs/runs/cancel-outcome.ts';
 import { pageOf } from '../common-schemas.ts';
 import { JOB_WITH_RUN } from '../job-schemas.ts';
 import {
@@ -117,7 +118,12 @@ export const RUN_OPERATIONS = {
     http: ['POST /v1/runs/:id/stop'],
     nats: 'run.stop',
     query: WAIT_PARAMS,
-    answer: JOB_WITH_RUN,
+    answer: extend(JOB_WITH_RUN, {
+      cancel_outcome: word(
+        CANCEL_OUTCOMES,
+        'what the request did. `cancelled`: no attempt was running, and none will start; `stopping`: the running attempt is told to stop; `already-finished`: nothing',
+      ),
+    }),
     changes: 'runs',
   },
   logs: {

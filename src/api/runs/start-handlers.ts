@@ -6,6 +6,7 @@ import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../../jobs/runs/backfill.ts';
+import { cancelOutcomeOf } from '../../jobs/runs/cancel-outcome.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { UNUSED_RETRY_WARNING } from '../../jobs/runs/retry.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -240,6 +241,7 @@ async function runResponse(
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),
     ...(isRepeated === true ? { repeated: true } : {}),
+    ...(intent.type === 'stop-run' && { cancel_outcome: cancelOutcomeOf(state, accepted.hadEnded === true) }),
   };
   if (finished === null) return problem('not-found', `run ${id} is no longer retained: its job was deleted`);
   if (finished === undefined) {

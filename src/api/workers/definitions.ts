@@ -29,6 +29,9 @@ const HAND_BACK = word(
 );
 export type HandBack = ValueOf<typeof HAND_BACK>;
 
+const STOP_REASON = word(['cancelled', 'timeout', 'lease-expired']);
+export type StopReason = ValueOf<typeof STOP_REASON>;
+
 const RUN_OF_WORKER = object(
   {
     execution: text('the execution ID of the attempt'),
@@ -148,6 +151,12 @@ const ANSWER_FIELDS = {
   place: text('send this with the next request'),
   start: listOf(WORK, 'attempts to start, unless already started: a response may be repeated'),
   stop: listOf(text(), 'attempts to cancel'),
+  stop_reasons: optional(
+    mapOf(
+      STOP_REASON,
+      'why each attempt in `stop` must stop: `cancelled`, `timeout`, or `lease-expired` if it is lost',
+    ),
+  ),
   done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
   valid_ms: integer(
     'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',

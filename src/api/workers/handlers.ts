@@ -90,18 +90,19 @@ export async function awaitWork(context: ApiContext, sent: WorkerCall, jobs: Ser
 const REQUEST_RESERVE_BYTES = 340_000;
 
 export function writeAnswerLine(seq: number, answer: WorkerAnswer, unserved?: readonly string[]): string {
-  const { place, start, stop, done, validMs } = answer;
-  if (start.length === 0) return `${JSON.stringify({ seq, place, start, stop, done, valid_ms: validMs, unserved })}\n`;
+  const { place, start, stop, stopReasons, done, validMs } = answer;
+  if (start.length === 0)
+    return `${JSON.stringify({ seq, place, start, stop, stop_reasons: stopReasons, done, valid_ms: validMs, unserved })}\n`;
   return `${writeJson({ seq, ...writeWorkerResponse(answer) })}\n`;
 }
 
 export function writeWorkerResponse(
-  { place, start, stop, done, validMs }: WorkerAnswer,
+  { place, start, stop, stopReasons, done, validMs }: WorkerAnswer,
   messageBytesMax = Number.POSITIVE_INFINITY,
 ): Record<string, JsonOut> {
   const carried = Math.max(INLINE_RESULT_BYTES_MAX, messageBytesMax - REQUEST_RESERVE_BYTES);
   const specs = start.map((spec) => writeSpec(spec, Math.min(RESULT_BYTES_MAX, carried)));
-  return { place, start: specs, stop, done, valid_ms: validMs };
+  return { place, start: specs, stop, ...(stopReasons && { stop_reasons: stopReasons }), done, valid_ms: validMs };
 }
 
 const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);

@@ -22,6 +22,7 @@ import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS 
 import { traceparentOf } from '../../jobs/ids.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/function-options.ts';
+import type { StopReason } from './definitions.ts';
 import type { StallReport, WorkerAttemptSpec, WorkerRun } from './worker-call.ts';
 
 interface RemoteAttempt {
@@ -100,6 +101,8 @@ export class RemoteAttempts {
   #readers: TailReaders | undefined;
   /** The attempts that a poll's response has asked the worker to stop. */
   #sentStops: Map<string, true> | undefined;
+  /** Outlives the attempts, because a worker may read a stop only after the grace period. */
+  #stopReasons: Map<string, StopReason> | undefined;
   /** Grows whenever `mustStop` may have become true for an attempt. */
   stops = 0;
 
@@ -127,6 +130,11 @@ export class RemoteAttempts {
   mustStop(execution: string): boolean {
     const attempt = this.#attempts.get(execution);
     return attempt === undefined || attempt.stop !== null || attempt.settings.isLate === true;
+  }
+
+  /** Why the worker must stop each of these attempts. Those that this server has not stopped are lost. */
+  reasonsFor(executions: readonly string[]): Readonly<Record<string, StopReason>> {
+    return Object.fromEntries(executions.map((one) => [one, this.#stopReasons?.get(one) ?? 'lease-expired']));
   }
 
   /** Records that a poll's response carries these stops. Returns true if any of them is new. */
@@ -363,6 +371,13 @@ export class RemoteAttempts {
     if (attempt === undefined) return;
     if (!isDelivered(attempt)) return this.#end(execution, UNDELIVERED);
     attempt.stop ??= stop;
+    this.#stopReasons ??= new Map();
+    lruSet(
+      this.#stopReasons,
+      execution,
+      attempt.stop.outcome === 'timed-out' ? 'timeout' : 'cancelled',
+      SENT_STOPS_MAX,
+    );
     this.stops += 1;
     attempt.timers.push(this.#clock.after(this.#kills ? graceMs + KILL_MS : graceMs, () => this.#end(execution, stop)));
     this.#onChange();

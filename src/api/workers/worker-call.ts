@@ -11,6 +11,7 @@ import type { Sharing } from '../../jobs/placement/queue-shares.ts';
 import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { ATTRIBUTE_NAMES } from '../../jobs/runs/run-attributes.ts';
+import type { StopReason } from './definitions.ts';
 
 export interface WorkerCall {
   /** Identifies the request, in case its response is not sent. */
@@ -82,6 +83,8 @@ export interface WorkerAnswer {
   readonly place: string;
   readonly start: readonly WorkerAttemptSpec[];
   readonly stop: readonly string[];
+  /** Absent if `stop` is empty. */
+  readonly stopReasons?: Readonly<Record<string, StopReason>>;
   /** Attempts whose outcome the cluster has recorded. The worker can forget them. */
   readonly done: readonly string[];
   /**

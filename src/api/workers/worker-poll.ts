@@ -50,7 +50,7 @@ function hold(lease: WorkerLease, call: WorkerCall, known: KnownAttempts, called
       if (!isDue && !hasNews && !(lease.isLeaving && runs.length === 0)) return;
       timer?.cancel();
       connections.delete(connection);
-      resolve({ ...answer, start, stop, done });
+      resolve({ ...answer, start, stop, done, ...(stop.length > 0 && { stopReasons: lease.runs.reasonsFor(stop) }) });
     };
     const connection: WorkerConnection = {
       id,

@@ -151,7 +151,8 @@ export class WorkerStream implements WorkerConnection {
     this.#answeredSeq = this.#seq;
     this.#answeredMs = nowMs;
     this.#validUntilMs = this.#receivedMs + validMs;
-    this.#reply({ type: 'answer', seq: this.#seq, answer: { place, start, stop, done, validMs } });
+    const reasons = stop.length > 0 && { stopReasons: this.#lease.runs.reasonsFor(stop) };
+    this.#reply({ type: 'answer', seq: this.#seq, answer: { place, start, stop, done, validMs, ...reasons } });
   }
 
   #abort(): void {

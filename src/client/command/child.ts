@@ -87,7 +87,7 @@ class Child {
         return void attempt.run(this.#worker.work, message.spec, this.#onException);
       }
       case 'abort':
-        return this.#running.get(message.execution)?.abort(message.isHandedBack);
+        return this.#running.get(message.execution)?.abort(message.reason, message.isHandedBack);
       case 'flushed':
         return this.#checkpoints.onFlushed(message);
       case 'exit':

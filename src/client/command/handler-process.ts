@@ -4,7 +4,8 @@ import { randomUUID } from 'node:crypto';
 import type { Timer } from '../../base/clock.ts';
 import type { CodedError } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
-import { type Attempt, endWith, handBack, type StopReason } from '../work/attempt.ts';
+import { type Attempt, endWith, handBack, type StopKind } from '../work/attempt.ts';
+import type { AbortReason } from '../work/attempt-aborted-error.ts';
 import { attemptEnded } from '../work/checkpoints.ts';
 import type { AttemptSpec } from '../work/port.ts';
 import type { CrashError, WorkerSettings } from './definition.ts';
@@ -31,7 +32,7 @@ interface Running {
   readonly attempt: Attempt;
   readonly spec: AttemptSpec;
   readonly killTimers: Timer[];
-  stop?: StopReason;
+  stop?: StopKind;
 }
 
 const LOAD_MS = 120_000;
@@ -107,7 +108,7 @@ export class HandlerProcess {
     const running: Running = { attempt, spec, killTimers: [] };
     this.startedRuns += 1;
     this.#running.set(spec.execution, running);
-    attempt.onStop = (why) => this.#stop(running, spec, why);
+    attempt.onStop = (why, reason) => this.#stop(running, why, reason);
     this.#send({ carillon: 'start', spec });
   }
 
@@ -129,7 +130,8 @@ export class HandlerProcess {
     this.#killGroup();
   }
 
-  #stop(running: Running, { execution, grace_ms: graceMs = SHORT_GRACE_MS }: AttemptSpec, why: StopReason): void {
+  #stop(running: Running, why: StopKind, reason: AbortReason): void {
+    const { execution, grace_ms: graceMs = SHORT_GRACE_MS } = running.spec;
     // Each poll repeats a stop.
     if (running.stop === why || (running.stop !== undefined && why === 'stop')) return;
     running.stop = why;
@@ -137,7 +139,7 @@ export class HandlerProcess {
     if (why === 'lease-expired') return this.kill('a lease has expired', true);
     const kill = (): void => this.kill('a handler did not stop in time', true);
     running.killTimers.push(clock.after(why === 'stop' ? graceMs : SHORT_GRACE_MS, kill));
-    this.#send({ carillon: 'abort', execution, isHandedBack: why !== 'stop' });
+    this.#send({ carillon: 'abort', execution, reason, isHandedBack: why !== 'stop' });
   }
 
   #tick(): void {

@@ -1,6 +1,7 @@
 /** What the supervisor and its children exchange. The tag is not `type`, since applications may call `process.send`. */
 import type { CodedError } from '../../base/errors.ts';
 import type { AttemptUpdate } from '../work/attempt.ts';
+import type { AbortReason } from '../work/attempt-aborted-error.ts';
 import type { AttemptSpec } from '../work/port.ts';
 import type { WorkerSettings } from './definition.ts';
 
@@ -10,7 +11,12 @@ export const PULSE_MS = 500;
 
 export type ToChild =
   | { readonly carillon: 'start'; readonly spec: AttemptSpec }
-  | { readonly carillon: 'abort'; readonly execution: string; readonly isHandedBack: boolean }
+  | {
+      readonly carillon: 'abort';
+      readonly execution: string;
+      readonly reason: AbortReason;
+      readonly isHandedBack: boolean;
+    }
   /** The response to `flush`. */
   | {
       readonly carillon: 'flushed';

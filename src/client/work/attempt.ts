@@ -10,6 +10,7 @@ import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { ATTRIBUTE_NAMES } from '../../jobs/runs/run-attributes.ts';
 import { oncePerKind, type Warn, type Warning, warnOfProgress } from '../warnings.ts';
+import { type AbortReason, AttemptAbortedError } from './attempt-aborted-error.ts';
 import { type Checkpoints, type OpenCheckpoints, saveCheckpoint } from './checkpoints.ts';
 import { describeError } from './describe-error.ts';
 import { HANDED_BACK } from './final-failure.ts';
@@ -21,7 +22,7 @@ export interface Launcher {
   launch(attempt: Attempt, spec: AttemptSpec): void;
 }
 
-export type StopReason = HandBack | 'stop';
+export type StopKind = HandBack | 'stop';
 export type AttemptUpdate = Partial<Pick<Attempt, 'output' | 'progress' | 'end'>> & {
   /** JSON text. */
   readonly checkpoint?: string | undefined;
@@ -55,7 +56,7 @@ export class Attempt {
   /** The JSON members that report its end, so that a result is serialised once. Null while it is running. */
   end: string | null = null;
   /** Set by a launcher, which ends the attempt only once its handler has stopped. */
-  onStop: ((why: StopReason) => void) | undefined;
+  onStop: ((why: StopKind, reason: AbortReason) => void) | undefined;
   readonly #onChange: (attempt: Attempt) => void;
   readonly #job: string;
   readonly #fence: number;
@@ -126,24 +127,24 @@ export class Attempt {
     return this.#checkpoints;
   }
 
-  /** Does nothing once it has ended. */
-  abort(isHandedBack = false): void {
+  /** Does nothing once it has ended. The handler sees the first reason. */
+  abort(reason: AbortReason, isHandedBack = false): void {
     if (this.#isOver) return;
     if (isHandedBack) Object.defineProperty(this.#control().signal, HANDED_BACK, { value: true });
-    if (this.onStop === undefined) this.#control().abort();
-    else this.onStop(this.hasExpired ? 'lease-expired' : 'stop');
+    if (this.onStop === undefined) this.#control().abort(new AttemptAbortedError(reason));
+    else this.onStop(this.hasExpired ? 'lease-expired' : 'stop', reason);
   }
 
   expire(): void {
     this.hasExpired = true;
-    this.abort(true);
+    this.abort('lease-expired', true);
     // A handler that awaits a save must not wait for the cluster to return.
     void this.#checkpoints?.close(HAND_BACK_SAVE_MS);
   }
 
   /** For when its worker has ended, so that nothing more is reported. */
   abandon(): void {
-    this.abort(true);
+    this.abort('shutdown', true);
     this.#isOver = true;
     void this.#checkpoints?.close(0);
   }
@@ -154,7 +155,7 @@ export class Attempt {
     if (!mayReact) return this.handBack('shutdown');
     this.#lastSaveMs = HAND_BACK_SAVE_MS;
     this.#handBack = handBack('shutdown');
-    this.abort();
+    this.abort('shutdown', true);
   }
 
   /** Ends the wait of `interrupt`. */
@@ -165,8 +166,9 @@ export class Attempt {
   handBack(why: HandBack): void {
     this.#lastSaveMs = HAND_BACK_SAVE_MS;
     if (this.#isOver) return void this.#checkpoints?.close(HAND_BACK_SAVE_MS);
-    if (this.onStop !== undefined) return this.onStop(why);
-    this.abort(true);
+    const reason = why === 'lease-expired' ? why : 'shutdown';
+    if (this.onStop !== undefined) return this.onStop(why, reason);
+    this.abort(reason, true);
     void this.#finish(handBack(why));
   }
 

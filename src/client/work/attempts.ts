@@ -85,7 +85,7 @@ export class Attempts {
     for (const execution of done) this.#forget(execution);
     for (const { fence } of start) if (fence > this.#highestFence) this.#highestFence = fence;
     this.#heartbeat?.update(this.identity, place, this.size + start.length > 0, this.#highestFence);
-    for (const execution of stop) this.#active.get(execution)?.abort();
+    for (const execution of stop) this.#active.get(execution)?.abort(answer.stop_reasons?.[execution] ?? 'cancelled');
     this.#renew(sentMs, validMs);
     for (const spec of start) {
       const { execution } = spec;

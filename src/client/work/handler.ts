@@ -51,7 +51,7 @@ export interface WorkContext
   readonly timeout?: number | null;
   /** No retry follows if this attempt fails. */
   readonly isLastAttempt?: boolean;
-  /** Aborted when the attempt must stop. The server then waits for the job's `grace` period. */
+  /** Aborted with an `AttemptAbortedError` when the attempt must stop. The server then waits for the job's `grace` period. */
   readonly signal: AbortSignal;
   /** Appends a line to the run's output. */
   readonly log: (...values: readonly unknown[]) => void;

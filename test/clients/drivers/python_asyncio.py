@@ -30,7 +30,7 @@ async def handle(payload: Any, context: carillon.Context) -> Any:
         try:
             await released.wait()
         except asyncio.CancelledError:
-            shared.emit(event="aborted", queue=context.queue, run=context.run_id)
+            shared.emit(event="aborted", queue=context.queue, run=context.run_id, reason=context.cancel_reason)
             raise
     return shared.finish(payload, context)
 
@@ -71,7 +71,7 @@ async def execute(command: dict[str, Any]) -> Any:
         case "result":
             return await queue.get_run(command["run"]).result()
         case "cancel":
-            await queue.get_run(command["run"]).cancel()
+            return vars(await queue.get_run(command["run"]).cancel())
         case "schedule":
             return await queue.schedule(**command["schedule"])
         case "schedule_many":

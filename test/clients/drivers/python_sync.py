@@ -25,7 +25,7 @@ def handle(payload: Any, context: carillon.Context) -> Any:
             while not released.is_set():
                 context.sleep(0.02)
         except carillon.Cancelled:
-            shared.emit(event="aborted", queue=context.queue, run=context.run_id)
+            shared.emit(event="aborted", queue=context.queue, run=context.run_id, reason=context.cancel_reason)
             raise
     return shared.finish(payload, context)
 
@@ -67,7 +67,7 @@ def execute(command: dict[str, Any]) -> Any:
         case "result":
             return queue.get_run(command["run"]).result()
         case "cancel":
-            queue.get_run(command["run"]).cancel()
+            return vars(queue.get_run(command["run"]).cancel())
         case "schedule":
             return queue.schedule(**command["schedule"])
         case "schedule_many":

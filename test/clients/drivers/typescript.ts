@@ -309,7 +309,7 @@ async function handle(payload: unknown, context: WorkContext): Promise<unknown> 
 
 async function waitForRelease({ job: queue, run, signal }: WorkContext): Promise<void> {
   if (!signal.aborted) await Promise.race([released, once(signal, 'abort')]);
-  if (signal.aborted) emit({ event: 'aborted', queue, run });
+  if (signal.aborted) emit({ event: 'aborted', queue, run, reason: signal.reason.reason });
   signal.throwIfAborted();
 }
 

@@ -31,9 +31,10 @@ export const HANDLER_SCENARIOS: Scenarios = {
     const run = await driver.enqueue(queue, { do: 'wait' });
     await driver.untilEvent({ event: 'started', run });
 
-    await driver.call('cancel', { queue, run });
+    const cancelled = await driver.call('cancel', { queue, run });
 
-    await driver.untilEvent({ event: 'aborted', run });
+    assert.deepEqual(cancelled, { outcome: 'stopping', state: 'running' });
+    await driver.untilEvent({ event: 'aborted', run, reason: 'cancelled' });
     const { error } = await driver.try('result', { queue, run });
     assert.deepEqual([error?.code, error?.state], ['run-failed', 'cancelled']);
     assert.equal(await driver.run(queue, 'next'), 'next');
@@ -133,7 +134,7 @@ export const RUN_OPTION_SCENARIOS: Scenarios = {
       await driver.call('enqueue', { queue, run: { payload: { do: 'wait' }, timeout_ms: 300, retries: 0 } }),
     );
 
-    await driver.untilEvent({ event: 'aborted', run });
+    await driver.untilEvent({ event: 'aborted', run, reason: 'timeout' });
     const { error } = await driver.try('result', { queue, run });
     assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
     assert.equal(driver.events({ event: 'started', run }).length, 1);

@@ -116,8 +116,10 @@ export const PRODUCER_SCENARIOS: Scenarios = {
     const result = driver.try('result', { queue, run });
     assert.equal((await context.run(run)).state, 'delayed');
 
-    await driver.call('cancel', { queue, run });
+    const cancelled = await driver.call('cancel', { queue, run });
 
+    assert.deepEqual(cancelled, { outcome: 'cancelled', state: 'cancelled' });
+    assert.deepEqual(await driver.call('cancel', { queue, run }), { outcome: 'already-finished', state: 'cancelled' });
     const { error } = await result;
     assert.deepEqual([error?.code, error?.state], ['run-failed', 'cancelled']);
   },

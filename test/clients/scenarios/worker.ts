@@ -76,7 +76,7 @@ export const WORKER_SCENARIOS: Scenarios = {
 
     await driver.call('close', { queue, timeout_ms: 200 });
 
-    await driver.untilEvent({ event: 'aborted', run });
+    await driver.untilEvent({ event: 'aborted', run, reason: 'shutdown' });
     await driver.call('release');
     await driver.call('work', { queue, slots: 1 });
     assert.equal(await driver.result(queue, run), 'released');

@@ -7,6 +7,7 @@ import typing as _typing
 
 from ._async import AsyncClient, AsyncFunctionType, AsyncQueue, AsyncRun, AsyncRunType, AsyncWorker
 from ._batches import BatchResult, FollowUp
+from ._cancellation import CancelReason, CancelResult
 from ._common import Item
 from ._context import Context, EndedBatch, RunLogHandler, Workflow
 from ._declaration import Arguments
@@ -41,6 +42,8 @@ __all__ = [
     "BatchResult",
     "BulkOptions",
     "BulkResult",
+    "CancelReason",
+    "CancelResult",
     "Cancelled",
     "CarillonError",
     "Client",

@@ -10,6 +10,7 @@ from typing import Any, Concatenate, Literal, Protocol, Self, Unpack, overload
 
 from ._backend import Submission, WorkerHandle, quote_name
 from ._batches import BatchResult, FollowUp, Named, read_batch, read_result
+from ._cancellation import CancelResult, read_cancel_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
 from ._context import Context
 from ._declaration import Arguments, Declaration, DeclarationOptions, FunctionDeclaration
@@ -331,9 +332,9 @@ class AsyncRun[R](BaseRun[R]):
         """
         return self._convert(await wrap_future(self._backend.result(self.id, optional_seconds(timeout))))
 
-    async def cancel(self, *, request_timeout: Duration | None = None) -> None:
+    async def cancel(self, *, request_timeout: Duration | None = None) -> CancelResult:
         """Cancels the run, without waiting for its handler to stop."""
-        await wrap_future(self._backend.cancel(self.id, self._deadline(request_timeout)))
+        return read_cancel_result(await wrap_future(self._backend.cancel(self.id, self._deadline(request_timeout))))
 
 
 class AsyncWorker(BaseWorker):

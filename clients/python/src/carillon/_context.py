@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, fields
 from datetime import UTC, date, datetime, timedelta
 from typing import Any, NamedTuple, Protocol
 
+from ._cancellation import CancelReason
 from ._codec import dumps
 from ._errors import Cancelled, CarillonError, Fail, Snooze
 from ._options import Duration, to_seconds
@@ -185,6 +186,7 @@ class Context:
         self._warned: tuple[str, ...] = ()
         self._result_bytes_max: int = task["max_result_bytes"]
         self._cancelled = threading.Event()
+        self._cancel_reason: CancelReason | None = None
         self._is_handed_back = False
         self._retry_on: _Exceptions = (BaseException,)
         self._lock = threading.RLock()
@@ -193,8 +195,17 @@ class Context:
 
     @property
     def cancelled(self) -> bool:
-        """Whether the attempt must stop: it was cancelled, timed out, lost its lease, or was handed back."""
+        """Whether the attempt must stop; `cancel_reason` says why."""
         return self._cancelled.is_set()
+
+    @property
+    def cancel_reason(self) -> CancelReason | None:
+        """`cancelled`, `shutdown` (such as a deploy), `timeout` or `lease-expired`. None until the attempt must stop."""
+        return self._cancel_reason
+
+    def _cancel(self, reason: CancelReason) -> None:
+        self._cancel_reason = self._cancel_reason or reason
+        self._cancelled.set()
 
     def is_final(self, error: BaseException) -> bool:
         """Whether `error` fails the run for good, because it rules out a retry or this is the last attempt.

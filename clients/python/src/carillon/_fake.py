@@ -112,6 +112,8 @@ class EnqueuedRun:
     checkpoint: Any = field(default=None, repr=False)
     _task: dict[str, Any] = field(default_factory=dict, repr=False, compare=False)
     """The fields of its next attempt that neither the payload nor the options give."""
+    _context: Context | None = field(default=None, repr=False, compare=False)
+    """That of its latest attempt."""
 
     @property
     def type(self) -> str | None:
@@ -238,7 +240,7 @@ class FakeBackend:
 
     def _record(self, run: EnqueuedRun, context: Recorder, end: End) -> Outcome[Any]:
         outcome = run.outcome = context.outcome(end, Any)
-        run.state = outcome.state
+        run.state = "cancelled" if context.cancelled else outcome.state
         run.checkpoint = None if outcome.state == "succeeded" else outcome.checkpoint
         self._start_follow_ups()
         return outcome
@@ -267,10 +269,14 @@ class FakeBackend:
 
     def cancel(self, run_id: str, deadline: float) -> Future[Any]:
         run = self._find(run_id)
+        outcome = "already-finished"
         if run.state in ("pending", "snoozed"):
-            run.state = "cancelled"
+            run.state = outcome = "cancelled"
             self._start_follow_ups()
-        return completed(None)
+        elif run.state == "running" and run._context is not None:
+            outcome = "stopping"
+            run._context._cancel("cancelled")
+        return completed({"cancel_outcome": outcome, "run": {"state": run.state}})
 
     def schedules(self, method: str, queue: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         stored = self.scheduled.setdefault(queue, {})
@@ -353,7 +359,8 @@ def _is_final(run: EnqueuedRun) -> bool:
 def _start(run: EnqueuedRun) -> Recorder:
     run.state = "running"
     fields = {"input": run.payload, "headers": run.options.get("headers"), "checkpoint": run.checkpoint}
-    return Recorder(run.queue, run.id, type=run.type, **fields, **run._task)
+    context = run._context = Recorder(run.queue, run.id, type=run.type, **fields, **run._task)
+    return context
 
 
 def _batch_result(run: EnqueuedRun) -> dict[str, Any]:

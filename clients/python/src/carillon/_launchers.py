@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from queue import SimpleQueue
 from typing import Protocol
 
+from ._cancellation import CancelReason
 from ._context import Context
 from ._handler import End, Handler, await_handler, call_handler, failure
 from ._variables import attempt_variables
@@ -22,7 +23,7 @@ class Launcher(Protocol):
     def start(self, context: Context, on_end: OnEnd) -> None:
         """Calls `on_end` once, from any thread, when the handler no longer runs."""
 
-    def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
+    def cancel(self, context: Context, reason: CancelReason, grace_seconds: float | None = None) -> None:
         """For a launcher that kills, `grace_seconds` replaces the job's grace period."""
 
     def resize(self, slots: int) -> None: ...
@@ -57,8 +58,8 @@ class ThreadLauncher:
             self._threads += 1
         self._work.put((context, on_end))
 
-    def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
-        context._cancelled.set()
+    def cancel(self, context: Context, reason: CancelReason, grace_seconds: float | None = None) -> None:
+        context._cancel(reason)
 
     def resize(self, slots: int) -> None:
         """Threads start on demand."""
@@ -92,9 +93,9 @@ class TaskLauncher:
     def start(self, context: Context, on_end: OnEnd) -> None:
         self._loop.call_soon_threadsafe(self._create_task, context, on_end, context=attempt_variables(self._variables))
 
-    def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
+    def cancel(self, context: Context, reason: CancelReason, grace_seconds: float | None = None) -> None:
         if not context.cancelled:
-            context._cancelled.set()
+            context._cancel(reason)
             with contextlib.suppress(RuntimeError):
                 self._loop.call_soon_threadsafe(self._cancel_task, context)
 

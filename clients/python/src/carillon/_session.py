@@ -12,6 +12,7 @@ from concurrent.futures import Future
 from typing import Any
 
 from ._backend import settle
+from ._cancellation import CancelReason
 from ._checkpoints import CheckpointWriter
 from ._cluster import Cluster, backoff_seconds, is_from_server
 from ._context import Context
@@ -141,9 +142,7 @@ class Session:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        for context in self._contexts.values():
-            context._is_handed_back = True
-            self._launcher.cancel(context, _SHUTDOWN_GRACE_SECONDS)
+        self._cancel(list(self._contexts), "shutdown", _SHUTDOWN_GRACE_SECONDS)
         self._launcher.close()
         for writer in self._writers.copy().values():
             writer.close()
@@ -167,7 +166,7 @@ class Session:
             self._collect_updates()
             unsaved = {execution for execution, writer in self._writers.copy().items() if writer.has_unsaved}
             running = self._state.hand_back_running(when_ended=self._launcher.kills, unsaved=unsaved)
-            self._cancel(running, _SHUTDOWN_GRACE_SECONDS)
+            self._cancel(running, "shutdown", _SHUTDOWN_GRACE_SECONDS)
             for execution in () if self._launcher.kills else unsaved & self._contexts.keys():
                 if execution not in self._last_saves:
                     self._save_and_end(self._contexts[execution], End(error="cancelled"))
@@ -186,7 +185,7 @@ class Session:
             self._leave(0)
         self._collect_updates()
         # The retry may start elsewhere now, so there is no grace period.
-        self._cancel(self._state.expire_leases(now), 0)
+        self._cancel(self._state.expire_leases(now), "lease-expired", 0)
         self._hand_back_if_due()
         if now >= self._hand_back_at + HAND_BACK_SECONDS:
             logger.warning("the worker for %s could not report its last attempts", self._queues)
@@ -211,7 +210,8 @@ class Session:
             self._tick_soon()
         for task in effects.start:
             self._launch(task)
-        self._cancel(effects.stop)
+        for execution in effects.stop:
+            self._cancel([execution], response.get("stop_reasons", {}).get(execution, "cancelled"))
         self._flush_soon()
         return not effects.is_stale
 
@@ -227,12 +227,12 @@ class Session:
             else:
                 self._leave(0)
 
-    def _cancel(self, executions: list[str], grace_seconds: float | None = None) -> None:
+    def _cancel(self, executions: list[str], reason: CancelReason, grace_seconds: float | None = None) -> None:
         """Only a hand-back has its own `grace_seconds`."""
         for execution in executions:
             if execution in self._contexts:
                 self._contexts[execution]._is_handed_back |= grace_seconds is not None
-                self._launcher.cancel(self._contexts[execution], grace_seconds)
+                self._launcher.cancel(self._contexts[execution], reason, grace_seconds)
 
     def _on_end(self, context: Context, end: End) -> None:
         self._loop.call_soon_threadsafe(self._finish, context, end)

@@ -8,6 +8,7 @@ from typing import Any, Concatenate, Literal, Protocol, Self, Unpack, overload
 
 from ._backend import Submission, WorkerHandle, quote_name
 from ._batches import BatchResult, FollowUp, Named, read_batch, read_result
+from ._cancellation import CancelResult, read_cancel_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
 from ._context import Context
 from ._declaration import Arguments, Declaration, DeclarationOptions, FunctionDeclaration
@@ -310,9 +311,9 @@ class Run[R](BaseRun[R]):
         """
         return self._convert(self._backend.result(self.id, optional_seconds(timeout)).result())
 
-    def cancel(self, *, request_timeout: Duration | None = None) -> None:
+    def cancel(self, *, request_timeout: Duration | None = None) -> CancelResult:
         """Cancels the run, without waiting for its handler to stop."""
-        self._backend.cancel(self.id, self._deadline(request_timeout)).result()
+        return read_cancel_result(self._backend.cancel(self.id, self._deadline(request_timeout)).result())
 
 
 class Worker(BaseWorker):

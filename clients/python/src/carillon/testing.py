@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from ._async import AsyncClient, AsyncFunctionType
+from ._cancellation import CancelReason
 from ._codec import convert
 from ._common import BaseClient
 from ._context import Context, EndedBatch, Workflow
@@ -26,7 +27,9 @@ __all__ = ["EnqueuedRun", "FakeCluster", "Outcome", "run_handler", "run_handler_
 class _Inline:
     """A payload and a result come back from JSON as the class that went in, or as a declared type's annotations say."""
 
-    def __init__(self, handler: Any, payload: object, attempt: int, cancelled: bool, **fields: Any) -> None:
+    def __init__(
+        self, handler: Any, payload: object, attempt: int, cancelled: bool | CancelReason, **fields: Any
+    ) -> None:
         if isinstance(handler, BaseType):
             self.handler, fields["type"] = handler._declaration.handler, fields["type"] or handler.name
         else:
@@ -39,7 +42,7 @@ class _Inline:
 
     def begin(self) -> None:
         if self._cancelled:
-            self.context._cancelled.set()
+            self.context._cancel("cancelled" if self._cancelled is True else self._cancelled)
 
     def note[R](self, result: R) -> R:
         self._result_type = type(result) if self.handler.result_type is Any else self.handler.result_type
@@ -55,7 +58,7 @@ def run_handler[P, R](
     *,
     attempt: int = 1,
     is_last_attempt: bool = False,
-    cancelled: bool = False,
+    cancelled: bool | CancelReason = False,
     workflow: Workflow | None = None,
     batch: EndedBatch | None = None,
     headers: Mapping[str, str] | None = None,
@@ -63,7 +66,7 @@ def run_handler[P, R](
     retries_used: int | None = None,
     checkpoint: object = None,
 ) -> Outcome[R]:
-    """Runs one attempt on the calling thread. With `cancelled`, the handler finds its attempt cancelled."""
+    """Runs one attempt on the calling thread. With `cancelled`, true or a reason, the handler finds that it must stop."""
     inline = _Inline(
         handler,
         payload,
@@ -90,7 +93,7 @@ async def run_handler_async[P, R](
     *,
     attempt: int = 1,
     is_last_attempt: bool = False,
-    cancelled: bool = False,
+    cancelled: bool | CancelReason = False,
     workflow: Workflow | None = None,
     batch: EndedBatch | None = None,
     headers: Mapping[str, str] | None = None,

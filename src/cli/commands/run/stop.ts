@@ -155,6 +155,7 @@ function stopTogether(session: Session, ids: readonly string[]): Promise<number>
 
 /** Describes the result of a stop request. A run that had already finished keeps its state. */
 function stateText(reply: Reply<'run-stop'>): string {
-  const { run } = answerOf(reply);
+  const { run, cancel_outcome: outcome } = answerOf(reply);
+  if (outcome === 'already-finished') return `run ${run.id} had already finished: ${run.state}\n`;
   return reply.status === 202 ? `run ${run.id} is being cancelled\n` : `run ${run.id}: ${run.state}\n`;
 }

@@ -394,8 +394,15 @@ export type Result =
   | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean; readonly longerPause?: Pause }
   /** In request order. */
   | { readonly type: 'jobs'; readonly jobs: readonly JobResult[] }
-  /** `isRepeated`: an earlier request with the same request id or key created the run. */
-  | { readonly type: 'run'; readonly job: JobView; readonly run: RunView; readonly isRepeated?: true }
+  | {
+      readonly type: 'run';
+      readonly job: JobView;
+      readonly run: RunView;
+      /** An earlier request with the same request id or key created the run. */
+      readonly isRepeated?: true;
+      /** The run had finished before this request to cancel it. */
+      readonly hadEnded?: true;
+    }
   /** In request order. */
   | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }

@@ -208,7 +208,12 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
   if (latest?.wasPurged && isOpenFailure(state, latest.id)) markSettled(applying, latest.id, { isDiscarded: true });
   cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
   return {
-    result: { type: 'run', job: jobView(state, job), run: runView(runRow(state, id)) },
+    result: {
+      type: 'run',
+      job: jobView(state, job),
+      run: runView(runRow(state, id)),
+      ...(hasEnded(run) && { hadEnded: true }),
+    },
     answer: { type: 'run', run: id },
   };
 }

@@ -12,6 +12,13 @@ import (
 	"carillon.invalid/carillon"
 )
 
+var reasons = map[error]string{
+	carillon.ErrStopped:      "cancelled",
+	carillon.ErrShutdown:     "shutdown",
+	carillon.ErrLeaseExpired: "lease-expired",
+	context.DeadlineExceeded: "timeout",
+}
+
 type instruction struct {
 	Do, Log, Text, Message string
 	Percent                *int
@@ -110,7 +117,7 @@ func wait(ctx context.Context, task *carillon.Task[json.RawMessage], given instr
 	case <-released.Done():
 		return nil
 	case <-ctx.Done():
-		emit(object{"event": "aborted", "queue": task.Queue, "run": task.RunID})
+		emit(object{"event": "aborted", "queue": task.Queue, "run": task.RunID, "reason": reasons[context.Cause(ctx)]})
 		return ctx.Err()
 	}
 }

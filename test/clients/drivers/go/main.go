@@ -244,7 +244,8 @@ func execute(ctx context.Context, c command) (any, error) {
 		if err := json.Unmarshal(c.Run, &id); err != nil {
 			return nil, err
 		}
-		return nil, queue.Cancel(ctx, id)
+		result, err := queue.Cancel(ctx, id)
+		return object{"outcome": result.Outcome, "state": result.State}, err
 	case "schedule":
 		return queue.Schedule(ctx, c.Schedule)
 	case "schedule_many":

@@ -112,9 +112,9 @@ class _Parent:
                     case ["start", task]:
                         context = _ForwardingContext(task, self)
                         launcher.start(context, self._on_end)
-                    case ["cancel", is_handed_back]:
+                    case ["cancel", reason, is_handed_back]:
                         context._is_handed_back = is_handed_back
-                        launcher.cancel(context)
+                        launcher.cancel(context, reason)
                     case ["confirmed", number]:
                         settle(self._confirmations.pop(number))
                     case ["confirmed", number, is_unavailable, *details]:

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any
 
 from .._backend import settle
+from .._cancellation import CancelReason
 from .._context import Context, Progress, attempt_ended_error
 from .._errors import CarillonError, UnavailableError
 from .._handler import End
@@ -96,11 +97,11 @@ class ProcessPool:
         attempt = self._attempts[context] = _Attempt(context, on_end)
         if context.timeout is not None:
             seconds = context.timeout.total_seconds() + TIMEOUT_MARGIN_SECONDS
-            attempt.timer = asyncio.get_running_loop().call_later(seconds, self.cancel, context)
+            attempt.timer = asyncio.get_running_loop().call_later(seconds, self.cancel, context, "timeout")
         self._waiting.append(attempt)
         self._dispatch()
 
-    def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
+    def cancel(self, context: Context, reason: CancelReason, grace_seconds: float | None = None) -> None:
         attempt = self._attempts.get(context)
         if attempt is None:
             return
@@ -113,8 +114,8 @@ class ProcessPool:
             grace_seconds = context._task["grace_ms"] / 1000
         attempt.child.process.kill_within(grace_seconds)
         if not context.cancelled:
-            context._cancelled.set()
-            attempt.child.process.send("cancel", context._is_handed_back)
+            context._cancel(reason)
+            attempt.child.process.send("cancel", reason, context._is_handed_back)
 
     def close(self) -> None:
         self._closed.set()
@@ -159,7 +160,7 @@ class ProcessPool:
                 child.runs += 1
                 child.process.send("start", attempt.context._task)
         while self._waiting and self.failed.done():
-            self.cancel(self._waiting[0].context)
+            self.cancel(self._waiting[0].context, "shutdown")
         while self._idle and self._has_surplus:
             self._retire(self._idle.pop(0))
 
