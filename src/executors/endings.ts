@@ -59,7 +59,8 @@ export function endingOf(
     output: tail.read(),
     outputBytes: tail.totalBytes,
   };
-  return Object.assign(ending, definedFields({ reasonCode, retryInMs, isExact, excuse }));
+  const progress = outcome === 'succeeded' ? undefined : (tail.progress ?? undefined);
+  return Object.assign(ending, definedFields({ reasonCode, retryInMs, isExact, excuse, progress }));
 }
 
 const NO_MASK = new Mask([]);

@@ -71,6 +71,8 @@ export interface Ending {
   readonly retryInMs?: RetryHint;
   readonly isExact?: true;
   readonly excuse?: Excuse;
+  /** The last report of an unsuccessful attempt. */
+  readonly progress?: WorkProgress;
   /** The last bytes of stdout and stderr, interleaved. */
   readonly output: Uint8Array;
   /** Total bytes written, including discarded ones. */

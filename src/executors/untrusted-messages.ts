@@ -120,7 +120,8 @@ function readState({ isDraining, sentAtMs, wallMs, shortage, executors }: Fields
 
 function readFinish(value: unknown, reporter: string): readonly Finish[] {
   const fields: Fields = Object(value);
-  const { execution, startedAtMs, exitCode, signal, result, retryInMs, excuse } = fields;
+  const { execution, startedAtMs, exitCode, signal, result, retryInMs, excuse, progress } = fields;
+  const { percent, text: activity }: Fields = Object(progress);
   const outcome = ATTEMPT_OUTCOMES.find((known) => known === fields['outcome']);
   if (!isAttemptId(execution) || outcome === undefined) return [];
   const kept = typeof result === 'string' ? keepRawResult(result, INLINE_RESULT_BYTES_MAX) : NO_RESULT;
@@ -142,6 +143,7 @@ function readFinish(value: unknown, reporter: string): readonly Finish[] {
     ...(fields['resultParts'] === undefined ? {} : { resultParts: count(fields['resultParts'], RESULT_PARTS_MAX) }),
     ...(retryInMs === undefined ? {} : { retryInMs: retryInMs === null ? null : capRetryDelayMs(count(retryInMs)) }),
     ...(excuse === 'snooze' || excuse === 'shutdown' || excuse === 'shared-loss' ? { excuse } : {}),
+    ...(progress === undefined || outcome === 'succeeded' ? {} : { progress: progressOf(percent, activity) }),
     outputTail: text(fields['outputTail'], FINISH_TAIL_BYTES),
     outputBytes: count(fields['outputBytes']),
     storedBytes: count(fields['storedBytes'], OUTPUT_BYTES_MAX),

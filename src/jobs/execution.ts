@@ -6,6 +6,8 @@
  *
  * `started` is never replicated: the row stays `assigned` until `finish` reports the start time.
  */
+import type { WorkProgress } from './runs/progress.ts';
+
 export type AttemptState = 'assigned' | 'started' | AttemptOutcome;
 
 export const ATTEMPT_OUTCOMES = ['succeeded', 'failed', 'timed-out', 'cancelled', 'refused', 'lost'] as const;
@@ -74,6 +76,8 @@ export interface AttemptReport {
   readonly outputBytes: number;
   /** How many bytes from the end of the output were stored separately; 0 if `outputTail` is the whole output. */
   readonly storedBytes: number;
+  /** The last report of an unsuccessful attempt. */
+  readonly progress?: WorkProgress;
 }
 
 /** The result of an attempt, as written to the Raft log. The leader adds the error if the node has not. */

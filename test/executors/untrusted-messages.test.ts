@@ -23,6 +23,7 @@ const finish = {
     excuse: 'snooze',
     error: 'why 7',
     fingerprint: 'why <n>',
+    progress: { percent: 60, text: 'rows' },
     outputTail: 'é',
     outputBytes: 8,
     storedBytes: 3,

@@ -144,6 +144,8 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
     const outcome = await callFunction(call, controller, callSink);
     // Exit if the thread is over the limit at all, so that the next call does not inherit the memory.
     if (memoryBytes() > call.memoryBytesMax) process.exit(MEMORY_EXIT_CODE);
+    // An unsuccessful attempt keeps its last progress.
+    if (callSink.progress !== null) callSink.flush();
     return { ...outcome, output: callSink.take(), outputMessages: callSink.messages };
   } finally {
     clearInterval(beat);

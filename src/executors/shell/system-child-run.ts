@@ -384,7 +384,10 @@ export class ChildRun implements LaunchListener {
   }
 
   #reported(hasSucceeded: boolean): Partial<Ending> {
-    const { reported, note } = reportedEnd(this.#report?.take() ?? {}, hasSucceeded);
+    const report = this.#report?.take() ?? {};
+    const progress = hasSucceeded ? null : reportedProgress(report);
+    if (progress !== null) this.#setProgress(progress);
+    const { reported, note } = reportedEnd(report, hasSucceeded);
     if (note !== '') this.output.write(Buffer.from(note));
     return reported;
   }

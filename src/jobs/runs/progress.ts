@@ -1,4 +1,4 @@
-/** Progress reported by user code. The latest report wins. It is never stored, so readers must query the node. */
+/** Progress reported by user code. The latest report wins. It is stored only when an attempt ends without success. */
 export interface WorkProgress {
   /** From 0 to 100, or null if unknown. */
   readonly percent: number | null;

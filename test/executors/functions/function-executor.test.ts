@@ -422,6 +422,15 @@ test('a function can postpone its run with `snooze`', async () => {
   assert.match(textOf(invalidDelay), /the delay must be a duration such as 5m/);
 });
 
+test('a failed function keeps the progress that it reported last', async () => {
+  const source = "export default (_input, { progress }) => { progress(60, 'rows'); throw new Error('bad row'); };";
+  writeFileSync(join(directory, 'last-progress.mjs'), source);
+
+  const { progress } = await run(tempFunctions, taskOf({ module: 'last-progress.mjs' }));
+
+  assert.deepEqual(progress, { percent: 60, text: 'rows' });
+});
+
 test("a running function's progress can be read", async () => {
   writeFileSync(
     join(directory, 'progress.mjs'),

@@ -394,6 +394,14 @@ export function testShell(launcher: LauncherName): void {
     assert.equal(lstatSync(path, { throwIfNoEntry: false }), undefined);
   });
 
+  test('only an unsuccessful shell job keeps the progress that it reported last', async () => {
+    const report = `echo 'progress=60 rows' >>"$CARILLON_REPORT"`;
+
+    const [failed, succeeded] = [await world.run(`${report}; exit 3`), await world.run(report)];
+
+    assert.deepEqual([failed.progress, succeeded.progress], [{ percent: 60, text: 'rows' }, undefined]);
+  });
+
   test("a running shell job's progress can be read", async () => {
     const { task, ended } = await world.start(
       (fifo) => `echo 'progress=40 table orders' >>"$CARILLON_REPORT"; echo >${fifo}; exec sleep 600`,
