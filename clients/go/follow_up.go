@@ -45,7 +45,11 @@ func (f FollowUp) withTerms() any {
 		Headers        map[string]string `json:"headers,omitempty"`
 		Retry          *RetryPolicy      `json:"retry,omitempty"`
 		StartWithin    *duration         `json:"start_within,omitempty"`
-	}{f, d.ConcurrencyKey, d.Priority, (*duration)(d.AttemptTimeout), d.Retries, d.Headers, d.Retry, (*duration)(d.StartWithin)}
+		ExpiresIn      *duration         `json:"expires_in,omitempty"`
+	}{
+		f, d.ConcurrencyKey, d.Priority, (*duration)(d.AttemptTimeout), d.Retries, d.Headers, d.Retry,
+		(*duration)(d.StartWithin), (*duration)(d.ExpiresIn),
+	}
 }
 
 // BatchResult is the outcome of one run of a batch.

@@ -34,11 +34,12 @@ type EnqueueRequest struct {
 	Type        string
 	Retry       *RetryPolicy
 	StartWithin *time.Duration
+	ExpiresIn   *time.Duration
 	Repeated    *bool
 }
 
 // runTerms are the fields of an EnqueueRequest that a schedule or a follow-up can have too, besides Type.
-var runTerms = []string{"ConcurrencyKey", "Priority", "Retries", "Headers", "Retry", "AttemptTimeout", "StartWithin"}
+var runTerms = []string{"ConcurrencyKey", "Priority", "Retries", "Headers", "Retry", "AttemptTimeout", "StartWithin", "ExpiresIn"}
 
 // Apply sets options, in place of their earlier values.
 func (r *EnqueueRequest) Apply(options ...Option) {
@@ -123,6 +124,12 @@ func StartWithin(limit time.Duration) Option {
 	return func(run *EnqueueRequest) { run.StartWithin = new(limit) }
 }
 
+// ExpiresIn prevents any attempt, including a retry, from starting later than this after the run became due. The run
+// then ends as [StateMissed].
+func ExpiresIn(limit time.Duration) Option {
+	return func(run *EnqueueRequest) { run.ExpiresIn = new(limit) }
+}
+
 // OfType sets the run's type by name. If the name is a constant, prefer a [Type], which also checks the payload.
 func OfType(name string) Option {
 	return func(run *EnqueueRequest) { run.Type = name }
@@ -170,9 +177,10 @@ func encodeRun(r *EnqueueRequest) ([]byte, error) {
 		Type           string            `json:"type,omitempty"`
 		Retry          *RetryPolicy      `json:"retry,omitempty"`
 		StartWithin    *duration         `json:"start_within,omitempty"`
+		ExpiresIn      *duration         `json:"expires_in,omitempty"`
 	}{
 		payload, (*duration)(r.Delay), at, r.Key, (*duration)(r.KeyFor), r.OnSameKey, r.ConcurrencyKey,
 		r.Priority, r.Inputs, (*duration)(r.AttemptTimeout), r.Retries, r.Headers,
-		r.Type, r.Retry, (*duration)(r.StartWithin),
+		r.Type, r.Retry, (*duration)(r.StartWithin), (*duration)(r.ExpiresIn),
 	})
 }

@@ -50,6 +50,7 @@ type Schedule[P any] struct {
 	Type           string            `json:"type,omitempty"`
 	Retry          *RetryPolicy      `json:"retry,omitempty"`
 	StartWithin    time.Duration     `json:"start_within,omitempty"`
+	ExpiresIn      time.Duration     `json:"expires_in,omitempty"`
 
 	// Next is the next scheduled time, or zero if there is none. [Queue.Schedules] sets it, and saving ignores it.
 	Next time.Time `json:"next,omitzero"`
@@ -79,6 +80,7 @@ type wireSchedule[P any] struct {
 	CatchUpWithin  duration        `json:"catch_up_within,omitempty"`
 	AttemptTimeout duration        `json:"attempt_timeout,omitempty"`
 	StartWithin    duration        `json:"start_within,omitempty"`
+	ExpiresIn      duration        `json:"expires_in,omitempty"`
 	Inherit        *bool           `json:"inherit,omitempty"`
 }
 
@@ -188,6 +190,9 @@ func (s Schedule[P]) withDefaults(defaults *EnqueueRequest) Schedule[P] {
 	if defaults.StartWithin != nil {
 		s.StartWithin = cmp.Or(s.StartWithin, *defaults.StartWithin)
 	}
+	if defaults.ExpiresIn != nil {
+		s.ExpiresIn = cmp.Or(s.ExpiresIn, *defaults.ExpiresIn)
+	}
 	return s
 }
 
@@ -203,7 +208,7 @@ func encodeSchedule[P any](s Schedule[P]) ([]byte, error) {
 	}
 	return attempt.Marshal(wireSchedule[P]{
 		s, payload, duration(s.Jitter), duration(s.CatchUpWithin), duration(s.AttemptTimeout), duration(s.StartWithin),
-		inherit,
+		duration(s.ExpiresIn), inherit,
 	})
 }
 
@@ -214,6 +219,7 @@ func (w wireSchedule[P]) decode() (Schedule[P], error) {
 	}
 	s.Jitter, s.AttemptTimeout = time.Duration(w.Jitter), time.Duration(w.AttemptTimeout)
 	s.CatchUpWithin, s.StartWithin = time.Duration(w.CatchUpWithin), time.Duration(w.StartWithin)
+	s.ExpiresIn = time.Duration(w.ExpiresIn)
 	if len(w.Payload) > 0 {
 		if err := json.Unmarshal(w.Payload, &s.Payload); err != nil {
 			return s, fmt.Errorf("carillon: decoding the payload of schedule %q: %w", s.Key, err)

@@ -3,14 +3,16 @@
 import assert from 'node:assert/strict';
 import type { Writable } from '../base/defined-fields.ts';
 import { CodedError } from '../base/errors.ts';
+import { levelOf } from '../base/features.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { removedRunOf } from '../jobs/runs/removed-run.ts';
+import type { WithOptions } from '../jobs/runs/stored-names.ts';
 import { factsOfRefusal } from '../jobs/stored-wording.ts';
 import type { AuditNote } from '../scheduler/state/model/audit-rows.ts';
 import type { Intent, Refusal, Result, Submission } from '../scheduler/state/model/intent.ts';
 import type { Failed, Submitted } from './backend.ts';
 import { RefusalError } from './problem.ts';
-import type { ApiContext, ApiRequest } from './request.ts';
+import { type ApiContext, type ApiRequest, requireFeatureLevel } from './request.ts';
 
 const REQUEST_ID_BYTES_MAX = 255;
 
@@ -37,6 +39,7 @@ export async function submit(
 ): Promise<Submitted> {
   const requestId = requestIdOf(context, request);
   const submission: Writable<Submission> = { requestId, bodyHash, intent };
+  if (usesExpiresIn(intent)) await requireFeatureLevel(context, 'expires_in', levelOf('run-expiry'));
   const { admitJobs } = context;
   if (admitJobs && intent.type === 'put-job') submission.intent = { ...intent, ...(await admitJobs([intent]))[0] };
   if (admitJobs && intent.type === 'put-jobs') submission.intent = { ...intent, jobs: await admitJobs(intent.jobs) };
@@ -46,6 +49,25 @@ export async function submit(
   const result = await context.backend.submit(submission, waitMs);
   if (result.type === 'failed') throw new CodedError(result.code, result.message);
   return result;
+}
+
+function usesExpiresIn(intent: Intent): boolean {
+  switch (intent.type) {
+    case 'run-job':
+      return hasExpiresIn(intent);
+    case 'run-jobs':
+      return intent.runs.some(hasExpiresIn) || (intent.followUp !== undefined && hasExpiresIn(intent.followUp));
+    case 'put-schedules':
+      return intent.schedules.some(hasExpiresIn);
+    case 'restore-runs':
+      return intent.runs.some(({ options }) => options?.expiresInMs !== undefined);
+    default:
+      return false;
+  }
+}
+
+function hasExpiresIn({ terms: options }: WithOptions): boolean {
+  return options?.expiresInMs !== undefined;
 }
 
 /** Submits one log entry of a bulk write. `part` identifies it within the request, also when that is repeated. */

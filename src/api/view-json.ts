@@ -35,6 +35,7 @@ export interface OutputText {
 
 /** Dkron has `output_truncated` only in lists; we also set it elsewhere when it is true. */
 export function writeAttempt(view: AttemptView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
+  const progress = output.progress ?? view.progress;
   return {
     id: view.id,
     job_name: view.job,
@@ -59,7 +60,7 @@ export function writeAttempt(view: AttemptView, output: OutputText, form: 'singl
     node: view.node,
     output_bytes: view.outputBytes,
     waits_for: output.waitsFor && { name: output.waitsFor.name, pid: output.waitsFor.pid },
-    progress: output.progress && { percent: output.progress.percent, text: output.progress.text },
+    progress: progress && { percent: progress.percent, text: progress.text },
   };
 }
 
@@ -86,6 +87,7 @@ export function writeRun(view: RunView) {
       ? {}
       : { workflow: view.workflow.id, logical_time: writeInstant(view.workflow.logicalMs) }),
     ...(view.beginsMs === undefined ? {} : { begins_at: writeInstant(view.beginsMs) }),
+    ...(view.expiresMs === undefined ? {} : { expires_at: writeInstant(view.expiresMs) }),
     ...(view.key === undefined ? {} : { key: unescapeKey(view.key) }),
     ...(view.schedule === undefined ? {} : { schedule: view.schedule }),
     ...(view.concurrencyKey === undefined ? {} : { concurrency_key: view.concurrencyKey }),

@@ -121,6 +121,7 @@ function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
     scheduledAtMs,
     dueMs: dueTimeOf(run),
     ...definedFields({ change, options, priority, key, line, schedule, parents, afterBatch }),
+    ...(options?.expiresInMs !== undefined && { expiryFromMs: expiryStartOf(run) }),
   };
   if (hasEnded(run)) {
     const failure = keptFailure(state, uid, statusRow(state, uid), run.failure);
@@ -138,7 +139,7 @@ function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
   return { ...request, ...expiryFields(run), phase, ...(reservedMs > 0 && { reservedMs }) };
 }
 
-/** The restored run has no attempts and is new, but it expires when the original would have, or not at all. */
+/** The restored run has no attempts and is new, but its `start_within` ends when the original's would have, or not at all. */
 function expiryFields(run: RunRow): Pick<RestoredRun, 'options' | 'expiryFromMs'> {
   const { startWithinMs, ...options } = run.options ?? {};
   if (startWithinMs === undefined) return {};

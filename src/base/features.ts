@@ -6,6 +6,8 @@ export const FEATURES = {
   'converted-backups': [18, 'The CLI converts a backup in data format 1, and the servers refuse unconverted rows'],
   'corrected-defaults': [18, 'One set of defaults, with the previous meaning written into stored jobs'],
   'purged-payloads': [18, 'A restore reuses the payloads of purged runs, and a later purge can delete them'],
+  'run-expiry': [18, '`expires_in` bounds every attempt of a run, and the retry of a purged run keeps its expiry'],
+  'attempt-details': [18, 'An attempt records its last progress, the snooze limit, and the time of earlier attempts'],
   'queue-actions': [18, "The audit log records a bulk action on a queue's route under that route's operation"],
   'recorded-reasons': [18, "Stored refusals and a restore's pause record their reason, and not only a text"],
   'recorded-errors': [18, "Error groups use the fingerprint in an attempt's result, and count their messages"],

@@ -17,7 +17,8 @@ export const LIMITS = {
     "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096},
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
-    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]}
+    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
+    "expires_in": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]}
   },
   "job": {
     "id": {},
@@ -147,6 +148,7 @@ export const LIMITS = {
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
     "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
+    "expires_in": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
     "inherit": {},
     "next": {},
     "zone": {}

@@ -8,6 +8,7 @@ export const INHERITED_OPTIONS = [
   'retries',
   'retry',
   'start_within',
+  'expires_in',
   'headers',
   ...LATER_ATTRIBUTES,
 ] as const;

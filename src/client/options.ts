@@ -37,6 +37,8 @@ export interface RunOptions extends WithAttributes {
   readonly retry?: RetryOptions | undefined;
   /** The run expires if its first attempt has not started this long after it fell due. */
   readonly start_within?: Duration | undefined;
+  /** No attempt starts later than this after the run fell due, not even a retry. */
+  readonly expires_in?: Duration | undefined;
   /** Metadata for the handler, such as a tenant or trace ID. */
   readonly headers?: Labels;
   /** The type of work, such as `thumbnail`. A worker that declares types gets only runs of those types. */
@@ -143,7 +145,7 @@ export function timeoutMsOf(method: string, timeout: Duration = Number.POSITIVE_
   return timeoutMs;
 }
 
-const RUN_DURATIONS = ['delay', 'key_for', 'attempt_timeout', 'start_within'];
+const RUN_DURATIONS = ['delay', 'key_for', 'attempt_timeout', 'start_within', 'expires_in'];
 
 export function serializeRun(run: BodyOf<'run'>): BodyOf<'run'> {
   const fields = withUnits(run, RUN_DURATIONS);

@@ -26,7 +26,7 @@ export interface AttemptOrder
   readonly session: number;
   /** Cluster time after which the attempt must not start. */
   readonly startByMs: number;
-  /** The run has its own `start_within`, so the attempt must also have reached its worker by then. */
+  /** The run has an expiry, so the attempt must also have reached its worker by then. */
   readonly expires?: true;
   /** An exposed node must not start it (`exposure.ts`). Nodes without `corrected-defaults` ignore this. */
   readonly isByOperator?: true;

@@ -81,6 +81,7 @@ export function runOptions({ random, id, duration, time }: Pools): FieldGenerato
     attempt_timeout: () => duration(),
     retries: () => one(0, 2),
     start_within: () => duration(),
+    expires_in: () => duration(),
     retry: () => one({ on: ['lost'] }, { delay: duration(), jitter: 1 }, {}),
     type: () => one('x', 'x', id()),
     headers: () => ({ [pick(random, ['tenant', 'constructor', 'traceparent'])]: id() }),

@@ -8,6 +8,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
 ];
 
 export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
+  ['run-expiry', { operation: 'run', name: 'mail', body: JSON.stringify({ expires_in: '1h' }) }],
   [
     'corrected-defaults',
     {
@@ -28,6 +29,7 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
 
 /** Fixes and formats, which no field or request selects. */
 export const AUTOMATIC_FEATURES: readonly Feature[] = [
+  'attempt-details',
   'converted-backups',
   'queue-actions',
   'recorded-errors',

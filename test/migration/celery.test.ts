@@ -177,7 +177,6 @@ await testGuide(
         return (await side.finish(await side.enqueue('slow', side.code[0]))).state;
       },
       expected: 'expired',
-      inCarillon: 'succeeded',
     },
     'react to a final failure': {
       async run(side, isCarillon) {

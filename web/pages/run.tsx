@@ -219,9 +219,10 @@ function remarksOn({
   discarded,
   executions,
 }: WholeRun): readonly string[] {
-  const done = executions.flatMap(({ node_name: node, progress }) =>
-    progress === undefined ? [] : [`On ${node}: ${progressText(progress)}`],
-  );
+  const done = executions.flatMap(({ node_name: node, attempt, outcome, progress }) => {
+    if (progress === undefined) return [];
+    return [`On ${node}${outcome === null ? '' : `, attempt ${attempt} ended at`}: ${progressText(progress)}`];
+  });
   const notes = executions.flatMap(({ node_name: node, success, reason }) =>
     success && reason !== '' ? [`On ${node}: ${reason}`] : [],
   );
@@ -234,7 +235,7 @@ function remarksOn({
     ...(discarded === true ? ['This failure was discarded'] : []),
     ...(leftOut === undefined ? [] : [capitalize(describeSkippedNodes(leftOut))]),
     ...notes.slice(0, REMARKS_MAX),
-    ...done.slice(0, REMARKS_MAX),
+    ...done.slice(-REMARKS_MAX),
     ...held.slice(0, REMARKS_MAX),
   ];
 }

@@ -70,6 +70,7 @@ type runFields struct {
 	Type           string                `json:"type"`
 	Retry          *carillon.RetryPolicy `json:"retry"`
 	StartWithin    string                `json:"start_within"`
+	ExpiresIn      string                `json:"expires_in"`
 	// The same fields as plain JSON values, for validation.
 	sent map[string]any
 }
@@ -294,6 +295,7 @@ func (c *Cluster) add(queue string, fields runFields) (run *storedRun, repeated 
 			}
 			fields.Retry = cmp.Or(fields.Retry, same.fields.Retry)
 			fields.StartWithin = cmp.Or(fields.StartWithin, same.fields.StartWithin)
+			fields.ExpiresIn = cmp.Or(fields.ExpiresIn, same.fields.ExpiresIn)
 			same.fields, same.Payload, same.Headers = fields, fields.Payload, fields.Headers
 			return same, true
 		default:

@@ -30,6 +30,7 @@ type EnqueuedRun[P any] struct {
 	// Retry is nil unless the run has its own policy.
 	Retry       *carillon.RetryPolicy
 	StartWithin time.Duration
+	ExpiresIn   time.Duration
 }
 
 // Enqueued returns all runs of a queue in the order in which they were enqueued, including finished ones. It fails
@@ -68,6 +69,7 @@ func decodeRuns[P any](t testing.TB, stored []storedRun) []EnqueuedRun[P] {
 			Type:           fields.Type,
 			Retry:          fields.Retry,
 			StartWithin:    duration(fields.StartWithin),
+			ExpiresIn:      duration(fields.ExpiresIn),
 		}
 		if err := json.Unmarshal(fields.Payload, &enqueued.Payload); err != nil {
 			t.Fatalf("carillontest: the payload of %s in queue %s does not decode: %v", run.ID, run.Job, err)

@@ -18,7 +18,8 @@ const limitsJSON = `{
     "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096},
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
-    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]}
+    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
+    "expires_in": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]}
   },
   "job": {
     "id": {},
@@ -148,6 +149,7 @@ const limitsJSON = `{
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
     "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
+    "expires_in": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
     "inherit": {},
     "next": {},
     "zone": {}
@@ -232,7 +234,7 @@ const equivalentsJSON = `{
     "zone": "timezone",
     "startdate": "starts_at",
     "enddate": "expires_at",
-    "expires": "start_within for each run, or expires_at for the schedule"
+    "expires": "expires_in for each run, or expires_at for the schedule"
   }
 }`
 

@@ -85,7 +85,7 @@ func TestTheNextAttemptGetsTheCheckpoint(t *testing.T) {
 func TestAFollowUpHasTheOptionsOfItsType(t *testing.T) {
 	cluster, queue := open(t)
 	digest := carillon.NewType[int, int]("q", "digest", carillon.Retries(0), carillon.Priority(3), carillon.ConcurrencyKey("c"),
-		carillon.AttemptTimeout(time.Second), carillon.StartWithin(time.Minute))
+		carillon.AttemptTimeout(time.Second), carillon.StartWithin(time.Minute), carillon.ExpiresIn(time.Hour))
 
 	_, err := queue.EnqueueManyThen(t.Context(), nil, digest.FollowUp(1))
 	_, refusal := queue.EnqueueManyThen(t.Context(), nil, carillon.NewType[int, int]("q", "bad", carillon.Priority(10)).FollowUp(1))
@@ -95,6 +95,7 @@ func TestAFollowUpHasTheOptionsOfItsType(t *testing.T) {
 	equal(t, carillontest.Enqueued[int](t, cluster, "q"), []carillontest.EnqueuedRun[int]{{
 		ID: "run-1", State: carillon.StatePending, Payload: 1, Type: "digest",
 		Retries: new(int), Priority: 3, ConcurrencyKey: "c", AttemptTimeout: time.Second, StartWithin: time.Minute,
+		ExpiresIn: time.Hour,
 	}})
 }
 

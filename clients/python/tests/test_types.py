@@ -98,7 +98,7 @@ class DecoratorTest(FakeTest):
             (self.media.function(autoretry_for=(OSError,)), charge, "use retry_on"),
             (self.media.function(retry_backoff=True), charge, "use retry, with"),
             (self.media.function(retry_jitter=True), charge, "jitter"),
-            (self.media.function(expires=30), charge, "use start_within"),
+            (self.media.function(expires=30), charge, "use expires_in"),
             (self.media.function(retry_on="OSError"), charge, "exception class"),
             (self.media.function(retry=True), charge, "must be a dict"),
             (self.media.function(retry={"backoff": 1}), charge, "unknown retry option"),
@@ -296,8 +296,8 @@ class FollowUpTest(FakeTest):
         self.assertEqual(self.cluster.drain()[-1].result, [1, [0.5, None]])
 
     def test_a_follow_up_has_the_options_of_its_type(self):
-        digest = self.media.function("digest", retries=0, retry={"delay": 2}, start_within=60)(lambda: None)
-        expected = {"type": "digest", "retries": 0, "retry": {"delay": "2000ms"}, "start_within": "60000ms"}
+        digest = self.media.function("digest", retries=0, retry={"delay": 2}, expires_in=60)(lambda: None)
+        expected = {"type": "digest", "retries": 0, "retry": {"delay": "2000ms"}, "expires_in": "60000ms"}
 
         with self.assertNoLogs("carillon"):
             for then in (digest, FollowUp("media", type="digest")):

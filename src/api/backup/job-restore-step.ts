@@ -153,6 +153,7 @@ const RUN = shapeOf<RestoredRun>({
       ...mapAttributes(() => optional(TEXT)),
       retry: optional(RETRY),
       startWithinMs: optional(NUMBER),
+      expiresInMs: optional(NUMBER),
     }),
   ),
   expiryFromMs: optional(NUMBER),

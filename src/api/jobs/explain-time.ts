@@ -272,7 +272,7 @@ function describeOutcome(
         return `it did not run: ${pauseText(subject, paused)}`;
       if (reason === 'expired' && subject.scheduleKey !== undefined)
         return run === null
-          ? `it did not run: ${FIRE_WORDS.expired}, or its run expired (start_within)`
+          ? `it did not run: ${FIRE_WORDS.expired}, or its run expired (start_within or expires_in)`
           : runText(job, run, lacking);
       return notRunText(reason, describeMiss(reason, lacking));
     case 'open':
@@ -301,7 +301,10 @@ function notRunText(reason: string, why: string): string {
 
 function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
   const { run, executions: attempts } = found;
-  if (run.state === 'missed') return notRunText(run.reason, describeMissedRun(run.reason, lacking));
+  if (run.state === 'missed') {
+    const why = describeMissedRun(run, lacking);
+    return attempts.some(({ startedMs }) => startedMs !== null) ? `it ran, but ${why}` : notRunText(run.reason, why);
+  }
   if (run.state === 'cancelled' && attempts.length === 0) return 'it did not run: it was cancelled before it started';
   if (isFinished(run.state))
     return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}${describeExpiredRetry(run)}`;

@@ -4,6 +4,7 @@
  */
 
 import type { MissedKind } from '../../jobs/fire.ts';
+import { hasExpiry } from '../../jobs/runs/enqueue-options.ts';
 import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, nextInstant } from '../../jobs/schedule/next.ts';
 import { offsetAt } from '../../jobs/schedule/time/zone.ts';
@@ -134,7 +135,7 @@ function selectedParts(
 ): readonly ScheduleFire[] {
   // A time whose run expired has the same reason as one after the end of the schedule, but is not excluded by it.
   const periods: ReturnType<typeof allowedPeriods> =
-    fire.reason === 'expired' && row.terms?.startWithinMs !== undefined
+    fire.reason === 'expired' && hasExpiry(row.terms)
       ? [[fire.firstMs, source.timelineOf(row).expiresAtMs ?? fire.lastMs]]
       : allowedPeriods(fire, () => source.timelineOf(row));
   const allowed = periods.flatMap((ends) => partOf(source, row, fire, ...ends) ?? []);

@@ -29,7 +29,7 @@ const QUEUE_FIELDS = {
   displayname: text('its display name'),
   executor: text('its executor'),
   ...COUNTS,
-  expired: optional(integer('runs that did not start within their own `start_within`, in total; absent if none')),
+  expired: optional(integer('runs that expired by their own `start_within` or `expires_in`, in total; absent if none')),
   demand: optional(
     integer('for autoscalers: `waiting`, or 0 while the job is paused, disabled, in a blackout or quarantined'),
   ),

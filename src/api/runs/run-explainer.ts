@@ -66,7 +66,10 @@ export class RunExplainer {
     const { state, reason } = run;
     if (state === 'pending' || state === 'delayed' || this.#isAtKeyRate(run))
       return `waits ${await this.#waitPhrase(run, wait)}`;
-    if (state === 'missed') return describeMissedRun(reason, await this.lacking(run));
+    if (state === 'missed') {
+      const hasStarted = run.expiresMs !== undefined && telling !== undefined && telling.state !== 'refused';
+      return `${describeMissedRun(run, await this.lacking(run))}${hasStarted ? `; last attempt: ${endingOf(telling)}` : ''}`;
+    }
     if (state === 'succeeded' || state === 'running') return '';
     if (telling === undefined) return describeReason(reason);
     if (run.hasExpiredRetry === true) return `${endingOf(telling)}${describeExpiredRetry(run)}`;

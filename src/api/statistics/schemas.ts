@@ -27,7 +27,7 @@ const FIGURES = {
   success_rate: orNull(
     decimal('`succeeded` divided by the sum of `succeeded`, `failed` and `missed`; null if that is 0'),
   ),
-  mean_duration_ms: orNull(integer('the mean duration of the last attempts of successful runs; null without any')),
+  mean_duration_ms: orNull(integer('the mean duration of successful runs, with all their attempts; null without any')),
   max_duration_ms: orNull(integer('the longest of these durations')),
 };
 

@@ -89,7 +89,7 @@ function describeStep(step: ExplainedStep): string | null {
   if (failedAttempt !== undefined) return shorten(endingOf(failedAttempt), WHY_LENGTH_MAX);
   if (waitContext !== undefined && reason === 'no-target') return describeMiss(reason, waitContext);
   if (isOwed(step)) return describeOwedJoin(step.reason);
-  if (state === 'cancelled' && reason === 'expired') return 'its run did not start within its own start_within';
+  if (state === 'cancelled' && reason === 'expired') return 'its run expired (start_within or expires_in)';
   if (state === 'continued') return `it joined workflow run ${continuedIn}`;
   if (state === 'upstream-failed')
     return blockers.length === 0 ? describeReason(state) : `${blockers.join(' and ')} did not succeed`;

@@ -61,14 +61,14 @@ export const EQUIVALENTS: Readonly<Record<OptionOwner, ReadonlyMap<string, strin
     ...PER_RUN,
     delay: DELAY,
     at: ['eta', 'runAt'],
-    start_within: ['expires'],
+    expires_in: ['expires'],
     key: ['jobId', 'task_id', 'singletonKey', 'deduplication'],
     concurrency_key: ['group'],
   }),
   schedule: byForeignName({
     ...PER_RUN,
     ...TIMING,
-    'start_within for each run, or expires_at for the schedule': ['expires'],
+    'expires_in for each run, or expires_at for the schedule': ['expires'],
   }),
   worker: byForeignName({
     ...ON_THE_QUEUE,

@@ -57,7 +57,17 @@ const JOB: Headings = {
 
 const RUN: Headings = {
   'What runs, and where': ['payload*', ...ATTRIBUTE_NAMES, 'input', 'header', 'env', 'command', 'tag', 'node'],
-  'When it runs': ['at', 'delay', 'priority', 'concurrency-key', 'start-within', 'retries', 'retry', 'attempt-timeout'],
+  'When it runs': [
+    'at',
+    'delay',
+    'priority',
+    'concurrency-key',
+    'start-within',
+    'expires-in',
+    'retries',
+    'retry',
+    'attempt-timeout',
+  ],
   Deduplication: ['key*', 'on-same-key', 'request-id', 'retry-failed'],
   'Waiting for the result': ['follow', 'no-wait', 'wait*', 'timeout', 'stop-on-interrupt'],
   ...CONNECTION_HEADINGS,
@@ -73,6 +83,7 @@ const QUEUE_SCHEDULE: Headings = {
     'priority',
     'concurrency-key',
     'start-within',
+    'expires-in',
     'retries',
     'retry',
     'attempt-timeout',

@@ -26,6 +26,8 @@ export interface WaitContext {
   readonly parents?: readonly string[];
 }
 
+import type { RunOptions } from './enqueue-options.ts';
+
 export interface ExhaustedLimit {
   readonly name: string;
   /** Set (such as `100/minute`) if the rate limit is exhausted, rather than the units. */
@@ -81,8 +83,13 @@ export function describeMiss(reason: string, context: WaitContext): string {
 }
 
 /** Like `describeMiss`, for a run. Of a scheduled time, `expired` means that the schedule had ended. */
-export function describeMissedRun(reason: string, context: WaitContext): string {
+export function describeMissedRun(
+  { reason, options }: { readonly reason: string; readonly options?: RunOptions },
+  context: WaitContext,
+): string {
   if (reason !== 'expired') return describeMiss(reason, context);
+  if (options?.expiresInMs !== undefined)
+    return `it expired: its next attempt could not start within its ${options.startWithinMs === undefined ? '' : 'start_within or '}expires_in`;
   return 'it expired: its first attempt did not start within its own start_within';
 }
 

@@ -126,6 +126,13 @@ export const ENQUEUE_OPTIONS = {
       'the run expires if its first attempt has not started this long after it fell due. It is then `missed`, and is not kept as a failure',
   },
   ...LATER_ATTRIBUTE_OPTIONS,
+  expiresInMs: {
+    json: 'expires_in',
+    kind: { type: 'duration', isPositive: true },
+    isKept: true,
+    meaning:
+      'no attempt starts later than this after the run fell due, not even a retry. The run is then `missed`, and is not kept as a failure',
+  },
 } as const satisfies Readonly<Record<string, EnqueueOption>>;
 
 type Table = typeof ENQUEUE_OPTIONS;
@@ -194,6 +201,10 @@ export function withTraceHeaders(own: Headers, trace: Headers): Headers {
       headers = more;
   }
   return headers;
+}
+
+export function hasExpiry({ startWithinMs, expiresInMs }: RunOptions = {}): boolean {
+  return (startWithinMs ?? expiresInMs) !== undefined;
 }
 
 export function startsLater({ atMs = 0, delayMs = 0 }: EnqueueOptions, nowMs: number): boolean {

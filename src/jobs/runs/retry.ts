@@ -65,8 +65,9 @@ export function describeLostRetry(
 }
 
 /** Returns a suffix that explains why a run failed with retries left, or ''. */
-export function describeExpiredRetry({ hasExpiredRetry }: { readonly hasExpiredRetry?: true }): string {
-  return hasExpiredRetry === true ? '; a retry did not start in time (start_within)' : '';
+export function describeExpiredRetry(run: { readonly hasExpiredRetry?: true; readonly expiresMs?: number }): string {
+  const limit = run.expiresMs === undefined ? 'start_within' : 'expires_in or start_within';
+  return run.hasExpiredRetry === true ? `; a retry did not start in time (${limit})` : '';
 }
 
 interface EndedAttempt extends RetryFields, Partial<Pick<Finish, 'execution' | 'retryInMs' | 'isExact'>> {
@@ -103,6 +104,8 @@ export function decideRetry(ended: EndedAttempt): RetryDecision {
 
 /** A snooze or a shutdown is free while a target has had fewer free attempts than this. Each one is a stored row. */
 export const FREE_ATTEMPTS_MAX = 1_000;
+/** The reason of an attempt that snoozed after those. */
+export const SNOOZE_LIMIT = 'exceeded the limit of 1,000 snoozes per run: snooze for longer, or enqueue a new run';
 /**
  * When a worker dies with several attempts, any of them may be the cause. A run's first shared loss is usually a plain
  * crash. After the second it is a suspect, and a worker gets one suspect at a time, so the culprit no longer takes the

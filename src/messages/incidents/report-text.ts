@@ -90,7 +90,7 @@ export function namesLine(change: IncidentChange, namesMax: number = NAMES_MAX):
 
 function expiryNote({ count, sinceMs }: NonNullable<IncidentChange['expired']>, job: string | undefined): string {
   const command = `carillon run list ${job === undefined ? '' : `--job ${job} `}--phase missed --since ${writeInstant(sinceMs)}`;
-  return `${counted(count, 'run')} expired without starting (start_within): ${command}`;
+  return `${counted(count, 'run')} expired (start_within or expires_in): ${command}`;
 }
 
 function notesOf({ jobs, names, expired, joined, recovered, otherCauses = [] }: IncidentChange): readonly string[] {

@@ -1,4 +1,4 @@
-/** A run's own `start_within` on real servers: nothing stale reaches a handler, and nothing needs attention. */
+/** A run's own `start_within` and `expires_in` on real servers: nothing stale reaches a handler, and nothing needs attention. */
 import assert from 'node:assert/strict';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
@@ -76,6 +76,33 @@ test('a run that its worker hands back unstarted still expires', SLOW, async () 
 
   assert.equal((await worker.drain()).length, 1);
   assert.deepEqual(await queue.summaries(ids), [{ state: 'missed', outcomes: ['refused'] }]);
+});
+
+test('a run whose retry would be too late shows its expiry, its last error and its progress', SLOW, async () => {
+  const queue = await startQueue();
+  const worker = new PollingWorker(queue, {});
+  const [id] = await queue.enqueue([{ expires_in: '1m', retry: { delay: '2m' } }]);
+
+  await worker.end({ error: 'the provider is down', progress: { percent: 60, text: 'sending' } });
+
+  assert.deepEqual(await queue.summaries([id as string]), [{ state: 'missed', outcomes: ['failed'] }]);
+  const run = await queue.cluster.call('GET', `/v1/runs/${id}?consistent=true`);
+  assert.match(String(at(run, 'why')), /^it expired: .* expires_in; last attempt: the provider is down$/);
+  assert.equal(Date.parse(String(at(run, 'expires_at'))) - Date.parse(String(at(run, 'created_at'))), 60_000);
+  assert.deepEqual(at(run, 'executions.0.progress'), { percent: 60, text: 'sending' });
+});
+
+test("a queue schedule's run that expires after an attempt counts as having run", SLOW, async () => {
+  const queue = await startQueue();
+  const workers = queue.cluster;
+  const schedule = `@at ${new Date(workers.cluster.nowMs + 5_000).toISOString().replace(/\.\d+/, '')}`;
+  await workers.call('PUT', '/v1/queues/mail/schedules', { schedules: [{ key: 'k', schedule, expires_in: '1m' }] });
+  await workers.runFor(6_000);
+
+  const { run } = await new PollingWorker(queue, {}).end({ snooze: '5m' });
+
+  assert.deepEqual(await queue.summaries([run]), [{ state: 'missed', outcomes: ['cancelled'] }]);
+  assert.equal(await read(workers, 'queues/mail/schedules/fires?key=k', 'items.0.outcome'), 'ran');
 });
 
 test('runs that went stale while the cluster was down do not start', SLOW, async () => {

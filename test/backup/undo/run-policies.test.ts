@@ -14,6 +14,7 @@ test('restored runs and schedules keep their policies, and a run that went stale
   await cluster.call('PUT', 'queues/mail/schedules', { schedules: [{ key: 'k', schedule: '@yearly', ...POLICY }] });
   await cluster.cli('job pause mail');
   await cluster.enqueue({ payload: 'work-fresh', ...POLICY }, { payload: 'work-stale', start_within: '20s' });
+  await cluster.enqueue({ payload: 'work-expired', expires_in: '20s' });
   await cluster.enqueue({ payload: 'work-delayed', delay: '72h', start_within: '20s' });
   const undo = printed(await cluster.cli('job delete mail'), 'restore');
   await cluster.archived.cluster.runFor(20_000);
@@ -27,5 +28,5 @@ test('restored runs and schedules keep their policies, and a run that went stale
     assert.deepEqual({ retry: at(policy, 'retry'), start_within: at(policy, 'start_within') }, POLICY);
   assert.equal(at(await read('jobs/mail'), 'retry.jitter'), 0.5);
   assert.deepEqual(await cluster.drain(), ['work-fresh', 'work-delayed']);
-  assert.deepEqual([at(await read('queues/mail'), 'expired'), at(await read('queues/mail'), 'failed')], [1, 0]);
+  assert.deepEqual([at(await read('queues/mail'), 'expired'), at(await read('queues/mail'), 'failed')], [2, 0]);
 });

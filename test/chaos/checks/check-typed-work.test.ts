@@ -24,6 +24,10 @@ const SECOND = { ...FIRST, attempt: 2, fence: 2, retriesUsed: 1, checkpoint: 2, 
 const RUN: TypedRun = { state: 'succeeded', reason: '', executions: [{ attempt: 1, reason: 'backoff' }] };
 const HAND_BACK = { attempt: 1, reason: 'its worker was closed', reason_code: 'node-stopped' };
 const EXPIRED = { runs: { r: { state: 'missed', reason: 'expired', executions: [] } }, attempts: [] };
+const POSTPONED = {
+  items: [{ ...ITEM, hasOwnRetry: false, hasExpiry: false, hasExpiresIn: true }],
+  runs: { r: { ...EXPIRED.runs.r, executions: [{ attempt: 1, reason: 'exact' }] } },
+};
 const FOLLOW_UP: TypedItem = { ...ITEM, tag: 'f', after: ['t'], outcome: 'unknown', run: undefined };
 const FOLLOWED = { items: [ITEM, FOLLOW_UP], attempts: [FIRST, SECOND, { ...FIRST, tag: 'f', run: 'f' }] };
 
@@ -53,6 +57,8 @@ const CASES: Readonly<Record<string, readonly [Partial<TypedHistory>, string?]>>
   'an expired run that is kept as a failure': [{ ...EXPIRED, keptFailures: ['r'] }, 'expiry'],
   'a first attempt after the expiry': [{ attempts: [{ ...FIRST, startMs: 20_000 }, SECOND] }, 'expiry'],
   'a retry after the expiry': [second({ startMs: 20_000 })],
+  'a run that expires in place of a late retry': [{ ...POSTPONED, attempts: [FIRST] }],
+  'a retry that was due after the end of expires_in': [POSTPONED, 'expiry'],
   'a checkpoint that was not acknowledged': [second({ checkpoint: 3 })],
   'a stale checkpoint': [second({ checkpoint: 1 }), 'checkpoint'],
   'a lost checkpoint': [second({ checkpoint: undefined }), 'checkpoint'],

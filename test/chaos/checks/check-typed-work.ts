@@ -8,6 +8,8 @@ export const JITTER = 0.5;
 export const EXACT_MS = 7_200_000;
 export const DELAY_TOLERANCE_MS = 300_000;
 export const START_WITHIN_MS = 1_000;
+/** Longer than any fault, and shorter than an exact delay. */
+export const EXPIRES_IN_MS = EXACT_MS / 2;
 /** One second to reach the worker, and the validity of a response. */
 const LATE_START_MS = 16_000;
 
@@ -27,6 +29,7 @@ export interface TypedItem {
   readonly payload: string;
   readonly hasOwnRetry: boolean;
   readonly hasExpiry: boolean;
+  readonly hasExpiresIn?: boolean;
   /** For a follow-up with `only_if`: the tags of its batch. */
   readonly after?: readonly string[];
   isSkipped?: boolean;
@@ -102,7 +105,8 @@ function isPlannedFailure({ reason }: Execution): boolean {
 
 function* checkItem(item: TypedItem, attempts: readonly TypedAttempt[], history: TypedHistory): Iterable<Breach> {
   const { items, runs } = history;
-  const isOwed = item.outcome === 'accepted' && !(item.hasExpiry && isExpired(runs[item.run ?? '']));
+  const isOwed =
+    item.outcome === 'accepted' && !((item.hasExpiry || item.hasExpiresIn) && isExpired(runs[item.run ?? '']));
   if (isOwed && !attempts.some(({ hasSucceeded }) => hasSucceeded)) yield ['accounted', 'was accepted, but never done'];
   if (item.outcome === 'refused' && attempts.length > 0) yield ['refusal', 'was refused, but ran'];
   if (item.after === undefined) return;
@@ -114,12 +118,15 @@ function* checkItem(item: TypedItem, attempts: readonly TypedAttempt[], history:
 }
 
 function* checkExpiry(
-  { hasExpiry, run = '', answeredMs }: TypedItem,
+  { hasExpiry, hasExpiresIn, run = '', answeredMs }: TypedItem,
   attempts: readonly TypedAttempt[],
   { runs, keptFailures }: TypedHistory,
   wasClockWrong: boolean,
 ): Iterable<Breach> {
-  if (isExpired(runs[run]) && attempts.length > 0) yield ['expiry', 'expired, but reached a handler'];
+  if (isExpired(runs[run]) && attempts.length > 0 && !hasExpiresIn) yield ['expiry', 'expired, but reached a handler'];
+  const postponed = hasExpiresIn ? runs[run]?.executions.find(({ reason }) => reason === 'exact') : undefined;
+  if (postponed !== undefined && attempts.some(({ attempt }) => attempt > postponed.attempt))
+    yield ['expiry', 'was retried, although the retry was due after the end of its expires_in'];
   if (isExpired(runs[run]) && keptFailures.includes(run)) yield ['expiry', 'expired, but was kept as a failure'];
   const first = attempts.find((one) => one.run === run && one.attempt === 1);
   const lateMs = Math.round((first?.startMs ?? 0) - answeredMs - START_WITHIN_MS);

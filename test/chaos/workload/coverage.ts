@@ -68,7 +68,7 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   schedules: { checked: ['queue-fires-under-faults', 'queue-fires-after-faults'] },
   types: { typed: ['typed-attempts'] },
   retry: { typed: ['jittered-delays', 'exact-delays'] },
-  expiry: { typed: ['expired-runs'] },
+  expiry: { typed: ['expired-runs', 'expired-retries'] },
   checkpoint: { typed: ['resumed-attempts'] },
   slots: { typed: ['slot-changes'] },
   'follow-up': { typed: ['started-follow-ups', 'skipped-follow-ups'] },

@@ -11,6 +11,7 @@ import {
   BACKOFF_MS,
   checkTypedWork,
   DELAY_TOLERANCE_MS,
+  EXPIRES_IN_MS,
   isExpired,
   JITTER,
   START_WITHIN_MS,
@@ -31,6 +32,7 @@ interface Order extends Pick<TypedPayload, 'failure'> {
   readonly retries?: number;
   readonly retry?: object;
   readonly start_within?: string;
+  readonly expires_in?: string;
 }
 
 interface Answer {
@@ -84,6 +86,7 @@ export class TypedLoad {
       'jittered-delays': delays.filter(({ isExact, delayMs }) => !isExact && delayMs < BACKOFF_MS - DELAY_TOLERANCE_MS),
       'exact-delays': delays.filter(({ isExact }) => isExact),
       'expired-runs': Object.values(runs).filter(isExpired),
+      'expired-retries': attempts.filter(({ run }) => isExpired(runs[run])),
       'resumed-attempts': attempts.filter(({ checkpoint }) => checkpoint !== undefined),
       'started-follow-ups': followUps.filter(({ run }) => run !== undefined),
       'skipped-follow-ups': followUps.filter(({ isSkipped }) => isSkipped),
@@ -107,6 +110,7 @@ export class TypedLoad {
     const resizes = await this.#enqueue(Array.from({ length: 6 }, () => ({ type: RESIZE })));
     await this.#enqueue([{ failure: 'backoff', retries: 0, bytes: INLINE_BYTES + 5_000 }]);
     await this.#enqueue([{ type: ENCODE, ...OWN_RETRY, failure: 'exact' }]);
+    await this.#enqueue([{ failure: 'exact', expires_in: `${EXPIRES_IN_MS}ms` }]);
     await this.#enqueue([0, 1, 2].map(() => ({ ...OWN_RETRY, failure: 'backoff' })));
     await this.#enqueue([{ type: RESIZE }, { type: ENCODE, failure: 'backoff' }], true);
     await this.#enqueue([{}, { failure: 'backoff', retries: 0 }], true);
@@ -161,6 +165,7 @@ export class TypedLoad {
     const item: TypedItem = {
       ...{ tag, type: options.type, payload: fingerprint(text), outcome: 'unknown', answeredMs: 0 },
       ...{ hasOwnRetry: 'retry' in options, hasExpiry: 'start_within' in options, ...(after && { after }) },
+      ...('expires_in' in options && { hasExpiresIn: true }),
     };
     this.#history.items.push(item);
     return { item, run: { payload: { text, failure }, ...options } };

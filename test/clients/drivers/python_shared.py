@@ -104,6 +104,7 @@ def run_options(run: dict[str, Any]) -> carillon.RunOptions:
         "type": run.get("type"),
         "retry": run.get("retry"),
         "start_within": duration(run, "start_within_ms"),
+        "expires_in": duration(run, "expires_in_ms"),
     }
 
 

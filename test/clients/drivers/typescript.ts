@@ -27,6 +27,7 @@ interface Run {
   readonly type?: string;
   readonly retry?: object;
   readonly start_within_ms?: number;
+  readonly expires_in_ms?: number;
 }
 
 interface Command {
@@ -215,7 +216,7 @@ function startWorker({ queue: name, slots, tags = {}, pool, types }: Command): W
 
 function optionsOf(run: Omit<Run, 'payload'>) {
   const { delay_ms: delay, key, concurrency_key, timeout_ms: timeout, priority, retries, headers } = run;
-  const { type, retry, start_within_ms: start_within } = run;
+  const { type, retry, start_within_ms: start_within, expires_in_ms: expires_in } = run;
   return {
     delay,
     key,
@@ -227,6 +228,7 @@ function optionsOf(run: Omit<Run, 'payload'>) {
     type,
     retry,
     start_within,
+    expires_in,
   };
 }
 

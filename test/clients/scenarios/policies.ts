@@ -37,6 +37,17 @@ export const POLICY_SCENARIOS: Scenarios = {
     assert.equal((await context.counts()).failed, 0);
   },
 
+  async 'a run that snoozes beyond its expires_in expires'(context) {
+    const { queue } = context;
+    const driver = await context.worker();
+
+    const run = await driver.enqueue(queue, { do: 'snooze', ms: 7_200_000 }, { expires_in_ms: 3_600_000 });
+
+    const { error } = await driver.try('result', { queue, run });
+    assert.deepEqual([error?.code, error?.state], ['run-failed', 'missed']);
+    assert.equal(driver.events({ event: 'started', run }).length, 1);
+  },
+
   async 'a snooze and a deployment change neither the retries used nor the enqueue time'(context) {
     const { queue } = context;
     await context.call('PUT', `/v1/queues/${queue}`, { body: SLOW_RETRIES });

@@ -10,6 +10,7 @@ import type { Job } from '../../../src/jobs/job.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, RunOutcome } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { checkBacklogCap } from '../checks/backlog-checks.ts';
@@ -155,7 +156,7 @@ class QueueScenario {
       );
     else if (draw < 0.45) await this.#operate(name);
     const state = stateOf(world.steadyLeader);
-    const submission = this.#workload.makeWithPayloads(drawEnqueue(random), state);
+    const submission = this.#workload.makeWithPayloads(drawEnqueue(random, hasFeature(state, 'run-expiry')), state);
     this.#workload.submit(pick(random, world.servers), submission);
     // Wait briefly, so that the worker fault below often hits while the new run is being delivered.
     await world.runFor(between(random, 0, 2 * world.plan.delayMsMax));

@@ -389,6 +389,10 @@ const ENQUEUE_OPTIONS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw
     retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
     type: { draw: ({ random }) => pick(random, ['resize', 'mail:send']) },
     startWithinMs: { draw: ({ random }) => randomInteger(random, 1, pick(random, [500, 20_000])) },
+    expiresInMs: {
+      feature: 'run-expiry',
+      draw: ({ random }) => randomInteger(random, 1, pick(random, [2_000, 20_000])),
+    },
     retry: {
       draw: ({ random }) =>
         pick<Partial<RetryPolicy>>(random, [

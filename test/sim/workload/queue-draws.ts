@@ -59,11 +59,11 @@ export function drawLimit(random: Random): Intent {
   return { type: 'set-limit', name: LIMIT, units: randomInteger(random, 1, 3), rate };
 }
 
-export function drawEnqueue(random: Random): Intent {
+export function drawEnqueue(random: Random, mayExpire: boolean): Intent {
   const name = pick(random, QUEUES);
-  if (chance(random, 0.7)) return { type: 'run-job', name, ...drawRun(random) };
+  if (chance(random, 0.7)) return { type: 'run-job', name, ...drawRun(random, mayExpire) };
   const draw = chance(random, 0.3) ? drawOrderedRun : drawRun;
-  const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => draw(random));
+  const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => draw(random, mayExpire));
   const kind = chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
   const hasFollowUp = !('isUnbatched' in kind) && chance(random, 0.7);
   const followUpField = hasFollowUp ? { followUp: { name: pick(random, QUEUES), invalidRuns: 0 } } : {};
@@ -75,7 +75,7 @@ function drawOrderedRun(random: Random): ManyRuns['runs'][number] {
   return { terms: { concurrencyKey: 'customer-1', delayMs: pick(random, [500, 600]) } };
 }
 
-function drawRun(random: Random): ManyRuns['runs'][number] {
+function drawRun(random: Random, mayExpire: boolean): ManyRuns['runs'][number] {
   const enqueueOptions = {
     ...(chance(random, 0.2) ? { delayMs: pick(random, [500, 8_000, LONG_MS]) } : {}),
     ...(chance(random, 0.2)
@@ -84,6 +84,7 @@ function drawRun(random: Random): ManyRuns['runs'][number] {
     ...(chance(random, 0.3) ? { concurrencyKey: `customer-${randomInteger(random, 1, 2)}` } : {}),
     ...(chance(random, 0.5) ? { type: pick(random, RUN_TYPES) } : {}),
     ...(chance(random, 0.3) ? { priority: randomInteger(random, 1, 9) } : {}),
+    ...(mayExpire && chance(random, 0.2) ? { expiresInMs: pick(random, [300, 3_000, 20_000]) } : {}),
   };
   return { terms: enqueueOptions, ...(chance(random, 0.15) ? { change: { tags: FAR_ZONE } } : {}) };
 }

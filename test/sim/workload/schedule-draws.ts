@@ -4,6 +4,7 @@
  */
 import { randomInteger } from '../../../src/base/random.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { findSchedule } from '../../../src/scheduler/state/model/schedule-lookup.ts';
 import type { QueueSchedule, Timing } from '../../../src/scheduler/state/model/schedule-rows.ts';
@@ -44,6 +45,7 @@ export function drawSchedules(context: JobDrawContext): Extract<Intent, { type: 
       { concurrencyKey: key },
       { retries: 1, headers: { key } },
       { retries: 1, retry: { jitter: 1 }, startWithinMs: 3_000 },
+      { retries: 2, ...(hasFeature(state, 'run-expiry') && { expiresInMs: 2_000 }) },
       { type: 'resize' },
     ]);
     return {

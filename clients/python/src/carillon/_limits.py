@@ -19,7 +19,8 @@ LIMITS: dict[str, dict[str, dict[str, Any]]] = {
     "headers": {"allowed":"32 strings in 4096 bytes, with names of letters, digits, . _ and -","entries":32,"names":"[a-z0-9][\\w.-]*","bytes":4096},
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
-    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]}
+    "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
+    "expires_in": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]}
   },
   "job": {
     "id": {},
@@ -149,6 +150,7 @@ LIMITS: dict[str, dict[str, dict[str, Any]]] = {
     "type": {"allowed":"1 to 128 letters, digits and _ . : / -","exact":"[A-Za-z0-9_.:/-]{1,128}"},
     "retry": {"allowed":"an object"},
     "start_within": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
+    "expires_in": {"allowed":"a duration above 0s, at most ten years, such as 90s","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*","refuses":"[0-9]+ ?M","ms":[1,316224000000]},
     "inherit": {},
     "next": {},
     "zone": {}
@@ -227,7 +229,7 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "startafter": "delay",
     "eta": "at",
     "runat": "at",
-    "expires": "start_within",
+    "expires": "expires_in",
     "jobid": "key",
     "taskid": "key",
     "singletonkey": "key",
@@ -273,7 +275,7 @@ EQUIVALENTS: dict[str, dict[str, str]] = {
     "zone": "timezone",
     "startdate": "starts_at",
     "enddate": "expires_at",
-    "expires": "start_within for each run, or expires_at for the schedule"
+    "expires": "expires_in for each run, or expires_at for the schedule"
   }
 }
 

@@ -34,6 +34,7 @@ class TypeOptions(TypedDict, total=False):
     retries: int | None
     retry: RetryPolicy | None
     start_within: Duration | None
+    expires_in: Duration | None
     headers: Mapping[str, str] | None
 
 
@@ -59,7 +60,9 @@ class RunOptions(CallOptions, total=False):
 _UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 _PART = re.compile(r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d|w)")
 _SECONDS_MAX = 200 * 365 * 86400
-_DURATION_FIELDS = frozenset({"delay", "key_for", "attempt_timeout", "start_within", "jitter", "catch_up_within"})
+_DURATION_FIELDS = frozenset(
+    {"delay", "key_for", "attempt_timeout", "start_within", "expires_in", "jitter", "catch_up_within"}
+)
 # Advice that applies only to Python. The generated table has the rest.
 _PYTHON_EQUIVALENTS = {
     "run": {"idempotencykey": "request_id, or key with key_for to deduplicate for longer"},

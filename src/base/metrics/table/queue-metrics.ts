@@ -51,7 +51,11 @@ export const QUEUE_METRICS: Readonly<Record<string, MetricDefinition>> = {
     isStored: true,
   },
   carillon_queue_expired_total: {
-    ...counter('Runs that did not start within their own `start_within`.', 'they are not kept as failures', 'job_name'),
+    ...counter(
+      'Runs that expired by their own `start_within` or `expires_in`.',
+      'they are not kept as failures',
+      'job_name',
+    ),
     isStored: true,
   },
   carillon_queue_dropped_results_total: {

@@ -5,6 +5,9 @@
  * Each function stores `run` in its new phase, together with any other fields that the caller has changed.
  */
 import { RUN_PHASES, type RunEnd, type RunPhase } from '../../../jobs/run.ts';
+import { hasExpiry } from '../../../jobs/runs/enqueue-options.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import { expiryStartOf } from '../model/run-expiry.ts';
 import {
   type EndedRun,
   type Ending,
@@ -70,7 +73,10 @@ export function markEnded(
   phase: RunEnd,
   { reason, number }: Required<Pick<Ending, 'reason' | 'number'>>,
 ): EndedRun {
-  const ended = waitsOn(run, 'key') && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
+  let ended = waitsOn(run, 'key') && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
+  // A retry needs the start of the expiry, which no longer follows from the phase.
+  if (run.phase === 'delayed' && hasExpiry(run.options) && hasFeature(applying.state, 'run-expiry'))
+    ended = { ...run, expiryFromMs: expiryStartOf(run) };
   const next: Mutable<Extract<Phase, Ending>> = { phase, finishedMs: applying.loggedMs, reason, number };
   if (phase === 'succeeded' && run.targets * run.attempts === 1) next.isPacked = true;
   return move(applying, ended, next) as EndedRun;

@@ -9,7 +9,7 @@ import type { State } from '../core/state.ts';
 import type { EndedRun } from '../model/run-row.ts';
 import { dayFromStored, pageOf, type StoredDay } from '../model/statistics-rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
-import { ATTEMPTS_PER_ENTRY_MAX, lastOfTarget } from './large-run.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, lastOfTarget, workingTimeOf } from './large-run.ts';
 import { closeDays } from './statistics-pages.ts';
 
 /** Positions in a `StoredDay`. */
@@ -52,14 +52,12 @@ function editToday({ state, loggedMs }: ApplyContext, uid: string, current: Stat
   return today;
 }
 
-/** The duration of the last attempt, on the slowest node. */
+/** The duration of all attempts together, on the slowest node. */
 function durationOf(state: State, run: EndedRun): number | undefined {
   let longestMs: number | undefined;
   for (let ordinal = 0; ordinal < Math.min(run.targets, ATTEMPTS_PER_ENTRY_MAX); ordinal += 1) {
-    const { startedMs = null, finishedMs = null } =
-      (ordinal === 0 ? run.attempt : lastOfTarget(state, run, ordinal)) ?? {};
-    if (startedMs !== null && finishedMs !== null)
-      longestMs = Math.max(longestMs ?? 0, Math.round(finishedMs - startedMs));
+    const workedMs = workingTimeOf(ordinal === 0 ? run.attempt : lastOfTarget(state, run, ordinal));
+    if (workedMs !== undefined) longestMs = Math.max(longestMs ?? 0, workedMs);
   }
   return longestMs;
 }

@@ -37,6 +37,12 @@ export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordina
   return attemptOf(source, run, ordinal, attempt);
 }
 
+/** Returns the time for which this attempt and its target's earlier ones ran, or undefined if none is known. */
+export function workingTimeOf(row: AttemptRow | undefined): number | undefined {
+  if (row === undefined || row.startedMs === null || row.finishedMs === null) return row?.earlierMs;
+  return (row.earlierMs ?? 0) + Math.max(0, Math.round(row.finishedMs - row.startedMs));
+}
+
 /** Returns the deciding attempt, followed by the last attempt of each of the first `max` targets. */
 export function lastAttemptRows(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly AttemptView[] {
   const ids = new Map<string, AttemptView>();

@@ -6,6 +6,7 @@ import type { StateEvent } from './event.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
 import type { AttemptRow, FireRow, JobRow, MetaRow } from './rows.ts';
+import { expiryStartOf } from './run-expiry.ts';
 import { attemptOf } from './run-lookup.ts';
 import { numberOfAttempt, type RunRow, reasonOf, stateOf } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
@@ -144,6 +145,7 @@ export function runView(row: RunRow): RunView {
   if (row.leftOut !== undefined) optional.leftOut = row.leftOut;
   if (row.change !== undefined) optional.change = row.change;
   if (row.options !== undefined) optional.options = row.options;
+  if (row.options?.expiresInMs !== undefined) optional.expiresMs = expiryStartOf(row) + row.options.expiresInMs;
   if (row.by !== undefined) optional.by = row.by;
   if (row.hasExpiredRetry !== undefined) optional.hasExpiredRetry = row.hasExpiredRetry;
   if (row.stoppedBy !== undefined) optional.stoppedBy = row.stoppedBy;
@@ -185,6 +187,7 @@ export function attemptView(run: RunRow, row: AttemptRow): AttemptView {
     outputTail: row.outputTail,
     outputBytes: row.outputBytes,
     storedBytes: row.storedBytes,
+    ...(row.progress && { progress: row.progress }),
   };
 }
 

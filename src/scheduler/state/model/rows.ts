@@ -161,6 +161,8 @@ export interface AttemptRow extends AttemptFields, RecordedError {
   readonly leaseMs?: number;
   /** On the first attempt of a further target: its attempt count. Absent if 1, and in rows stored before level 9. */
   readonly attempts?: number;
+  /** The time for which this target's earlier attempts ran. Absent if it is 0, and below level 18. */
+  readonly earlierMs?: number;
   /** In place of `result`: the number of its stored parts. */
   readonly resultParts?: number;
 }

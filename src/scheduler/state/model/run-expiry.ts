@@ -1,6 +1,7 @@
 /**
- * A run's own `start_within`: the time from when it falls due to its first attempt, wherever it waits. The expiry and its
- * timer follow from the run's row, so they move with the run's delay. Unlike the job's start deadline, no wait extends it.
+ * A run's own `start_within` and `expires_in`: the time from when it falls due to its first attempt, and to any attempt,
+ * wherever it waits. The expiry and its timer follow from the run's row, so they move with the run's delay. Unlike the
+ * job's start deadline, no wait extends it.
  */
 import { settleTimeOf, shiftOf } from './pending-jump.ts';
 import type { PendingJump, Run, RunRequest, RunRow } from './run-row.ts';
@@ -15,19 +16,26 @@ export function expiryStartOf({ expiryFromMs, phase, line, beginsMs, linedUpMs, 
   return expiryFromMs ?? Math.max(createdMs, (line === undefined || phase === 'delayed' ? beginsMs : linedUpMs) ?? 0);
 }
 
-/** Returns undefined if the run has no `start_within`, or an attempt is known to have started. */
+/** Returns the time from which no further attempt may start, if there is one. */
 export function expiryOf(run: Expiring, nowMs: number): number | undefined {
   const endMs = unshiftedExpiryOf(run);
   return endMs === undefined ? undefined : endMs + (expiryShiftOf(run, nowMs) ?? 0);
 }
 
-/** The timer fires early to settle a pending clock jump. */
+/** Whether `expires_in` rules out an attempt at `atMs`. */
+export function isTooLate(run: Expiring, atMs: number, nowMs = atMs): boolean {
+  return run.options?.expiresInMs !== undefined && (expiryOf(run, nowMs) as number) <= atMs;
+}
+
+/** The timer fires early to settle a pending clock jump. During an attempt, that is its only purpose. */
 export function expiryTimerOf(run: Expiring): number | undefined {
+  if (run.phase === 'running' && (run.expiryJump === undefined || run.options?.expiresInMs === undefined))
+    return undefined;
   const endMs = unshiftedExpiryOf(run);
   return endMs === undefined || run.expiryJump === undefined ? endMs : Math.min(endMs, settleTimeOf(run.expiryJump));
 }
 
-/** Call when a run's `start_within` begins, with the clock jump that is pending, if any. */
+/** Call when the time until a run's expiry begins, with the clock jump that is pending, if any. */
 export function withExpiryJump<Row extends Expiring>(run: Row, jump: PendingJump | undefined): Row {
   if (jump !== undefined && unshiftedExpiryOf(run) !== undefined) return { ...run, expiryJump: jump };
   if (run.expiryJump === undefined) return run;
@@ -48,8 +56,9 @@ function expiryShiftOf(run: Expiring, nowMs: number): number | undefined {
 }
 
 function unshiftedExpiryOf(run: Expiring): number | undefined {
-  const withinMs = run.options?.startWithinMs;
-  return withinMs === undefined || run.hasStarted === true ? undefined : expiryStartOf(run) + withinMs;
+  const firstMs = run.hasStarted === true ? undefined : run.options?.startWithinMs;
+  const anyMs = run.options?.expiresInMs ?? firstMs;
+  return anyMs === undefined ? undefined : expiryStartOf(run) + Math.min(anyMs, firstMs ?? anyMs);
 }
 
 /** Whether the run must not start any more. For an attempt that is assigned already, its node decides. */

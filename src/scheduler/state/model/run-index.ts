@@ -49,7 +49,7 @@ export type Listing =
   | { readonly index: 'lane'; readonly entry: string; readonly lane: string };
 
 export function listingsOfRun(run: RunRow): readonly Listing[] {
-  const expiryMs = run.phase === 'running' || hasEnded(run) ? undefined : expiryTimerOf(run);
+  const expiryMs = hasEnded(run) ? undefined : expiryTimerOf(run);
   if (expiryMs === undefined) return listingsOfPhase(run);
   const entry = timerEntry(timerId('expiry', ...partsOfRun(run.id)), expiryMs);
   return [...listingsOfPhase(run), { index: 'timers', entry }];

@@ -21,9 +21,9 @@ export interface RunRequest extends RunFields {
   readonly delayFromMs?: number;
   /** Only while it is delayed by a duration. */
   readonly pendingJump?: PendingJump;
-  /** When its own `start_within` began, if its other times do not say that (`run-expiry.ts`). */
+  /** When its own `start_within` or `expires_in` began, if its other times do not say that (`run-expiry.ts`). */
   readonly expiryFromMs?: number;
-  /** The jump that was pending when its own `start_within` began, until it is settled. */
+  /** The jump that was pending at that time, until it is settled. */
   readonly expiryJump?: PendingJump;
   /** Concurrency key. Empty in the job-wide queue of `queue-all`. */
   readonly line?: string;

@@ -22,7 +22,7 @@ const LETTERS = {
   join: 'd',
   /** Settles a pending clock jump. The subject is the rest of the ID of the delay or backoff. */
   jump: 'j',
-  /** Ends a run whose own `start_within` has passed. The subject is the rest of its ID. */
+  /** Ends a run whose own `start_within` or `expires_in` has passed. The subject is the rest of its ID. */
   expiry: 'z',
 } as const;
 

@@ -118,6 +118,8 @@ export interface RunView extends RunFields {
   readonly lack?: NodeShortage;
   readonly workflow?: WorkflowContext;
   readonly hasExpiredRetry?: true;
+  /** The end of its `expires_in`. */
+  readonly expiresMs?: number;
   readonly stoppedBy?: Caller;
   readonly updatedBy?: Caller;
   /** The run that retries it. */

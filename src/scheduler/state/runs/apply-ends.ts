@@ -90,7 +90,7 @@ export function settleTarget(
   else endRun(applying, run, 'missed', outcome === 'refused' ? 'window-passed' : 'no-target');
 }
 
-/** Ends a run whose own `start_within` has passed, and returns true if it has. */
+/** Ends a run whose expiry has passed, and returns true if it has. */
 export function expireIfStale(applying: ApplyContext, run: RunRow): boolean {
   if (!isStale(run, applying.loggedMs)) return false;
   endRun(applying, run, 'missed', EXPIRED);
@@ -221,7 +221,7 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
 /** Resolves the fire of a run that never started. A started run's fire was resolved by its first attempt. */
 function recordOutcome(applying: ApplyContext, uid: string, run: EndedRun): void {
   const { phase: end, hasStarted, reason } = run;
-  if (end === 'missed' || !hasStarted) {
+  if (!hasStarted || (end === 'missed' && reason !== EXPIRED)) {
     // A missed time would need attention and a backfill.
     const outcome = end === 'missed' && reason !== EXPIRED ? 'missed' : 'skipped';
     const decision: NotRun = { outcome, reason: end === 'missed' ? reason : 'stopped' };

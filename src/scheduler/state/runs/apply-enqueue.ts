@@ -6,6 +6,7 @@ import type { Job } from '../../../jobs/job.ts';
 import { CAUSE, isFinished, type RunOverrides } from '../../../jobs/run.ts';
 import {
   type EnqueueOptions,
+  hasExpiry,
   runOptionsOf,
   startsLater,
   withEnqueueDefaults,
@@ -86,8 +87,8 @@ interface Enqueued
   readonly parents?: readonly ParentRunEnd[];
   readonly afterBatch?: RunRow['afterBatch'];
   readonly linedUpMs?: number | undefined;
-  /** For a queue schedule, which may enqueue late: when the run falls due. */
-  readonly dueMs?: number;
+  /** When the run fell due, for a queue schedule that enqueues late, and for a retry that keeps the original expiry. */
+  readonly dueMs?: number | undefined;
 }
 
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
@@ -387,7 +388,9 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
   if (afterBatch !== undefined) run.afterBatch = afterBatch;
   if (parents !== undefined) run.parents = parents;
   if (place !== undefined) run.isFilling = true;
-  if (options.startWithinMs !== undefined && dueMs !== undefined && dueMs < applying.loggedMs) run.expiryFromMs = dueMs;
+  if (dueMs !== undefined && dueMs < applying.loggedMs && hasExpiry(options)) run.expiryFromMs = dueMs;
+  // Its other times change as it waits for a key or a retry.
+  else if (options.expiresInMs !== undefined && startMs <= applying.loggedMs) run.expiryFromMs = applying.loggedMs;
   Object.assign(run, runOptionsOf(options));
   return startMs > applying.loggedMs || dueMs !== undefined ? run : withExpiryJump(run, applying.pendingJump);
 }

@@ -18,6 +18,7 @@ import { isDiskScarce } from '../limits/backpressure.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type AttemptRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { isTooLate } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunNotes, type RunRow, stateOf, type Wait, type WaitId } from '../model/run-row.ts';
 import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
@@ -43,7 +44,8 @@ export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pic
   const stored = findWait(applying, id);
   if (stored === undefined || stored.wait.untilMs > applying.loggedMs) return;
   const found = lack === undefined ? stored : { ...stored, run: { ...stored.run, lack } };
-  if (expireIfStale(applying, found.run) || extendWait(applying, found)) return;
+  if (expireIfStale(applying, found.run)) return;
+  if (!isTooLate(found.run, applying.loggedMs) && extendWait(applying, found)) return;
   if (isHeldByJobRestore(applying, found)) endRun(applying, { ...found.run, retriesFailure: true }, 'missed', RESTORED);
   else abandonWait(applying, found);
 }

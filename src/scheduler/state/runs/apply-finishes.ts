@@ -13,12 +13,13 @@ import { isOwnWork } from '../history/job-status.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { AttemptRow, JobRow } from '../model/rows.ts';
-import type { RunRow, Wait } from '../model/run-row.ts';
+import { EXPIRED } from '../model/run-expiry.ts';
+import { isFannedOut, type RunRow, type Wait } from '../model/run-row.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
 import { endTargetWait, setWait } from '../queue/job-queue.ts';
 import { withRecheck, withStartBy } from '../queue/start-deadlines.ts';
-import { settleTarget } from './apply-ends.ts';
+import { endRun, settleTarget } from './apply-ends.ts';
 import { withoutCheckpoint } from './checkpoints.ts';
 import { classifyFinish, decideNextStep, type EndedAttempt } from './decide-finish.ts';
 import { redeliver } from './redelivery.ts';
@@ -38,6 +39,10 @@ export function applyFinish(applying: ApplyContext, reported: Finish): void {
   switch (next.type) {
     case 'settle':
       return settleTarget(applying, run, next.outcome, [parts.ordinal, parts.attempt], job);
+    case 'expire':
+      noteRetriedError(applying, attempt, run, ended);
+      if (!isFannedOut(run)) return endRun(applying, run, 'missed', EXPIRED, job);
+      return settleTarget(applying, { ...run, hasExpiredRetry: true }, 'failed', [parts.ordinal, parts.attempt], job);
     case 'redeliver':
       return redeliver(applying, job, withStartBy(run, next.untilMs), next.fromMs);
     case 'place-again':
@@ -45,9 +50,18 @@ export function applyFinish(applying: ApplyContext, reported: Finish): void {
     case 'retry':
       queueTarget(applying, job, run, next.wait);
       watchWait(applying, job, next.wait.fromMs, next.wait.untilMs);
-      if (attempt.free === null && isOwnWork(run.change))
-        noteAttemptError(applying, job.uid, run, { row: ended, ordinal: parts.ordinal, attempt: parts.attempt });
+      noteRetriedError(applying, attempt, run, ended);
   }
+}
+
+function noteRetriedError(
+  applying: ApplyContext,
+  { job, parts, free }: EndedAttempt,
+  run: RunRow,
+  row: AttemptRow,
+): void {
+  if (free === null && isOwnWork(run.change))
+    noteAttemptError(applying, job.uid, run, { row, ordinal: parts.ordinal, attempt: parts.attempt });
 }
 
 /** Returns the run with the ended attempt. The next step stores it. */
@@ -102,6 +116,8 @@ function finishedRow(state: State, before: AttemptRow, finish: Finish): AttemptR
     delete row.error;
     delete row.fingerprint;
   }
+  if (finish.progress !== undefined && hasFeature(state, 'attempt-details')) row.progress = finish.progress;
+  else if (row.progress !== undefined) delete row.progress;
   const { error, fingerprint } = finish;
   // An attempt that was reported as failed counts as cancelled if it was snoozed or its worker was closed.
   if (error !== undefined && fingerprint !== undefined && finish.outcome !== 'cancelled')

@@ -11,11 +11,13 @@ import { markBehindKey, markDelayed, markQueued, markRunning } from '../core/tra
 import { parentRunsSince } from '../dependencies/parent-runs.ts';
 import { holdPayload } from '../events/stored-payloads.ts';
 import { tallyStart } from '../history/activity.ts';
-import { attemptsOfTarget } from '../history/large-run.ts';
+import { attemptsOfTarget, workingTimeOf } from '../history/large-run.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { type AttemptRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { expiryOf } from '../model/run-expiry.ts';
+import { attemptOf } from '../model/run-lookup.ts';
 import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
 import { unitNotes, unitOfJoin } from '../model/unit-index.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
@@ -89,7 +91,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   if (found === undefined) return;
   const { row, run, wait } = found;
   if (expireIfStale(applying, run)) return;
-  // The run's other targets have attempts, but none has reported a start.
+  // A run on several nodes stays in the phase `running`, so only this target ends.
   if ((expiryOf(run, loggedMs) ?? NEVER_MS) <= loggedMs) return abandonWait(applying, found);
   const { ordinal, tries, untilMs, endMs = 0 } = wait;
   const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
@@ -164,6 +166,10 @@ function assignTarget(
     outputBytes: 0,
     storedBytes: 0,
   };
+  if (attempt > 1 && hasFeature(state, 'attempt-details')) {
+    const earlierMs = workingTimeOf(attemptOf(state, run, ordinal, attempt - 1));
+    if (earlierMs) row.earlierMs = earlierMs;
+  }
   if (isRetriedWhenLost(withRunOptions(job, run.options), tries + 1)) row.isTriedAgain = true;
   if (job.executor === 'worker' && job.leaseMs !== null) row.leaseMs = job.leaseMs;
   return storeAttempt(state, run, row, { ordinal, attempt });

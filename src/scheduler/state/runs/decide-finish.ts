@@ -4,16 +4,18 @@ import { definedFields } from '../../../base/defined-fields.ts';
 import { type AttemptOutcome, type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
 import { type AttemptIdParts, parseAttemptId, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
+import { decideRetry, RETRIES_MADE_MAX, SNOOZE_LIMIT } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type AttemptRow, type JobRow, NEVER_MS } from '../model/rows.ts';
+import { expiryOf, isTooLate } from '../model/run-expiry.ts';
 import { findAttempt } from '../model/run-lookup.ts';
-import type { RunRow, Wait } from '../model/run-row.ts';
+import { isFannedOut, type RunRow, type Wait } from '../model/run-row.ts';
 import { isOnAllNodes, retryUntilMs } from '../queue/start-deadlines.ts';
 import { acceptsLateResult, type FreeAttempt, freeAttempt, isUndelivered } from './redelivery.ts';
 import { lacksResult, settleResult } from './stored-results.ts';
@@ -38,6 +40,8 @@ type Unrecorded =
 
 type NextStep =
   | { readonly type: 'settle'; readonly outcome: AttemptOutcome }
+  /** A further attempt is due, but only after the end of the run's `expires_in`. */
+  | { readonly type: 'expire' }
   | { readonly type: 'redeliver'; readonly fromMs: number; readonly untilMs: number }
   | { readonly type: 'retry' | 'place-again'; readonly wait: Wait };
 
@@ -56,7 +60,7 @@ export function classifyFinish(state: State, reported: Finish): EndedAttempt | U
   if (!isLate && row.state !== 'assigned') return { type: 'stale' };
   if (lacksResult(state, run, reported)) return { type: 'incomplete' };
   const free = isLate ? null : freeAttempt(job, run, row, reported);
-  const finish = free?.finish ?? withShutdownOutcome(run, settleResult(run, reported));
+  const finish = free?.finish ?? withSnoozeLimit(state, withShutdownOutcome(run, settleResult(run, reported)));
   // An attempt that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
   return { type: 'ended', job, run, row, parts, finish, hasStarted, isLate, free };
@@ -72,6 +76,8 @@ export function decideNextStep(applying: ApplyContext, attempt: EndedAttempt, re
   if (retry.type === 'none') return { type: 'settle', outcome: finish.outcome };
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
+  // It ends now, so that it neither holds up its concurrency key nor absorbs new requests with its key.
+  if (isRetry && isTooLate(hasStarted ? { ...run, hasStarted } : run, fromMs, loggedMs)) return { type: 'expire' };
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
   if (untilMs === null) return { type: 'settle', outcome: 'refused' };
@@ -84,7 +90,7 @@ export function decideNextStep(applying: ApplyContext, attempt: EndedAttempt, re
     run: parts.run,
     ordinal: parts.ordinal,
     fromMs,
-    untilMs,
+    untilMs: isFannedOut(run) ? Math.min(untilMs, lastStartMs(run, loggedMs)) : untilMs,
     node: isPinned ? row.node : null,
     ...(isRetry && retry.node === 'other' && !isPinned ? { avoid: row.node } : {}),
     attempt: parts.attempt + 1,
@@ -93,6 +99,18 @@ export function decideNextStep(applying: ApplyContext, attempt: EndedAttempt, re
     ...(isRetry && applying.pendingJump && { pendingJump: applying.pendingJump }),
   };
   return { type: retry.type, wait };
+}
+
+/** A run on several nodes has no expiry timer, so its `expires_in` is a deadline for the wait of each target. */
+function lastStartMs(run: RunRow, nowMs: number): number {
+  return run.options?.expiresInMs === undefined ? NEVER_MS : (expiryOf({ ...run, hasStarted: true }, nowMs) as number);
+}
+
+/** A snooze that is not free has exceeded the limit, and is a failure with that cause. */
+function withSnoozeLimit(state: State, reported: Finish): Finish {
+  if (reported.excuse !== 'snooze' || reported.outcome !== 'failed' || !hasFeature(state, 'attempt-details'))
+    return reported;
+  return { ...reported, reason: SNOOZE_LIMIT, reasonCode: 'other', error: SNOOZE_LIMIT, fingerprint: SNOOZE_LIMIT };
 }
 
 /**

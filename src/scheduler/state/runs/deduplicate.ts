@@ -1,6 +1,6 @@
 /** Applies `on_same_key` to a request whose deduplication key another run holds. */
 import { hasPayload, type RunOverrides } from '../../../jobs/run.ts';
-import { type EnqueueOptions, runOptionsOf } from '../../../jobs/runs/enqueue-options.ts';
+import { type EnqueueOptions, hasExpiry, runOptionsOf } from '../../../jobs/runs/enqueue-options.ts';
 import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import type { WithOptions, WithOverrides } from '../../../jobs/runs/stored-names.ts';
 import { type ApplyContext, groupOf, nextRunOrder, runRow } from '../core/apply-context.ts';
@@ -59,7 +59,7 @@ function typeConflict(
 /** For a run without a running attempt. If the overrides cannot be merged, returns the reason. */
 export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, request: Duplicate): RunView | string {
   const { state, signature, loggedMs } = applying;
-  const { change: overrides, onSameKey, terms: { priority, startWithinMs } = {} } = request;
+  const { change: overrides, onSameKey, terms: { priority } = {} } = request;
   const merged =
     overrides !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, overrides) : overrides;
   if (typeof merged === 'string') return merged;
@@ -78,8 +78,8 @@ export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, requ
     ...options,
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
-  // The request's `start_within` must not be used up by the time that the run has waited already.
-  const restartsExpiry = startWithinMs !== undefined && !isPostponed && expiryStartOf(run) <= loggedMs;
+  // The request's `start_within` or `expires_in` must not be used up by the time that the run has waited already.
+  const restartsExpiry = hasExpiry(request.terms) && !isPostponed && expiryStartOf(run) <= loggedMs;
   const updated = restartsExpiry
     ? withExpiryJump({ ...changed, expiryFromMs: loggedMs }, applying.pendingJump)
     : changed;

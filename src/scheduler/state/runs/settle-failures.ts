@@ -13,12 +13,14 @@ import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
 import { locateTime } from '../history/fires.ts';
 import type { BulkAction } from '../model/bulk-action.ts';
 import { COMMAND_ITEMS_MAX, type RetryPlaces } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
 import { missedUntilMs } from '../model/meta-fields.ts';
 import { failedRepairOf, isSuperseded, workOfRun } from '../model/owed-work.ts';
 import { overlapRefusal, type RetryTiming, retryTiming } from '../model/retry-timing.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { expiryStartOf, hasExpired } from '../model/run-expiry.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { isPlainTime, unitOfRun } from '../model/unit-index.ts';
 import { reservedUntilMs } from '../queue/run-keys.ts';
@@ -204,6 +206,7 @@ export function submitRetry(
         run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run, timing) : { delayMs: 0, ...timing },
       ...(overrides === undefined ? {} : { change: overrides }),
       schedule: run.type === 'run' ? run.schedule : undefined,
+      dueMs: run.type === 'run' ? keptExpiryStart(applying.state, run) : undefined,
       afterBatch: run.type === 'run' ? run.afterBatch : undefined,
       linedUpMs: run.type === 'run' && timing ? formerPlace(applying.state, run, timing) : undefined,
       ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
@@ -229,17 +232,33 @@ function formerPlace({ meta }: State, run: RunRow, { atMs }: RetryTiming): numbe
   return Math.max(run.linedUpMs ?? run.createdMs, missedUntilMs(meta));
 }
 
+/** A retry does not put off `expires_in`, and undoing a purge does not put off `start_within` either. */
+function keptExpiryStart(state: State, run: RunRow): number | undefined {
+  const isKept = run.options?.expiresInMs !== undefined || (run.wasPurged && hasFeature(state, 'run-expiry'));
+  if (!isKept) return undefined;
+  // A delayed run that was purged below level 18 has not recorded the start.
+  const { expiryFromMs, beginsMs = 0, finishedMs = 0 } = run;
+  return expiryFromMs === undefined && beginsMs > finishedMs ? beginsMs : expiryStartOf(run);
+}
+
+function keptOptions(state: State, run: RunRow): RunRow['options'] {
+  const { startWithinMs: _forFirstAttempt, ...lasting } = run.options ?? {};
+  const { expiresInMs: _forAllAttempts, ...unlimited } = lasting;
+  // The caller wants it to run although it is late.
+  if (hasExpired(run) && hasFeature(state, 'run-expiry')) return unlimited;
+  // Otherwise most of a large backlog of failures would expire when it is retried, and would no longer be kept.
+  return (run.hasStarted ?? run.failure) === undefined ? run.options : lasting;
+}
+
 function retryOptions(state: State, nowMs: number, run: RunRow, timing?: RetryTiming): EnqueueOptions {
   const own = keysOfRun(run);
   const [uid, runKey] = partsOfRun(run.id);
   const holder = own.key === undefined ? undefined : state.get(keys.key(uid, hashKey(own.key)));
   // A reservation by the failed run itself (`key_for`) passes to its retry.
   const keyForMs = holder?.run === runKey ? reservedUntilMs(holder, nowMs) - nowMs : 0;
-  // Otherwise most of a large backlog of failures would expire when it is retried, and would no longer be kept.
-  const { startWithinMs: _forFirstAttempt, ...lasting } = run.options ?? {};
   return {
     delayMs: 0,
-    ...((run.hasStarted ?? run.failure) === undefined ? run.options : lasting),
+    ...keptOptions(state, run),
     ...own,
     ...timing,
     ...(keyForMs > 0 ? { keyForMs, onSameKey: 'replace' } : {}),

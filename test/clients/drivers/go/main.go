@@ -62,6 +62,7 @@ type run struct {
 	Type           string                `json:"type"`
 	Retry          *carillon.RetryPolicy `json:"retry"`
 	StartWithinMs  *int                  `json:"start_within_ms"`
+	ExpiresInMs    *int                  `json:"expires_in_ms"`
 }
 
 func (r run) options() []carillon.Option {
@@ -87,6 +88,9 @@ func (r run) options() []carillon.Option {
 	}
 	if r.StartWithinMs != nil {
 		options = append(options, carillon.StartWithin(milliseconds(*r.StartWithinMs)))
+	}
+	if r.ExpiresInMs != nil {
+		options = append(options, carillon.ExpiresIn(milliseconds(*r.ExpiresInMs)))
 	}
 	return options
 }

@@ -45,18 +45,22 @@ test('each run counts once on the day on which it ends, whatever the retention, 
   checkState(machine);
 });
 
-test('a retried run counts once, with the duration of its last attempt', () => {
+test('a retried run counts once, with the duration of all its attempts, but not of its backoffs', () => {
   const machine = new Machine();
   const target = machine.node('n1');
-  const uid = machine.put({ targets: 1, retries: 1 });
+  const uid = machine.put({ targets: 1, retries: 2 });
   const run = runOnce(machine, 'job', 'failed', 7_000);
 
-  machine.nowMs += MINUTE_MS;
-  settle(machine);
-  machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [target] }] });
-  machine.finish(`${run}-0-2`, 'succeeded', { startedAtMs: machine.nowMs - 250 });
+  for (const [index, outcome] of (['refused', 'failed', 'succeeded'] as const).entries()) {
+    machine.nowMs += MINUTE_MS;
+    settle(machine);
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [target] }] });
+    const startedAtMs = outcome === 'refused' ? null : machine.nowMs - 250;
+    machine.finish(`${run}-0-${index + 2}`, outcome, { startedAtMs });
+  }
 
-  assert.deepEqual(daysOf(machine, uid), { 0: { succeeded: 1, durations: 1, durationSumMs: 250, durationMaxMs: 250 } });
+  const durations = { durations: 1, durationSumMs: 7_500, durationMaxMs: 7_500 };
+  assert.deepEqual(daysOf(machine, uid), { 0: { succeeded: 1, ...durations } });
 });
 
 test('a run on several nodes has the duration of the slowest, or counts as partially failed', () => {

@@ -126,6 +126,19 @@ test('a run fails once it has been snoozed more than the maximum number of times
   }
 
   assert.deepEqual([machine.run(run)?.state, machine.run(run)?.attempts], ['failed', FREE_ATTEMPTS_MAX + 1]);
+  const { reason, error } = machine.storedRun(run).attempt ?? {};
+  for (const text of [reason, error]) assert.ok(text?.includes(`${FREE_ATTEMPTS_MAX.toLocaleString('en')} snoozes`));
+});
+
+test('a lost attempt keeps its progress until a late success replaces it', () => {
+  const { machine, run, finish } = assignedRun(AT_LEAST_ONCE);
+  const progress = { percent: 60, text: 'rows' };
+
+  finish(1, 'lost', { progress });
+  assert.deepEqual(machine.storedRun(run).attempt?.progress, progress);
+  finish(1, 'succeeded');
+
+  assert.equal(machine.storedRun(run).attempt?.progress, undefined);
 });
 
 test('an attempt that is individually reported as lost uses up a retry', () => {

@@ -1,15 +1,17 @@
-/** A run's own `start_within` in the state machine. No timer fires unless a test fires it, as under backpressure. */
+/** A run's own `start_within` and `expires_in` in the state machine. No timer fires unless a test fires it, as under backpressure. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attemptOrder } from '../../../../src/dispatcher/orders.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
+import { OLDEST_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { workOfRun } from '../../../../src/scheduler/state/model/owed-work.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../../machine.ts';
 
 const HOUR_MS = 60 * MINUTE_MS;
 const WITHIN = { startWithinMs: MINUTE_MS };
+const EXPIRES = { expiresInMs: MINUTE_MS };
 
 function queue(job: Partial<Job> = {}) {
   const machine = new Machine();
@@ -38,7 +40,11 @@ function queue(job: Partial<Job> = {}) {
     advance(1);
     assert.equal(hasExpired(id), true, 'did not expire');
   };
-  return { machine, uid, enqueue, advance, assign, hasExpired, expectExpiryIn };
+  const replay = (id: string, fields: { isAsScheduled?: true } = {}): string => {
+    machine.submit({ type: 'settle-failures', name: 'job', action: 'replay', runs: [id], ...fields });
+    return machine.run(id)?.retriedAs ?? assert.fail('the run was not retried');
+  };
+  return { machine, uid, enqueue, advance, assign, hasExpired, expectExpiryIn, replay };
 }
 
 test('a run that finds no slot in time is counted, but is neither a kept failure nor owed', () => {
@@ -143,21 +149,182 @@ test('it does not apply to a retry, or to the manual retry of a failure', () => 
   assert.equal(machine.run(retry)?.state, 'pending');
 });
 
-test('the manual retry of an expired run counts from its own due time', () => {
-  const { machine, enqueue, advance, expectExpiryIn } = queue();
-  const id = enqueue(WITHIN);
-  advance(HOUR_MS);
+test('the manual retry of an expired run does not expire', () => {
+  for (const terms of [WITHIN, EXPIRES]) {
+    const { machine, enqueue, advance, replay } = queue();
+    const id = enqueue({ ...terms, retries: 3 });
+    advance(HOUR_MS);
 
-  machine.submit({ type: 'settle-failures', name: 'job', action: 'replay', runs: [id] });
+    const retry = replay(id);
 
-  expectExpiryIn(machine.run(id)?.retriedAs ?? assert.fail('the run was not retried'), MINUTE_MS);
+    advance(HOUR_MS);
+    assert.deepEqual([machine.run(retry)?.state, machine.run(retry)?.options], ['pending', { retries: 3 }]);
+  }
 });
 
-test('postponing a run or making it due now moves its expiry, and an update moves it only with a start_within', () => {
+test('below level 18, the manual retry of an expired or purged run counts from its own due time', () => {
+  for (const isPurged of [false, true]) {
+    const { machine, enqueue, advance, expectExpiryIn, replay } = queue();
+    machine.state.meta = { ...machine.state.meta, featureLevel: OLDEST_LEVEL };
+    const id = enqueue(WITHIN);
+    if (isPurged) machine.submit({ type: 'purge-queue', name: 'job', only: null });
+    advance(HOUR_MS);
+
+    expectExpiryIn(replay(id), MINUTE_MS);
+  }
+});
+
+test('undoing a purge keeps the original expiry, wherever the run waited', () => {
+  for (const expiry of [WITHIN, EXPIRES])
+    for (const concurrencyKey of [undefined, 'free', 'busy'])
+      for (const delayMs of [0, 5 * SECOND_MS, 15 * SECOND_MS, HOUR_MS]) {
+        const { machine, enqueue, advance, assign, expectExpiryIn, replay } = queue();
+        assign(enqueue({ concurrencyKey: 'busy' }));
+        const id = enqueue({ ...expiry, delayMs, ...(concurrencyKey && { concurrencyKey }) });
+        advance(10 * SECOND_MS);
+        // A delay of 15 s is over at the purge, but its timer has not fired.
+        machine.nowMs += 10 * SECOND_MS;
+        machine.submit({ type: 'purge-queue', name: 'job', only: null });
+        advance(10 * SECOND_MS);
+
+        const retry = replay(id, { isAsScheduled: true });
+
+        expectExpiryIn(retry, delayMs + 30 * SECOND_MS);
+      }
+});
+
+test('the manual retry of a failed or cancelled run keeps the end of its expires_in', () => {
+  const { machine, enqueue, advance, assign, hasExpired, expectExpiryIn, replay } = queue();
+  const [failed, cancelled] = [enqueue(EXPIRES), enqueue(EXPIRES)];
+  assign(failed);
+  machine.finish(`${failed}-0-1`, 'failed');
+  machine.submit({ type: 'stop-run', run: cancelled });
+  advance(40 * SECOND_MS);
+
+  expectExpiryIn(replay(failed), 20 * SECOND_MS);
+  const late = replay(cancelled);
+  assign(late);
+
+  assert.deepEqual([hasExpired(late), machine.openAttempts()], [true, []]);
+});
+
+const REPEATED_ENDS = {
+  failure: ['failed', {}],
+  timeout: ['timed-out', {}],
+  loss: ['lost', {}],
+  snooze: ['failed', { reason: 'snoozed', excuse: 'snooze', retryInMs: SECOND_MS }],
+  'hand-back': ['failed', { excuse: 'shutdown' }],
+} as const;
+
+for (const [name, [outcome, fields]] of Object.entries(REPEATED_ENDS))
+  test(`expires_in ends a run after a ${name}, whether that comes before or after the expiry`, () => {
+    const { machine, uid, enqueue, advance, assign, hasExpired, expectExpiryIn } = queue({
+      retries: 5,
+      onLost: 'retry',
+    });
+    const [early, late] = [enqueue(EXPIRES), enqueue(EXPIRES)];
+    for (const id of [early, late]) assign(id);
+
+    machine.finish(`${early}-0-1`, outcome, fields);
+    expectExpiryIn(early, MINUTE_MS);
+    assert.equal(machine.run(late)?.phase, 'running');
+    machine.finish(`${late}-0-1`, outcome, fields);
+
+    assert.equal(hasExpired(late), true);
+    advance(0);
+    assert.deepEqual([machine.status(uid).expiredRuns, machine.status(uid).failedRuns], [2, 0]);
+  });
+
+test('a run whose next attempt would be too late expires at once, and frees its keys', () => {
+  const { machine, enqueue, assign, hasExpired } = queue();
+  const id = enqueue({ ...EXPIRES, key: 'k', concurrencyKey: 'ann' });
+  const behind = enqueue({ concurrencyKey: 'ann' });
+  assign(id);
+
+  machine.finish(`${id}-0-1`, 'failed', { reason: 'snoozed', excuse: 'snooze', retryInMs: MINUTE_MS });
+
+  checkState(machine);
+  assert.deepEqual([hasExpired(id), machine.run(behind)?.on], [true, 'slot']);
+  assert.notEqual(enqueue({ key: 'k' }), id);
+});
+
+test('a retry before the end of expires_in starts despite start_within, and may finish after that end', () => {
+  const { machine, enqueue, advance, assign } = queue({ retries: 1 });
+  const expiryMs = machine.nowMs + HOUR_MS;
+  const id = enqueue({ ...WITHIN, expiresInMs: HOUR_MS });
+  assign(id);
+  advance(2 * MINUTE_MS);
+  machine.finish(`${id}-0-1`, 'failed');
+  advance(MINUTE_MS);
+
+  assign(id, 0);
+
+  assert.equal(attemptOrder(machine.state, `${id}-0-2`)?.startByMs, expiryMs);
+  advance(2 * HOUR_MS);
+  machine.finish(`${id}-0-2`, 'succeeded');
+  assert.equal(machine.run(id)?.state, 'succeeded');
+});
+
+test('a late retry is not assigned, even before its timer has fired', () => {
+  const { machine, enqueue, advance, assign, hasExpired } = queue({ retries: 1 });
+  const id = enqueue(EXPIRES);
+  assign(id);
+  machine.finish(`${id}-0-1`, 'failed');
+  advance(10 * SECOND_MS);
+  machine.nowMs += MINUTE_MS;
+
+  assign(id, 0);
+
+  assert.deepEqual([hasExpired(id), machine.openAttempts()], [true, []]);
+});
+
+test('the last attempt of a run with expires_in fails it as usual', () => {
+  const { machine, uid, enqueue, advance, assign } = queue();
+  const id = enqueue(EXPIRES);
+  assign(id);
+  advance(HOUR_MS);
+
+  machine.finish(`${id}-0-1`, 'failed');
+
+  assert.deepEqual([machine.run(id)?.state, machine.status(uid).failedRuns], ['failed', 1]);
+});
+
+test('on several nodes, expires_in fails the nodes whose retries are too late', () => {
+  const shell = { executor: 'shell', executorConfig: { command: 'cat' }, targets: 'all', retries: 1 } as const;
+  const { machine, enqueue, advance } = queue(shell);
+  for (const node of ['a', 'b', 'c']) machine.node(node);
+  const id = enqueue(EXPIRES);
+  machine.finish(`${id}-0-1`, 'failed');
+  advance(MINUTE_MS);
+
+  machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run: id, ordinal: 0 }] });
+  machine.finish(`${id}-1-1`, 'failed');
+  machine.finish(`${id}-2-1`, 'succeeded');
+
+  checkState(machine);
+  assert.deepEqual([machine.run(id)?.state, machine.run(id)?.attempts], ['partially-failed', 1]);
+});
+
+test('a clock jump that is called off during an attempt does not extend expires_in', () => {
+  const { machine, enqueue, advance, assign, hasExpired } = queue({ retries: 1 });
+  const apply = machine.apply.bind(machine);
+  machine.apply = (command) => apply({ ...command, pendingJumpMs: 2 * HOUR_MS });
+  const id = enqueue({ expiresInMs: HOUR_MS });
+  machine.apply = apply;
+  assign(id);
+
+  for (let passedMs = 0; passedMs < HOUR_MS; passedMs += 10 * SECOND_MS) advance(10 * SECOND_MS);
+  machine.finish(`${id}-0-1`, 'failed');
+
+  assert.equal(hasExpired(id), true);
+});
+
+test('postponing a run or making it due now moves its expiry, and an update moves it only with an expiry', () => {
   for (const [terms, remainingMs] of [
     [{ onSameKey: 'postpone', delayMs: HOUR_MS }, HOUR_MS + MINUTE_MS],
     [{ onSameKey: 'update', priority: 1 }, 10 * SECOND_MS],
     [{ onSameKey: 'update', startWithinMs: 30 * SECOND_MS }, 30 * SECOND_MS],
+    [{ onSameKey: 'update', expiresInMs: 30 * SECOND_MS }, 30 * SECOND_MS],
     [{ onSameKey: 'keep', startWithinMs: 30 * SECOND_MS }, 10 * SECOND_MS],
   ] as const) {
     const { enqueue, advance, expectExpiryIn } = queue();
