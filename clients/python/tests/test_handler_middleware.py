@@ -31,9 +31,9 @@ class Permanent(carillon.Middleware):
 
 def attempt(middleware, handler, payload):
     cluster = FakeCluster()
-    queue = cluster.client(middleware=middleware).get_queue("mail", str)
-    queue.work(handler)
-    queue.enqueue(payload)
+    client = cluster.client(middleware=middleware)
+    client.get_queue("mail", str).work(handler)
+    client.get_queue("mail").enqueue(payload)
     return cluster.drain()[0]
 
 

@@ -155,7 +155,7 @@ class FakeClusterTest(unittest.TestCase):
 
     def test_it_refuses_what_a_server_would(self):
         self.assertRaises(TypeError, self.mail.enqueue, object())
-        self.assertRaises(carillon.CarillonError, self.mail.enqueue, "x" * 1_100_000)
+        self.assertRaises(carillon.CarillonError, self.mail.enqueue, Mail("x" * 1_100_000))
 
     def test_drain_runs_handlers_inline_with_the_runs_that_they_enqueue(self):
         def handler(mail, _context):

@@ -16,6 +16,7 @@ import pydantic
 import websockets
 from pydantic import BaseModel, Field, RootModel, SecretStr, computed_field
 
+import carillon
 from carillon.testing import FakeCluster
 
 from . import SOURCE
@@ -164,6 +165,8 @@ class TypedPayloadTest(unittest.TestCase):
             (TypeAliasType("Payment", Charge | Refund), refund),
             (Annotated[Charge, "a note"], Charge(1)),
             (Ticket, Ticket()),
+            (frozendict[int, Charge], frozendict({1: Charge(7)})),
+            (Envelope[frozendict[str, date] | None], Envelope(frozendict(a=NOON.date()))),
             (float | int, 2**63 - 1),
             (ChargeModel | RefundModel, RefundModel(order=7, amount=5)),
             (Charge | RefundModel, RefundModel(order=7, amount=5)),
@@ -224,12 +227,43 @@ class TypedPayloadTest(unittest.TestCase):
                 [warning] = logs.output
                 self.assertIn(message, warning)
 
-    def test_a_payload_that_does_not_fit_is_left_to_the_worker(self):
+    def test_a_frozendict_arrives_frozen_also_from_a_nil_map_of_go(self):
+        values = deliver([{"a": 1}, None], Any, list[frozendict])
+
+        self.assertEqual([(type(one), one) for one in values], [(frozendict, {"a": 1}), (frozendict, {})])
+
+    def test_a_payload_that_does_not_fit_its_annotation_is_refused(self):
         cluster = FakeCluster()
+        typed, untyped = cluster.client().queue("q", Charge), cluster.client().queue("q")
 
-        cluster.client().queue("q", Charge).enqueue(Charge("7"))
+        @untyped.function
+        def notify(order: int): ...
 
-        self.assertEqual(len(cluster.enqueued()), 1)
+        for call in (
+            lambda: typed.enqueue(Charge("7")),
+            lambda: typed.enqueue_many([Charge(1), Charge("7")]),
+            lambda: typed.schedule("k", "@daily", payload=Charge("7")),
+            lambda: notify.enqueue("7"),
+            lambda: untyped.enqueue({"order": "7"}, type="notify"),
+            lambda: untyped.enqueue_many([1], then=carillon.FollowUp(notify, notify.arguments("7"))),
+        ):
+            self.assertRaisesRegex(TypeError, "payload.order: expected int, got str", call)
+        self.assertEqual(cluster.enqueued(), [])
+        self.assertEqual(typed.schedule("k", "@daily"), "created")
+
+    def test_middleware_may_encode_a_payload_that_fits(self):
+        class Encode(carillon.Middleware):
+            def enqueue(self, request, call_next):
+                request.payload = repr(request.payload)
+                return call_next()
+
+        cluster = FakeCluster()
+        queue = cluster.client(middleware=[Encode()]).queue("q", Charge)
+
+        queue.enqueue(Charge(7))
+
+        self.assertRaisesRegex(TypeError, "expected int", queue.enqueue, Charge("7"))
+        self.assertEqual(cluster.payloads("q"), ["Charge(order=7)"])
 
     def test_conversions_that_the_declared_type_asks_for_are_allowed(self):
         for kind, value, expected in (

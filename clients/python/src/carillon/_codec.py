@@ -62,6 +62,7 @@ _FROM_STRING: dict[Any, Callable[[str], Any]] = {
     UUID: UUID,
     Decimal: Decimal,
 }
+_MAPPINGS = (dict, frozendict, Mapping)
 
 
 def convert(value: Any, kind: Any, path: str) -> Any:
@@ -90,15 +91,16 @@ def convert(value: Any, kind: Any, path: str) -> Any:
         _require(len(kinds) == len(value), value, kind, path)
         items = [_convert_member(item, kinds[index], f"{path}[{index}]") for index, item in enumerate(value)]
         return tuple(items) if origin is tuple else items
-    if origin in (dict, Mapping):
+    if origin in _MAPPINGS:
         _require(isinstance(value, dict), value, origin, path)
         key_kind, item_kind = arguments or (Any, Any)
-        return {
+        entries = {
             _parse(int, key, int, path) if key_kind is int else convert(key, key_kind, path): _convert_member(
                 item, item_kind, f"{path}.{key}"
             )
             for key, item in value.items()
         }
+        return frozendict(entries) if origin is frozendict else entries
     return _convert_scalar(value, origin, path)
 
 
@@ -108,7 +110,7 @@ def _convert_union(value: Any, members: list[Any], path: str) -> Any:
         members = [member for member in members if member not in (float, Decimal)]
     ranked = [(*misfit(value, member), member) for member in members]
     # A plain dict never needs a default, which must not put it ahead of a record.
-    plain = [member for member in members if is_untyped(member) or origin_of(member) in (dict, Mapping)]
+    plain = [member for member in members if is_untyped(member) or origin_of(member) in _MAPPINGS]
     ranked.sort(key=lambda rank: rank[: 1 if plain else 2])
     errors, unknown_max = [], math.inf
     for unknown, _, member in ranked:
@@ -130,7 +132,7 @@ def _convert_member(value: Any, kind: Any, path: str) -> Any:
         origin = origin_of(kind)
         if origin in (list, Sequence, tuple):
             value = []
-        elif origin in (dict, Mapping):
+        elif origin in _MAPPINGS:
             value = {}
         elif origin in (bytes, bytearray):
             value = ""

@@ -24,7 +24,7 @@ from ._enqueuer import split
 from ._middleware import EnqueueRequest, Middleware, hooks_of
 from ._options import Duration, RunOptions, format_fields, format_run_options, merge_options, to_seconds
 from ._remote import RemoteBackend
-from ._round_trip import check_payload
+from ._round_trip import check_payload, check_replaced_payload
 from ._schedules import Schedule, format_schedule
 from ._settings import read_settings
 from ._spec import SLOTS_MAX, WorkerSpec, check_count
@@ -142,6 +142,11 @@ class BaseQueue[P, R]:
         declaration = self._declarations.get(name) if isinstance(name, str) else None
         return {**options} if declaration is None else merge_options(declaration.options, options)
 
+    def _payload_type_for(self, options: Mapping[str, Any]) -> Any:
+        name = options.get("type")
+        declaration = self._declarations.get(name) if isinstance(name, str) else None
+        return self._payload_type if declaration is None else declaration.handler.payload_type
+
     def _request(self, payload: object, options: dict[str, Any]) -> EnqueueRequest:
         if "type" in options:
             options = self._with_type_options(options)
@@ -173,7 +178,7 @@ class BaseQueue[P, R]:
         declaration = getattr(then.job if isinstance(then, FollowUp) else then, "_declaration", declaration)
         if declaration is not None:
             payload = fields.get("payload")
-            check_payload(payload, dumps(payload), declaration.handler.payload_type)
+            check_payload(payload, dumps(payload), declaration.handler.payload_type, must_fit=payload is not None)
             fields.update(format_run_options(declaration.options))
         body = {"runs": [loads(run.data) for run in runs], "then": fields}
         return self._backend.request("POST", f"/v1/jobs/{quote_name(self.name)}/runs", body, deadline)
@@ -189,7 +194,7 @@ class BaseQueue[P, R]:
         """Sends each part when the caller asks for it."""
         deadline = self._deadline(timeout)
         entries = [(schedule, self._with_type_options(schedule.options)) for schedule in schedules]
-        formatted = [format_schedule(schedule, options, self._payload_type) for schedule, options in entries]
+        formatted = [format_schedule(one, options, self._payload_type_for(options)) for one, options in entries]
         for part in split(formatted):
             yield self._backend.schedules("PUT", self.name, {"schedules": list(map(loads, part))}, deadline)
 
@@ -210,7 +215,11 @@ class BaseQueue[P, R]:
             options = {name: value for name, value in options.items() if name != "headers"}
         # Serializes once, so that the JSON that is sent is the JSON that was checked.
         data, fields = dumps(payload), format_run_options(options)
-        check_payload(payload, data, self._payload_type)
+        kind = self._payload_type_for(options) if "type" in options else self._payload_type
+        if payload is request._original_payload:
+            check_payload(payload, data, kind)
+        else:
+            check_replaced_payload(payload, data, request._original_payload, kind)
         rest = b"," + dumps(fields)[1:] if fields else b"}"
         return Submission(b'{"payload":' + data + rest, options)
 

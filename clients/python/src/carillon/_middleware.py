@@ -37,6 +37,9 @@ class EnqueueRequest:
     payload: Any
     options: dict[str, Any]
 
+    def __post_init__(self) -> None:
+        self._original_payload = self.payload
+
     @property
     def type(self) -> str | None:
         return self.options.get("type")

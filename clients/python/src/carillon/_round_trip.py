@@ -27,13 +27,30 @@ _CONVERTED_KEY = re.compile(rb'"(?:-?[0-9][0-9.e+-]*|true|false|null)":')
 _MASK = b'"**********"'
 
 
-def check_payload(value: object, data: bytes, kind: Any) -> None:
-    """`data` is the JSON of `value`. Raises TypeError if data would be lost, and warns if only its class changes."""
-    _check(value, data, kind, "payload", _warn_once)
+def check_payload(value: object, data: bytes, kind: Any, *, must_fit: bool = True) -> None:
+    """`data` is the JSON of `value`. Raises TypeError if it does not fit `kind`, or if data would be lost.
+
+    Warns if only its class changes.
+    """
+    _check(value, data, kind, "payload", _warn_once, must_fit)
     _refuse_masked_secret(value, data, "payload")
     if isinstance(value, _SCALARS) or not _CONVERTED_KEY.search(data):
         return
     json.loads(data, object_pairs_hook=_refuse_equal_keys, parse_int=str)
+
+
+def check_replaced_payload(value: object, data: bytes, original: object, kind: Any) -> None:
+    """Middleware may have converted `original` to `kind`, or have encoded it for a worker that decodes it again."""
+    try:
+        check_payload(value, data, kind)
+    except TypeError:
+        check_payload(value, data, kind, must_fit=False)
+        try:
+            original_data = dumps(original)
+        except TypeError, ValueError:
+            # Only the middleware knows its JSON form.
+            return
+        check_payload(original, original_data, kind)
 
 
 def check_checkpoint(value: object, data: bytes, warn: Callable[[str, str], None]) -> None:
@@ -73,17 +90,19 @@ def _refuse_equal_keys(pairs: list[tuple[str, Any]]) -> None:
 
 def check_result_type(value: object, data: bytes, kind: Any) -> None:
     """Raises TypeError for any change."""
-    _check(value, data, kind, "result", _refuse)
+    _check(value, data, kind, "result", _refuse, must_fit=False)
 
 
-def _check(value: object, data: bytes, kind: Any, path: str, on_recast: _OnChange) -> None:
+def _check(value: object, data: bytes, kind: Any, path: str, on_recast: _OnChange, must_fit: bool) -> None:
     """`on_recast` is called for each part that arrives with all its data, but in another class."""
     if kind is Any:
         return
     try:
         received = convert(loads(data), kind, path)
-    except Exception:
-        # Nothing arrives changed: the receiver reports this error, unless it has a type of its own that fits.
+    except Exception as error:
+        if must_fit and isinstance(error, TypeError):
+            raise TypeError(f"{error}; the handler would fail, so correct the value or its annotation") from error
+        # Nothing arrives changed. Other errors may be local, such as an annotation that only the receiver imports.
         return
     # An annotation may be imported only for type checking.
     with suppress(NameError):

@@ -74,7 +74,7 @@ class StoredSchedule[P]:
 
 def format_schedule(schedule: Schedule[Any], options: Mapping[str, Any], payload_type: Any) -> bytes:
     data, fields = dumps(schedule.payload), format_options(options, ScheduleOptions, "schedule")
-    check_payload(schedule.payload, data, payload_type)
+    check_payload(schedule.payload, data, payload_type, must_fit=schedule.payload is not None)
     if "timezone" in fields:
         fields["timezone"] = str(fields["timezone"])
     return dumps({"key": schedule.key, "schedule": schedule.schedule, "payload": loads(data), **fields})
