@@ -17,7 +17,7 @@ LAYERS = [
     },
     {
         "transport": "_cluster _http _loop _request_stream _sequences _settings _websocket",
-        "handlers": "_context _declaration _handler _launchers _middleware _signature _spec _variables",
+        "handlers": "_context _declaration _handler _launchers _main_guard _middleware _signature _spec _variables",
     },
     {"backend interface": "_backend _batches"},
     {"producers": "_enqueuer _requests", "workers": "_checkpoints _session _state _worker_stream"},

@@ -7,11 +7,13 @@ import re
 import traceback
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from types import TracebackType
 from typing import Any, Literal
 
 from ._codec import convert, dumps
 from ._context import Context, current_context
 from ._errors import Cancelled, Fail, Snooze
+from ._main_guard import missing_guard_advice
 from ._middleware import Hook, call_through
 from ._options import to_seconds
 from ._round_trip import check_result_type
@@ -22,6 +24,8 @@ logger = logging.getLogger("carillon")
 _RESULT_DEPTH_MAX = 29
 _REASON_CHARACTERS_MAX = 200
 _DELAY_SECONDS_MAX = 86_400
+# The modules through which a handler or a Django task is called.
+_CALLERS = ("carillon.", "django.tasks.", "asgiref.", "concurrent.futures.")
 _STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"(:?)')
 
 
@@ -147,11 +151,11 @@ def failure(error: BaseException, context: Context) -> End:
             return End(error="snoozed", snooze=error._hint, exception=error)
         if isinstance(error, Fail):
             if error.__cause__ is not None:
-                context.log(_format(error.__cause__))
+                context.log(format_error(error.__cause__))
             return _requested_failure(error, context)
         if context.cancelled and isinstance(error, Cancelled | asyncio.CancelledError):
             return End(error="cancelled", exception=error)
-        context.log(_format(error))
+        context.log(format_error(error))
         _log(
             logging.ERROR,
             "attempt %d of run %s of %s failed",
@@ -160,7 +164,7 @@ def failure(error: BaseException, context: Context) -> End:
             context.queue,
             error=error,
         )
-        reason = _reason(f"{type(error).__name__}: {error}").removesuffix(":")
+        reason = _reason(f"{type(error).__name__}: {missing_guard_advice(error)}{error}").removesuffix(":")
         return End(error=reason, retry=None if context._allows_retry(error) else False, exception=error)
     except BaseException:
         # The exception's own `__str__` can raise.
@@ -182,9 +186,17 @@ def _check_delay(kind: str, delay: str, context: Context) -> None:
         context._warn(kind, f"the {kind} delay of {seconds / 3600:g}h is shortened to its limit of one day; {advice}")
 
 
-def _format(error: BaseException) -> str:
+def format_error(error: BaseException) -> str:
     """Includes the chain of causes."""
-    return "".join(traceback.format_exception(error)).rstrip("\n")
+    return "".join(traceback.format_exception(type(error), error, _own_frames(error))).rstrip("\n")
+
+
+def _own_frames(error: BaseException) -> TracebackType | None:
+    """Starts at the application's first frame, if there is one."""
+    first = error.__traceback__
+    while first is not None and str(first.tb_frame.f_globals.get("__name__")).startswith(_CALLERS):
+        first = first.tb_next
+    return first or error.__traceback__
 
 
 def _reason(text: str) -> str:
@@ -195,6 +207,7 @@ def _log(level: int, message: str, *arguments: object, error: BaseException | No
     """Logs outside the attempt, so that `RunLogHandler` does not repeat what the output already has."""
     token = current_context.set(None)
     try:
-        logger.log(level, message, *arguments, exc_info=error)
+        details = None if error is None else (type(error), error, _own_frames(error))
+        logger.log(level, message, *arguments, exc_info=details)
     finally:
         current_context.reset(token)

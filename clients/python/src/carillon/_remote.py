@@ -14,6 +14,7 @@ from ._codec import dumps
 from ._enqueuer import Call, Enqueuer
 from ._errors import closed_error
 from ._loop import io_loop
+from ._main_guard import refuse_worker_in_pool_process
 from ._options import format_fields
 from ._requests import Requests
 from ._session import Session
@@ -137,6 +138,7 @@ class RemoteBackend:
         return call.future
 
     def work(self, spec: WorkerSpec) -> WorkerHandle:
+        refuse_worker_in_pool_process()
         process = self._process()
         session = Session(process.cluster, spec, process.loop)
         process.sessions.append(session)
