@@ -69,6 +69,22 @@ async def act_async(action, context):
     return asyncio.get_running_loop() is kept[0]
 
 
+def on_start():
+    kept.append(os.getpid())
+
+
+async def on_start_async():
+    on_start()
+
+
+def on_start_broken():
+    raise RuntimeError("no model")
+
+
+def started_handlers():
+    return client.get_queue("mail").handler(lambda _: [os.getpid(), *kept])
+
+
 def on_crash(error, context):
     sys.stderr.write(f"hook: {error.code} {context.payload}\n")
     raise RuntimeError("the tracker is down")

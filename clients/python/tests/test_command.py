@@ -76,6 +76,23 @@ class CommandTest(ServerTest):
         self.assertEqual(self.attempt(None)["result"], before["result"])
         self.assertNotEqual(before["result"], self.parent.pid)
 
+    def test_each_process_calls_the_start_hook_once_before_its_first_attempt(self):
+        for hook in ("command_app:on_start", "command_app:on_start_async"):
+            self.work("--on-start", hook, "--max-runs", "1", target="command_app:started_handlers")
+
+            first, second = (self.attempt(None)["result"] for _ in range(2))
+
+            self.assertEqual((first, second), ([first[0]] * 2, [second[0]] * 2))
+            self.assertNotEqual(first, second)
+            self.parent.kill()
+
+    def test_an_unusable_start_hook_ends_the_command(self):
+        for hook, status, message in (("on_start_broken", 1, "no model"), ("on_crash", 2, "without parameters")):
+            self.spawn("--on-start", f"command_app:{hook}")
+
+            self.assertIn(message, self.wait_for_all_processes())
+            self.assertEqual(self.parent.returncode, status)
+
     def test_the_log_level_shows_the_info_lines_of_a_child_once(self):
         logs = []
         for flags in ((), ("--log-level", "INFO")):

@@ -6,7 +6,7 @@ DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "pos
 TASKS = {
     "default": {
         "BACKEND": "carillon.django.tasks.CarillonBackend",
-        "QUEUES": ["default", "ordered"],
+        "QUEUES": ["default", "ordered", "found"],
         "OPTIONS": {"QUEUE_PREFIX": "tasks-", "QUEUE_FIELDS": {"retries": 1, "retry": {"delay": "10ms"}}},
     }
 }

@@ -1,6 +1,7 @@
 import contextlib
 import json
 import logging
+import pickle
 import sys
 from datetime import date, timedelta
 
@@ -12,6 +13,7 @@ from django.utils import timezone
 
 import carillon
 from carillon.django import get_client
+from carillon.django.tasks import task as carillon_task
 
 PATIENCE = 90
 
@@ -45,6 +47,11 @@ def produce(kind):
 @task
 def leave():
     sys.exit(3)
+
+
+@carillon_task(retries=0, attempt_timeout="5s", concurrency_key="exports", headers={"team": "a"})
+def export(text):
+    raise OSError(text)
 
 
 def with_options(**options):
@@ -88,6 +95,39 @@ class TaskTest(SimpleTestCase):
         self.assertEqual((result.status, result.attempts), ("FAILED", 2))
         self.assertEqual([error.exception_class for error in result.errors], [json.JSONDecodeError] * 2)
         self.assertEqual(self.signalled, ["READY", "RUNNING", "RUNNING", "FAILED"])
+
+    def test_a_run_has_the_type_and_the_options_of_its_task(self):
+        later = export.using(key="user-7", run_after=timezone.now() + timedelta(1))
+        first, second = later.enqueue("x" * 200_000), later.enqueue("again")
+        failed = finish(export.enqueue("disk"))
+
+        run = get_client().request("GET", f"/v1/runs/{first.id}")
+        self.assertEqual((run["type"], run["key"], run["concurrency_key"]), ("test_tasks.export", "user-7", "exports"))
+        self.assertEqual((run["attempt_timeout"], run["headers"]["team"]), ("5s", "a"))
+        self.assertEqual((second.id, export.get_result(first.id).status), (first.id, "READY"))
+        self.assertEqual((failed.status, failed.attempts), ("FAILED", 1))
+
+    def test_djangos_decorator_takes_options_too_and_refuses_unknown_ones(self):
+        declared = task(retries=5)(parse.func).using(priority=3, key="k")
+
+        self.assertEqual(declared.options, {"retries": 5, "key": "k"})
+        self.assertEqual(pickle.loads(pickle.dumps(declared)).options, declared.options)
+        self.assertRaisesRegex(TypeError, "'delay'; allowed .* attempt_timeout", parse.using, delay=5)
+        self.assertRaisesRegex(ValueError, "not a duration", parse.using, attempt_timeout="soon")
+
+    @override_settings(TASKS={"default": {"BACKEND": "django.tasks.backends.immediate.ImmediateBackend"}})
+    def test_another_backend_ignores_the_options(self):
+        result = carillon_task(retries=5)(parse.func).using(key="k").enqueue("7")
+
+        self.assertEqual(result.return_value, 7)
+
+    def test_a_traceback_begins_with_the_task(self):
+        results = [parse.enqueue("{"), succeed_on_retry.enqueue()]
+
+        finish(*results)
+
+        for result in results:
+            self.assertRegex(result.errors[0].traceback, rf"^Traceback .*\n.*test_tasks.py.* in {result.task.name}\n")
 
     def test_a_waiting_result_reads_back_unchanged(self):
         for use_tz in (True, False):

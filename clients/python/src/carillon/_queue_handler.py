@@ -83,6 +83,9 @@ class QueueHandler(WeightedHandler):
             raise ValueError(f"the worker for {self.queue.name} would take no runs: {advice}")
         self.by_type = by_type
 
+    def _search_types(self) -> None:
+        """The worker command calls this several times a second, and declares the types again if `by_type` changes."""
+
 
 def by_queue(handlers: Iterable[QueueHandler | BaseQueue[Any, Any]], backend: object) -> dict[str, QueueHandler]:
     """A queue stands for all its declared types."""

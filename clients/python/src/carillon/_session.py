@@ -64,7 +64,7 @@ def _warn_about_running_workers() -> None:
 
 
 class Session:
-    """A running worker. Only `stop`, `ended`, `slots` and `set_slots` may be used from other threads."""
+    """A running worker. Only `stop`, `ended`, `slots` and the setters may be used from other threads."""
 
     def __init__(self, cluster: Cluster, spec: WorkerSpec, loop: asyncio.AbstractEventLoop) -> None:
         self._cluster = cluster
@@ -132,6 +132,18 @@ class Session:
         if self._interruptible is not None:
             self._interruptible.cancel()
         self._flush_soon()
+
+    def set_types(self, types: Mapping[str, list[str]]) -> None:
+        if not self.ended.done():
+            self._loop.call_soon_threadsafe(self._declare_types, types)
+
+    def _declare_types(self, types: Mapping[str, list[str]]) -> None:
+        """A server resumes the running attempts, as after any reconnection."""
+        self._state.set_types(types)
+        if self._stream is not None:
+            self._stream.end()
+        if self._interruptible is not None:
+            self._interruptible.cancel()
 
     def start(self) -> None:
         self._task = self._loop.create_task(self._serve())
@@ -315,7 +327,7 @@ class Session:
         await self._unless_leaving(asyncio.ensure_future(asyncio.sleep(pause)))
 
     async def _unless_leaving(self, future: asyncio.Future[Any]) -> Any:
-        """Returns None if a shutdown or a change of slots interrupts the wait."""
+        """Returns None if a shutdown or a change of slots or types interrupts the wait."""
         self._interruptible = future
         try:
             await asyncio.wait([future])

@@ -11,7 +11,7 @@ from ._handler import Handler
 from ._launchers import Launcher
 
 SLOTS_MAX = 1000
-_TYPES_MAX = 1000
+TYPES_MAX = 1000
 
 
 class WeightedHandler(Handler):
@@ -35,12 +35,12 @@ class WorkerSpec:
     def __post_init__(self) -> None:
         check_count("slots", self.slots, SLOTS_MAX)
         if self.types:
-            check_count("the number of types", sum(map(len, self.types.values())), _TYPES_MAX)
+            check_count("the number of types", sum(map(len, self.types.values())), TYPES_MAX)
 
     @functools.cached_property
     def types(self) -> dict[str, list[str]]:
-        """The types of the queues whose runs the worker does not all take. They are fixed for its life."""
-        return {queue: list(one.by_type) for queue, one in self.handlers.items() if one.by_type is not None}
+        """The types of the queues whose runs the worker does not all take, when it starts."""
+        return types_of(self.handlers)
 
     def request_fields(self) -> dict[str, Any]:
         fields = {"jobs": list(self.handlers), "name": self.name, "slots": self.slots, "tags": dict(self.tags or {})}
@@ -51,6 +51,10 @@ class WorkerSpec:
         fields["partial"] = True
         weights = {queue: handler.weight for queue, handler in self.handlers.items() if handler.weight is not None}
         return {**fields, "weights": weights} if weights else {**fields, "ordered": True}
+
+
+def types_of(handlers: Mapping[str, Handler]) -> dict[str, list[str]]:
+    return {queue: list(one.by_type) for queue, one in handlers.items() if one.by_type is not None}
 
 
 def check_count(name: str, value: object, maximum: int) -> None:

@@ -109,6 +109,10 @@ class WorkerState:
         self._has_new_slots |= slots != self._identity["slots"]
         self._identity["slots"] = slots
 
+    def set_types(self, types: Mapping[str, list[str]]) -> None:
+        """Only a first line can carry them."""
+        self._identity["types"] = types
+
     def report(self, execution: str, output: str, progress: Progress | None) -> bool:
         """Returns whether output has been dropped."""
         attempt = self._attempts.get(execution)

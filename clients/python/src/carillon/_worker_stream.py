@@ -72,6 +72,13 @@ class WorkerStream:
             socket.send(self._state.next_line(now))
         self._flush_at(self._heartbeat_at)
 
+    def end(self) -> None:
+        """Asks the server to end the stream after its last answers. The worker then opens another."""
+        if self._socket is not None:
+            socket, self._socket = self._socket, None
+            socket.send(b"")
+            socket.connection.close_within(ANSWER_SECONDS)
+
     @property
     def _heartbeat_at(self) -> float:
         if self._state.is_idle and not self.has_answer:
@@ -109,9 +116,7 @@ class WorkerStream:
             socket.connection.clear_timeout()
             self.flush()
             if self._should_move(len(answer.get("start", ()))):
-                self._socket = None
-                socket.send(b"")
-                socket.connection.close_within(ANSWER_SECONDS)
+                self.end()
         if not self.has_answer:
             raise EOFError
 

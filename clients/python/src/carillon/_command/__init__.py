@@ -15,13 +15,15 @@ from typing import Any
 
 from .._loop import io_loop
 from .._options import to_seconds
-from .._spec import SLOTS_MAX, WorkerSpec
+from .._queue_handler import QueueHandler
+from .._session import Session
+from .._spec import SLOTS_MAX, WorkerSpec, types_of
 from .._sync import Worker
 from .crashes import CrashReporter
 from .log_level import parse_log_level, set_log_level
 from .pool import ProcessPool
 from .signals import ShutdownSignals, SlotSignals
-from .target import UsageError, load_handlers
+from .target import UsageError, load_handlers, load_start_hook
 
 __all__ = ["UsageError", "add_worker_arguments", "run_worker"]
 
@@ -39,6 +41,9 @@ def run_worker(target: str, options: Mapping[str, Any], arguments: Sequence[Any]
         handlers = load_handlers(target, arguments, loop)
         set_log_level(log_level := options["log_level"])
         startup = {"target": target, "arguments": list(arguments), "queues": list(handlers), "log_level": log_level}
+        if options["on_start"] is not None:
+            load_start_hook(options["on_start"])
+            startup["on_start"] = options["on_start"]
         crashes = None if options["on_crash"] is None else CrashReporter(options["on_crash"])
         pool = ProcessPool(startup, slots, options["max_runs"], options["max_memory"], crashes)
         spec = WorkerSpec(handlers, slots, dict(options["tag"]), options["name"], launcher=pool)
@@ -53,6 +58,7 @@ def run_worker(target: str, options: Mapping[str, Any], arguments: Sequence[Any]
             # Wakes regularly, because a signal that another thread receives does not interrupt the wait.
             while futures.wait([worker._handle.ended], timeout=0.25).not_done:
                 slot_signals.apply()
+                _search_types(handlers, worker)
             worker.wait()
         finally:
             io_loop().call_soon_threadsafe(pool.close)
@@ -62,6 +68,15 @@ def run_worker(target: str, options: Mapping[str, Any], arguments: Sequence[Any]
             signals.direct_to(None)
         if pool.failed.done():
             pool.failed.result()
+
+
+def _search_types(handlers: Mapping[str, QueueHandler], worker: Worker) -> None:
+    before = types_of(handlers)
+    for handler in handlers.values():
+        handler._search_types()
+    if (types := types_of(handlers)) != before:
+        assert isinstance(worker._handle, Session)
+        worker._handle.set_types(types)
 
 
 def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
@@ -81,6 +96,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="how long attempts may continue after SIGTERM or SIGINT (default: 25s)",
     )
+    add("--on-start", metavar="MODULE:NAME", help="a function to call in each process before its first attempt")
     add("--on-crash", metavar="MODULE:NAME", help="a function to call when a handler's process crashes or is killed")
     add(
         "--log-level",

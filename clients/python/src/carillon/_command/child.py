@@ -29,7 +29,7 @@ from .._errors import CarillonError, UnavailableError
 from .._handler import End
 from .._launchers import Launcher, TaskLauncher, ThreadLauncher
 from .log_level import set_log_level
-from .target import load_handlers
+from .target import call_start_hook, load_handlers
 
 
 def main(startup: Mapping[str, Any]) -> None:
@@ -45,6 +45,8 @@ def main(startup: Mapping[str, Any]) -> None:
     if missing := [queue for queue in startup["queues"] if queue not in handlers]:
         sys.stderr.write(f"carillon: {startup['target']} no longer has a handler for {', '.join(missing)}\n")
         sys.exit(1)
+    if "on_start" in startup:
+        call_start_hook(startup["on_start"], loop)
     variables = contextvars.copy_context()
     if any(handler.is_async for handler in handlers.values()):
         parent.listen(TaskLauncher(handlers, variables, loop), lambda: loop.call_soon_threadsafe(loop.stop))

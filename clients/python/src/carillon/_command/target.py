@@ -5,7 +5,7 @@ import contextvars
 import importlib
 import inspect
 import re
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from .._common import BaseQueue
@@ -34,6 +34,18 @@ def load_handlers(target: str, arguments: Sequence[Any], loop: asyncio.AbstractE
         return by_queue(handlers, backend)
     except ValueError as error:
         raise UsageError(f"{target}: {error}") from None
+
+
+def load_start_hook(target: str) -> Callable[[], Any]:
+    hook: Callable[[], Any] = import_name(target)
+    if not accepts(hook, ()):
+        raise UsageError(f"--on-start: {target} must be a function without parameters")
+    return hook
+
+
+def call_start_hook(target: str, loop: asyncio.AbstractEventLoop) -> None:
+    if inspect.isawaitable(value := load_start_hook(target)()):
+        _await_keeping_variables(value, loop)
 
 
 def _await_keeping_variables(awaitable: Awaitable[Any], loop: asyncio.AbstractEventLoop) -> Any:

@@ -1,11 +1,10 @@
-"""A backend for the Tasks API of Django 6. A task is a run, whose payload has the task's path and arguments."""
+"""A backend for the Tasks API of Django 6. A task is a run, whose type is the task's path."""
 
 import contextlib
 import math
 import os
 import socket
 import time
-import traceback
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
@@ -24,13 +23,15 @@ from .._backend import quote_name
 from .._codec import dumps
 from .._context import Context
 from .._errors import CarillonError, Fail
-from .._handler import check_result
-from .._options import RunOptions
+from .._handler import check_result, format_error
+from .._options import merge_options
 from .._queue_handler import QueueHandler
 from . import get_client
 from ._results import new_result, read_run, read_time, update
+from ._task import CarillonTask, run_type, task
+from ._task_types import TaskHandler, TaskTypes
 
-__all__ = ["CarillonBackend"]
+__all__ = ["CarillonBackend", "CarillonTask", "task"]
 
 # The API does not show a payload above 64 KiB, so such a run also has its task and enqueue time in headers.
 _SHOWN_BYTES_MAX = 60_000
@@ -39,6 +40,7 @@ _OPTIONS = ("QUEUE_PREFIX", "QUEUE_FIELDS", "STRICT_RESULTS")
 
 
 class CarillonBackend(BaseTaskBackend):
+    task_class = CarillonTask
     supports_defer = supports_async_task = supports_get_result = supports_priority = True
 
     def __init__(self, alias: str, params: Mapping[str, Any]) -> None:
@@ -62,19 +64,21 @@ class CarillonBackend(BaseTaskBackend):
 
     def handlers(self, names: Sequence[str] = ()) -> list[QueueHandler]:
         """The handlers that execute the tasks of these queues, or of all in `QUEUES`."""
-        queues = [get_client().get_queue(self._prefix + name) for name in names or self.queue_names]
-        return [queue.handler(self._execute) for queue in queues]
+        queues = {name: get_client().get_queue(self._prefix + name) for name in names or self.queue_names}
+        types = TaskTypes(queues)
+        return [TaskHandler(queue, self._execute, types) for queue in queues.values()]
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         self.validate_task(task)
         payload = normalize_json({"task": task.module_path, "args": args, "kwargs": kwargs, "priority": task.priority})
         payload["enqueued_at"] = datetime.now().astimezone().isoformat(timespec="milliseconds")
-        options: RunOptions = {"priority": _run_priority(task.priority)}
+        options: dict[str, Any] = {"type": run_type(task.module_path), "priority": _run_priority(task.priority)}
         if task.run_after is not None:
             payload["run_after"] = task.run_after.astimezone(task.run_after.tzinfo).isoformat()
             options["delay"] = max(0, task.run_after.timestamp() - time.time())
         if len(dumps(payload)) > _SHOWN_BYTES_MAX:
             options["headers"] = {header: payload[name] for name, header in _HEADERS.items()}
+        options = merge_options(task.options if isinstance(task, CarillonTask) else {}, options)
         queue = get_client().get_queue(self._prefix + task.queue_name)
         try:
             run = queue.enqueue(payload, **options)
@@ -112,7 +116,7 @@ class CarillonBackend(BaseTaskBackend):
     def _execute(self, payload: Any, context: Context) -> Any:
         if not _is_task_payload(payload):
             raise Fail('the payload is not a task such as {"task": "shop.tasks.report", "args": []}', retry=False)
-        # An unknown task is retried: during a deployment, a newer worker may have it.
+        # The unknown task of an untyped run is retried: during a deployment, a newer worker may have it.
         task, now = self._find_task(context.queue, payload), timezone.now()
         result = new_result(task, context.run_id, payload)
         workers = [f"{socket.gethostname()}-{os.getpid()}"] * context.attempt
@@ -141,7 +145,7 @@ class CarillonBackend(BaseTaskBackend):
 
     def _fail(self, result: TaskResult, error: BaseException) -> None:
         path = f"{type(error).__module__}.{type(error).__qualname__}"
-        errors = [TaskError(exception_class_path=path, traceback=traceback.format_exc())]
+        errors = [TaskError(exception_class_path=path, traceback=format_error(error))]
         self._finish(result, status=TaskResultStatus.FAILED, errors=errors)
 
     def _finish(self, result: TaskResult, **changes: Any) -> None:
