@@ -10,6 +10,7 @@ import { bundle, LEVEL_FILE } from './bundle.mjs';
 import { bashCompletion, manualPage } from './command-help.mjs';
 import { addNatsServer } from './nats-server.mjs';
 import { installPackagedNode } from './prerequisites.mjs';
+import { makeWheel } from './python-wheel.mjs';
 import { UNPACKED } from './replayer-archive.mjs';
 import { makeDebianPackage, makeRpm } from './system-packages.mjs';
 
@@ -78,6 +79,7 @@ const artefacts = [
   ...(isDebOnly ? [] : [pack(`${OUTPUT}/${baseName}.tar.xz`)]),
   makeDebianPackage({ ...options, architecture: platform.debian, output: OUTPUT }),
   ...(!isDebOnly && hasRpm() ? [makeRpm({ ...options, architecture: platform.rpm, output: OUTPUT })] : []),
+  ...(isDebOnly ? [] : [makeWheel(OUTPUT)]),
 ];
 for (const file of artefacts) {
   const [digest] = run('sha256sum', file).split(' ');

@@ -28,7 +28,7 @@ test('no page selects a set of defaults or literal payloads', () => {
 
 test('every page that installs the Python library warns about its name on PyPI, and never requires it by name alone', () => {
   const installing = PAGES.filter((page) => /pip install .*clients\/python/.test(read(page)));
-  const byName = /\b(?:pip3? install|uv add|poetry add)\b.* ['"]?carillon(?![\w/-]|(?:\[\w+\])? @)/;
+  const byName = /\b(?:pip3? install|uv add|poetry add)\b.* ['"]?carillon(?:-client)?(?![\w/-]|(?:\[\w+\])? @)/;
 
   assert.ok(installing.length > 0);
   for (const page of installing) assert.ok(/on\sPyPI\sis\san\sunrelated/.test(read(page)), page);

@@ -68,8 +68,6 @@ function build() {
 
 function addClients() {
   run('npm', 'pack', '--loglevel=warn', '--pack-destination', output, './clients/typescript');
-  run('python3', '-m', 'venv', '../venv');
-  run('../venv/bin/pip', '--disable-pip-version-check', 'wheel', '--no-deps', '-w', output, './clients/python');
   const go = `carillon-go-${version}`;
   run('git', '-C', 'clients/go', 'archive', `--prefix=${go}/`, `--output=${output}/${go}.tar.gz`, 'HEAD');
 }
@@ -85,8 +83,9 @@ function addPackages(architecture) {
   const baseName = `carillon-${version}-linux-${architecture}`;
   const packageFolder = join(source, '.build', 'package');
   run(process.execPath, 'scripts/package.mjs', architecture);
-  for (const file of [`${baseName}.tar.xz`, `carillon_${version}_${debian}.deb`, `carillon-${version}-1.${gnu}.rpm`])
-    cpSync(join(packageFolder, file), join(output, file));
+  const wheel = `carillon_client-${version}-py3-none-any.whl`;
+  const system = [`carillon_${version}_${debian}.deb`, `carillon-${version}-1.${gnu}.rpm`];
+  for (const file of [`${baseName}.tar.xz`, ...system, wheel]) cpSync(join(packageFolder, file), join(output, file));
   cpSync(join(packageFolder, baseName, 'sbom.json'), join(output, `${baseName}.cdx.json`));
 }
 

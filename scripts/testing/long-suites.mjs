@@ -28,13 +28,13 @@ const SYSTEM_TOOLS = [
   'zsh',
 ];
 const CHAOS_TOOLS = ['curl', 'iproute2', 'iptables', 'strace'];
-const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'procps', 'xz-utils'];
+const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'procps', 'python3-venv', 'xz-utils'];
 const DOCKER = [...PACKAGING, 'docker-compose', 'docker.io', 'iptables'];
 const HELM = { helm: 'kubernetes-helm' };
 /** What images and packages are built from, besides the product. */
-const IN_IMAGES = ['deploy', 'examples', 'scripts/package.mjs', 'test/tsconfig.json'];
+const IN_IMAGES = ['deploy', 'examples', 'scripts/package.mjs', 'scripts/python-wheel.mjs', 'test/tsconfig.json'];
 const IN_PACKAGES = [...IN_IMAGES, ...JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8')).files];
-const CLIENT_SCRIPTS = ['scripts/pack-client.mjs', 'scripts/bundled-ws.mjs'];
+const CLIENT_SCRIPTS = ['scripts/pack-client.mjs', 'scripts/python-wheel.mjs', 'scripts/bundled-ws.mjs'];
 const EVERYTHING = readdirSync(ROOT);
 const CLONING = ['deploy/compose-manual', 'deploy/compose-recovery', 'deploy/compose-secure'];
 const ON_OLDEST_NODE = [

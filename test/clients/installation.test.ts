@@ -1,8 +1,9 @@
 /** Each library is built into its package and installed in an empty project, where its first example must work. */
 import assert from 'node:assert/strict';
-import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
@@ -59,22 +60,28 @@ test('the TypeScript client packs to the same files without the dependencies of 
   assert.equal(out, '');
 });
 
-test('the Python client installs as a typed wheel with one dependency, and its first example runs', async () => {
+test('the Python client installs from git and as a typed wheel with one dependency, and its first example runs', async () => {
   const cwd = await temporaryDirectory();
   const python = join(cwd, 'venv/bin/python');
   const pip = (...args: string[]) => runProgram([python, '-m', 'pip', '--disable-pip-version-check', ...args]);
   await writeFile(join(cwd, 'example.py'), (await blocksOf('python.md', 'python'))[0]);
   await runProgram(['python3', '-m', 'venv', 'venv'], { cwd });
+  const repository = join(cwd, 'repository');
+  await cp(join(ROOT, 'clients/python'), join(repository, 'clients/python'), { recursive: true });
+  const commit = 'git init && git add . && git -c user.name=test -c user.email=test@example.com commit -m library';
+  await runProgram(['sh', '-c', commit], { cwd: repository });
+  const { makeWheel } = await import(pathToFileURL(join(ROOT, 'scripts/python-wheel.mjs')).href);
   const page = await readFile(join(ROOT, 'docs/clients/development.md'), 'utf8');
-  const [requirement] = /carillon @ file:[^`]+/.exec(page) ?? assert.fail('the page shows no requirement');
-  await pip('wheel', '--wheel-dir', join(cwd, 'wheels'), requirement.replace('/srv/carillon', encodeURI(ROOT)));
-  const wheels = await readdir(join(cwd, 'wheels'));
-  assert.deepEqual(wheels.map((file) => file.split('-')[0]).sort(), ['carillon', 'websockets']);
+  const [fromGit] = /carillon-client @ git\+[^`]+/.exec(page) ?? assert.fail('the page shows no git requirement');
 
-  await pip('install', '--no-index', '--find-links', join(cwd, 'wheels'), 'carillon');
+  for (const requirement of [fromGit.replace(/https:[^#]+/, pathToFileURL(repository).href), makeWheel(cwd)]) {
+    await pip('install', '--no-compile', requirement);
 
-  assert.match((await pip('show', '--files', 'carillon')).out, /carillon\/py\.typed/);
-  await assertPrints('python.md', cwd, [python, '-I', 'example.py']);
+    const { out } = await pip('show', '--files', 'carillon-client');
+    assert.match(out, /^Requires: websockets$.*carillon\/py\.typed/ms);
+    await assertPrints('python.md', cwd, [python, '-I', 'example.py']);
+    await pip('uninstall', '--yes', 'carillon-client');
+  }
 });
 
 test('the Go client installs as a module with one dependency, and its first example runs', async () => {
