@@ -27,9 +27,9 @@ const SHARED = [
   { title: 'Enqueue options', usedBy: ['job run', 'queue enqueue', 'queue schedule', 'run retry'] },
   {
     title: 'Run filters',
-    usedBy: ['run list', 'run count', 'run search', 'run now', 'run retry', 'run cancel', 'run discard'],
+    usedBy: ['run list', 'run count', 'run search', 'run now', 'run retry', 'run cancel', 'run discard', 'run delete'],
   },
-  { title: 'Bulk action options', usedBy: ['run now', 'run cancel', 'run retry', 'run discard'] },
+  { title: 'Bulk action options', usedBy: ['run now', 'run cancel', 'run retry', 'run discard', 'run delete'] },
   { title: 'Failure filters', usedBy: ['queue failures', 'queue retry', 'queue discard'] },
   { title: 'Missed time options', usedBy: ['job missed', 'job backfill'] },
   { title: 'Acknowledgement options', usedBy: ['job acknowledge', 'queue acknowledge'] },

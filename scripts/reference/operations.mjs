@@ -32,7 +32,7 @@ const SHARED = [
   },
   {
     title: 'Scan parameters',
-    usedBy: ['run-find', 'run-count', 'runs-cancel', 'runs-retry', 'runs-now', 'runs-discard'],
+    usedBy: ['run-find', 'run-count', 'runs-cancel', 'runs-retry', 'runs-now', 'runs-discard', 'runs-delete'],
     only: ['timeout', 'cursor'],
   },
   {
@@ -46,9 +46,10 @@ const SHARED = [
       'runs-retry',
       'runs-now',
       'runs-discard',
+      'runs-delete',
     ],
   },
-  { title: 'Bulk action parameters', usedBy: ['runs-cancel', 'runs-retry', 'runs-now', 'runs-discard'] },
+  { title: 'Bulk action parameters', usedBy: ['runs-cancel', 'runs-retry', 'runs-now', 'runs-discard', 'runs-delete'] },
   {
     title: 'Failure filters',
     usedBy: ['queue-failures', 'queue-retrying', 'queue-retry', 'queue-discard'],

@@ -68,6 +68,7 @@ import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { withUploads } from './runs/unused-uploads.ts';
 import { SEARCH_HANDLERS } from './search/handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
+import { DELETE_HANDLERS } from './selection/actions/delete-handlers.ts';
 import { ACTION_HANDLERS } from './selection/actions/handlers.ts';
 import { QUEUE_ACTION_HANDLERS } from './selection/actions/queue-handlers.ts';
 import { FAILURE_HANDLERS } from './selection/failure-handlers.ts';
@@ -120,6 +121,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...SEARCH_HANDLERS,
   ...SELECTION_HANDLERS,
   ...ACTION_HANDLERS,
+  ...DELETE_HANDLERS,
   ...QUEUE_ACTION_HANDLERS,
   ...FAILURE_HANDLERS,
   ...WEBHOOK_HANDLERS,

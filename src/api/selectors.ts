@@ -17,6 +17,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'carillon run retry': ['<run>', ...RUN_FLAGS, '--limit'],
   'carillon run cancel': ['<run>', ...RUN_FLAGS],
   'carillon run discard': RUN_FLAGS,
+  'carillon run delete': ['<run>', ...RUN_FLAGS],
   'carillon restore': ['--job'],
   'queue-retry': [...FAILURES, 'as_scheduled'],
   'carillon queue retry': FAILURES.map(flagOfField),
@@ -31,6 +32,8 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'run-retry': ['as_scheduled', 'from_start'],
   'runs-now': RUNS,
   'runs-discard': RUNS,
+  'runs-delete': RUNS,
+  'run-delete': ['preview'],
   run: ['missing'],
   // A run's type selects the workers that may take it.
   'carillon job run': ['--type'],

@@ -11,6 +11,7 @@ export const FEATURES = {
   'queue-actions': [18, "The audit log records a bulk action on a queue's route under that route's operation"],
   'recorded-reasons': [18, "Stored refusals and a restore's pause record their reason, and not only a text"],
   'recorded-errors': [18, "Error groups use the fingerprint in an attempt's result, and count their messages"],
+  'run-deletion': [18, 'Finished runs can be deleted, by ID or by selector'],
 } as const satisfies Record<string, readonly [level: number, summary: string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -27,7 +27,7 @@ import type {
   Submission,
   WriteCall,
 } from '../scheduler/state/model/intent.ts';
-import { findRun } from '../scheduler/state/model/run-lookup.ts';
+import { findUndeletedRun } from '../scheduler/state/model/run-lookup.ts';
 import { Autopilot } from './autopilot.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from './calls-message.ts';
 import {
@@ -342,7 +342,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       }
       const { run, job } = answer.result;
       // A repeated request can return a success that retention has removed, for which no event will come.
-      if (run.state === 'succeeded' && findRun(this.#options.state, run.id) === undefined) {
+      if (run.state === 'succeeded' && findUndeletedRun(this.#options.state, run.id) === undefined) {
         reply({ ...answer, finished: { run, job, executions: [] } });
         continue;
       }

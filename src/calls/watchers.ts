@@ -5,7 +5,7 @@ import { isLarge, lastAttemptRows } from '../scheduler/state/history/large-run.t
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { FinishedRun } from '../scheduler/state/model/intent.ts';
 import { finishedRun, finishedRunOf } from '../scheduler/state/model/reader.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
+import { findUndeletedRun } from '../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../scheduler/state/model/run-row.ts';
 
 interface Watcher {
@@ -86,8 +86,7 @@ export class Watchers {
   }
 
   #rowOf(run: string): RunRow | undefined {
-    const parts = parseRunId(run);
-    return parts && this.#state.get(keys.run(parts.uid, `${parts.cause}${parts.key}`));
+    return parseRunId(run) && findUndeletedRun(this.#state, run);
   }
 
   /** For a large run, reads only the last attempt of each target, because the read blocks this thread. */

@@ -1,18 +1,21 @@
 /** Follows a scan by selector to its end, and adds up its steps. The library and the CLI share these loops. */
 
-import type { ChangedRuns } from '../api/selection/actions/schemas.ts';
+import type { ChangedRuns, DeletedRuns } from '../api/selection/actions/schemas.ts';
 import type { CountedRuns, CountGroup } from '../api/selection/schemas.ts';
 import { type ClientCall, parseReply, type SendRequest } from './client.ts';
 
-export type BulkOperation = `runs-${'cancel' | 'retry' | 'now' | 'discard'}`;
+export type BulkOperation = `runs-${'cancel' | 'retry' | 'now' | 'discard' | 'delete'}`;
 
 export type BulkResult = Pick<
   ChangedRuns,
   'matched' | 'changed' | 'skipped' | 'skipped_because' | 'sample' | 'scanned' | 'skipped_payloads'
->;
+> &
+  Partial<Pick<DeletedRuns, (typeof DELETION_COUNTS)[number]>>;
 export type RunCount = Pick<CountedRuns, 'count' | 'groups' | 'scanned' | 'skipped_payloads' | 'dropped_runs'>;
 
 export const SAMPLE_MAX = 10;
+/** Only the result of a deletion has these. */
+const DELETION_COUNTS = ['open_failures', 'purged_runs', 'active_runs'] as const;
 
 export async function* stepsOf<Step extends { readonly next: string | null }>(
   ask: SendRequest,
@@ -69,13 +72,18 @@ export async function changeRuns(
   onProgress?: (total: BulkResult) => void,
 ): Promise<BulkResult> {
   let total: BulkResult = { matched: 0, changed: 0, skipped: {}, sample: [], scanned: 0 };
-  for await (const step of stepsOf<ChangedRuns>(ask, call)) {
+  for await (const step of stepsOf<ChangedRuns & BulkResult>(ask, call)) {
     const skipped = { ...total.skipped };
     for (const [reason, count] of Object.entries(step.skipped)) skipped[reason] = (skipped[reason] ?? 0) + count;
     const because = total.skipped_because ?? step.skipped_because;
+    const counts = DELETION_COUNTS.filter((name) => name in step).map((name) => [
+      name,
+      (total[name] ?? 0) + (step[name] ?? 0),
+    ]);
     total = {
       matched: total.matched + step.matched,
       changed: total.changed + step.changed,
+      ...Object.fromEntries(counts),
       skipped,
       ...(because !== undefined && { skipped_because: because }),
       sample: [...total.sample, ...step.sample].slice(0, SAMPLE_MAX),

@@ -33,6 +33,7 @@ import { drain } from './drain.ts';
 import { routeFrames } from './frame-router.ts';
 import { loadIdentity } from './node-identity.ts';
 import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
+import { runDeletions } from './run-deletions.ts';
 import { DEFAULT_TIMING, type Self } from './self.ts';
 import type { ServerSide } from './server-side.ts';
 import { startWork, type Work } from './work.ts';
@@ -109,6 +110,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
     offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? OLDEST_LEVEL),
     isJobGone: (uid) => server?.isJobGone(uid) === true,
+    deletions: runDeletions(() => server?.reader ?? null),
     rowOf: (node) => server?.rowOf(node),
     isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],

@@ -106,6 +106,11 @@ export class ServerSide {
     return this.#servers ?? platform.servers?.() ?? self.voters;
   }
 
+  /** Null until the state is open. */
+  get reader(): DiskReader | null {
+    return this.#reader;
+  }
+
   /** Whether a job was deleted, as far as this server knows. */
   isJobGone(uid: string): boolean {
     return this.#reader !== null && isJobGone(this.#reader, uid);

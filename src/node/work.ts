@@ -14,7 +14,12 @@ import type { ExecutorMessage, ExecutorReply, Resumed } from '../executors/execu
 import type { PayloadUnpacker } from '../executors/payload-unpacker.ts';
 import { addressed, type FromNode, type OutputChunk, type PartResponse } from '../executors/protocol.ts';
 import { type NodeStoreState, openNodeStore, type StartRecord } from '../executors/results/node-store.ts';
-import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
+import {
+  createOutputActor,
+  type OutputMessage,
+  type OutputReply,
+  type RunDeletions,
+} from '../executors/results/output-actor.ts';
 import { specOfOrder } from '../executors/spec-of-order.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { DamageStatus } from '../store/damage-status.ts';
@@ -44,6 +49,7 @@ export interface WorkOptions
   readonly offeredLevel: () => number;
   /** Whether a job was deleted, as far as this server knows. */
   readonly isJobGone: (uid: string) => boolean;
+  readonly deletions: RunDeletions;
   /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: WorkerRegistryOptions['rowOf'];
   /** Resolves to whether the node was assigned the attempt. Rejects if that is unknown, as without a leader. */
@@ -89,6 +95,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
             server: self.node,
             storage: outputStorage,
             isGone: options.isJobGone,
+            deletions: options.deletions,
             takeSpace: (bytes) => diskSpace.takeSpace(bytes, 'output'),
             checkAssignee: (execution, node, done) =>
               void options.isAssignee(execution, node).then(done, () => done(undefined)),

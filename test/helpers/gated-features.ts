@@ -8,6 +8,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
 ];
 
 export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
+  ['run-deletion', { operation: 'runs-delete', query: { all: 'true' } }],
   ['run-expiry', { operation: 'run', name: 'mail', body: JSON.stringify({ expires_in: '1h' }) }],
   [
     'corrected-defaults',

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
 import { createClient, type HandlerContext } from '../../src/client/connect.ts';
 import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
@@ -82,6 +83,43 @@ test('`run show` prints the checkpoint, from which `run retry` resumes unless it
   assert.match((await node.cli('run', 'show', last)).out, /\ncheckpoint \{"row":3,"note":""\}\n/);
   assert.match((await node.cli('run', 'retry', '--job', 'manual', '--from-start')).error, /requires run IDs/);
 });
+
+for (const [transport, url] of Object.entries({ http: node.url, nats: nats.url }))
+  test(`over ${transport}, no route and no new backup has the data of a deleted run`, async () => {
+    const [carillon, job, customer] = [openClient(url), `erased-${transport}`, `alice-by-${transport}`];
+    const queue = await carillon.queue(job, { retries: 1, retry: { delay: 1 } });
+    queue.work(async (payload, { save, log }) => {
+      await save({ customer });
+      log(`${customer} `.repeat(1_000));
+      if (payload === `fails for ${customer}`) throw new Error(`no mailbox for ${customer}`);
+      return `${customer} `.repeat(10_000);
+    });
+    const ids: string[] = [];
+    for (const payload of [`fails for ${customer}`, `${customer} `.repeat(10_000)])
+      ids.push(await queue.enqueue(payload, { headers: { customer, tenant: transport } }));
+    for (const id of ids) await carillon.wait(id);
+    const paths = [
+      ...ids.flatMap((id) => [`runs/${id}`, `runs/${id}?wait=1s`, `runs/${id}/logs`]),
+      ...[`runs?job=${job}&payloads=true`, `runs/find?job=${job}&payloads=true`, `jobs/${job}/executions`],
+      ...[`jobs/${job}/executions/${ids[0]}-0-1`, `queues/${job}/failures`],
+    ];
+    const commands = [`run search alice --job ${job}`, `run list --job ${job} --format jsonl --payloads`];
+    const others = ['jobs', `jobs/${job}/runs`, 'overview', 'audit', `queues/${job}`, 'failures'];
+    const findCopies = async (routes: readonly string[]): Promise<readonly string[]> => {
+      const file = join(await temporaryDirectory(), 'backup');
+      await node.cli('backup', file, '--outputs');
+      const texts = new Map([['backup', gunzipSync(await readFile(file)).toString()]]);
+      for (const path of routes) texts.set(path, (await node.call('GET', `/v1/${path}`)).text);
+      for (const line of commands) texts.set(line, (await node.cli(...line.split(' '))).out);
+      return [...texts].filter(([, text]) => text.includes(customer)).map(([place]) => place);
+    };
+    assert.deepEqual(await findCopies(paths), ['backup', ...paths, ...commands]);
+
+    const { changed, open_failures } = await carillon.runs({ header: `tenant=${transport}` }).delete();
+
+    assert.deepEqual([changed, open_failures], [2, 1]);
+    assert.deepEqual(await findCopies([...paths, ...others]), []);
+  });
 
 test('a run that was running during a backup is a kept failure after the restore, and its retry resumes', async (t) => {
   const carillon = openClient();

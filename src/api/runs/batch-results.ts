@@ -6,6 +6,7 @@ import { isResultOmitted } from '../../jobs/stored-wording.ts';
 import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
 import { attemptViewsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { findUndeletedRun } from '../../scheduler/state/model/run-lookup.ts';
 import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -46,9 +47,9 @@ function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): re
   let [bytes, attempts] = [0, 0];
   for (const id of runsOfBatch(reader, batch, range)) {
     if (bytes > RESULT_BYTES_MAX || attempts > ATTEMPTS_MAX) break;
-    const [uid, runKey] = partsOfRun(id);
+    const [uid] = partsOfRun(id);
     // A deleted job's runs are removed gradually, so they may outlive it.
-    const run = reader.get(keys.job(uid)) && reader.get(keys.run(uid, runKey));
+    const run = reader.get(keys.job(uid)) && findUndeletedRun(reader, id);
     if (run === undefined) {
       outcomes.push({ id, state: 'expired', result: null });
       continue;

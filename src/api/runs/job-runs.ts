@@ -44,6 +44,7 @@ export async function listJobRuns(
   let total = 0;
   const activeMax = isLong ? itemsMax + 1 : LIST_MAX;
   for await (const run of runsOfJob(reader, uid, isSample ? ACTIVE_MAX : activeMax)) {
+    if (run.isDeleted) continue;
     const isFull = items.length === itemsMax;
     if (total === LIST_MAX || (isFull && (isLong || isSample))) return { items, total: LIST_MAX, isCut: true };
     if (!isFull) items.push(run);
@@ -143,11 +144,14 @@ export async function* finishedRunsExcept(
   yield* finishedRuns(reader, uid, latest, Math.min(oldest, latest.finishedFirst));
 }
 
-/** For a run that was not found: the name of its job, if the job has dropped runs as old as this one. */
+/** For a run that was not found: the name of its job, if the run was deleted, or the job has dropped runs as old. */
 export function jobOfExpiredRun(reader: DiskReader, run: string): string | undefined {
   const parts = parseRunId(run);
   const status = parts && reader.get(keys.status(parts.uid));
-  if (parts === undefined || status === undefined || status.finishedFirst === 0) return undefined;
+  if (parts === undefined || status === undefined) return undefined;
+  const stub = findRun(reader, run);
+  if (stub?.isDeleted) return stub.job;
+  if (status.finishedFirst === 0) return undefined;
   const atMs = timeOfRunId(parts);
   // A time far in the future comes from a hashed id, whose age is unknown.
   const isHashed = parts.nominalMs === null && atMs > (reader.get(keys.meta)?.loggedMs ?? 0) + HOUR_MS;

@@ -247,14 +247,14 @@ interface ReadRun {
   readonly isIdle: boolean;
 }
 
-/** Undefined if the run was pruned, or belongs to a deleted job. */
+/** Undefined if the run was pruned or deleted, or belongs to a deleted job. */
 export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
   const row = findRun(reader, run);
   return row && listedUnlessDeleted(reader, row);
 }
 
 function listedUnlessDeleted(reader: DiskReader, row: RunRow): ReadRun | undefined {
-  return reader.get(keys.status(partsOfRun(row.id)[0])) && listedRunOf(reader, row);
+  return row.isDeleted ? undefined : reader.get(keys.status(partsOfRun(row.id)[0])) && listedRunOf(reader, row);
 }
 
 export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {

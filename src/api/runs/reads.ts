@@ -5,18 +5,17 @@ import { askPromise } from '../../actors/ask.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { CallsAnswer, CallsMessage, WaitAnswer } from '../../calls/calls-message.ts';
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
+import type { LiveNode } from '../../jobs/job-check.ts';
 import type { StoredPayload } from '../../jobs/run.ts';
 import { unpackPayload } from '../../jobs/runs/stored-payload.ts';
-import { payloadParts } from '../../scheduler/state/events/payload-store.ts';
-import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
-import { entryOf } from '../../scheduler/state/events/payload-store.ts';
+import { entryOf, payloadParts } from '../../scheduler/state/events/payload-store.ts';
 import type { Checkpoint } from '../../scheduler/state/model/checkpoint-rows.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { checkpointOf } from '../../scheduler/state/model/run-lookup.ts';
+import { checkpointOf, findUndeletedRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
 import type { Indexed, StoredState } from '../state/stored-state.ts';
@@ -54,7 +53,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     async get(run: string): Promise<FoundRun | undefined> {
       const index = await stored();
       const parts = parseRunId(run);
-      const row = parts && reader.get(keys.run(parts.uid, `${parts.cause}${parts.key}`));
+      const row = parts && findUndeletedRun(reader, run);
       const found = parts && row && finishedRun(reader, parts.uid, row);
       // A deleted job's runs are removed gradually, so they may outlive it.
       if (row === undefined || found === undefined || found.job === null) return undefined;

@@ -11,6 +11,6 @@ export async function unknownRun({ backend }: ApiContext, id: string, job = ''):
   if (owner === undefined || (job !== '' && owner !== job))
     return new CodedError('not-found', unknown, { reason: 'unknown-name', subject: { kind: 'run', name: id } });
   const fields = 'keep_results_for, keep_failures_for, keep_runs';
-  const message = `${unknown} any more: it has expired (see ${fields} of job ${quotedName(owner)})`;
+  const message = `${unknown} any more: it has expired (see ${fields} of job ${quotedName(owner)}), or was deleted`;
   return new CodedError('not-found', message, { reason: 'expired' });
 }

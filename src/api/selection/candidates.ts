@@ -73,6 +73,7 @@ export async function candidatesOf(
   status: StatusRow,
   selector: RunSelector,
 ): Promise<string[] | undefined> {
+  if (selector.run !== undefined) return [partsOfRun(selector.run)[1]];
   const { active, hasFinished, hasSucceeded, isIndexed } = planScan(status, selector);
   if (!isIndexed) return undefined;
   const found = new Set<string>();

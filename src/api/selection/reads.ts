@@ -1,6 +1,7 @@
 /** Chooses the jobs of a scan, and bounds the number of concurrent scans. */
 
 import { CodedError } from '../../base/errors.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type RetryOptions, RetryReview } from '../failures/retry-review.ts';
 import { hasMetadata, type JobScopeFields } from '../state/job-filters.ts';
@@ -17,7 +18,7 @@ export function selectionReads({ jobIndex, stored }: Pick<StoredState, 'jobIndex
   const running = { searches: 0, scans: 0 };
 
   async function jobsOf(query: ScanQuery, index: number): Promise<readonly ScannedJob[] | undefined> {
-    const { job: name, labels = {}, batch } = query.selector;
+    const { job: name, labels = {}, batch, run } = query.selector;
     if (name !== undefined) {
       const row = jobNamed(reader, name);
       if (row === undefined || query.fits?.(row.job) === false) return undefined;
@@ -25,9 +26,11 @@ export function selectionReads({ jobIndex, stored }: Pick<StoredState, 'jobIndex
     }
     // Runs may outlive the row of their batch.
     const only = batch === undefined ? undefined : reader.get(keys.batch(batch))?.job;
+    const owner = run === undefined ? undefined : (reader.get(keys.job(partsOfRun(run)[0]))?.job.name ?? '');
     const fits = (job: JobScopeFields): boolean =>
       job.name >= (query.cursor?.job ?? '') &&
       (only === undefined || job.name === only) &&
+      (owner === undefined || job.name === owner) &&
       hasMetadata(job, labels) &&
       query.fits?.(job) !== false;
     const page = await selectPage(await jobIndex.entries(index), {

@@ -29,6 +29,7 @@ import {
   JOB_PREFIX,
   jobOutputBytes,
   orderPrefix,
+  partsOfOrderKey,
   putJobOutputBytes,
   putOutput,
   readOutput,
@@ -66,6 +67,7 @@ export interface OutputActorOptions {
   readonly toServer: (server: string, message: OutputPeerMessage) => void;
   /** Whether this server's stored state shows the job as deleted. False for a job it does not know yet. */
   readonly isGone: (uid: string) => boolean;
+  readonly deletions?: RunDeletions;
   /**
    * Reports whether the node was assigned the attempt, or undefined if that cannot be determined now. The result is
    * `false` for an attempt that no longer exists.
@@ -75,6 +77,14 @@ export interface OutputActorOptions {
   readonly takeSpace?: (bytes: number) => boolean;
   /** Default 10 MB. */
   readonly jobBytesMax?: number;
+}
+
+/** What this server's stored state says about deleted runs. It is polled, so a server that was down misses nothing. */
+export interface RunDeletions {
+  /** When a run of the job was last deleted; null if none was. */
+  readonly lastMs: (uid: string) => number | null;
+  /** Whether a tail that was stored at this time belongs to a deleted run. */
+  readonly covers: (execution: string, storedAtMs: number) => boolean;
 }
 
 /** Budget for all tails of one job. The oldest are deleted first. */
@@ -108,6 +118,10 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
   #pendingBytes = 0;
   #checking = 0;
   readonly #trims = new Map<string, number>();
+  /** By job: the `order/` row from which to look for the tails of deleted runs. */
+  readonly #erasures = new Map<string, string>();
+  /** By job with tails: the last deletion that was queued there. */
+  readonly #erasedMs = new Map<string, number>();
   #isBusy = false;
   readonly #search: OutputSearch;
   readonly #parts: PartRequests;
@@ -184,7 +198,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
     this.#pendingBytes += bytes.length;
   }
 
-  /** Checks the next page of jobs for deleted ones, whose output may have arrived late or missed the deletion. */
+  /** Checks the next page of jobs for deleted jobs and runs, whose output may have arrived late or missed the deletion. */
   #sweepLater(): void {
     const range = () => ({ from: this.#sweepFrom, to: endOfPrefix(JOB_PREFIX), limit: SWEPT_JOBS });
     this.#after(SWEEP_MS, () =>
@@ -193,17 +207,27 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
         this.#sweepFrom = last === undefined || rows.length < SWEPT_JOBS ? JOB_PREFIX : `${last.key}\0`;
         const uids = rows.map(({ key }) => key.slice(JOB_PREFIX.length));
         for (const uid of uids) if (this.#options.isGone(uid)) this.#trims.set(uid, 0);
+        for (const uid of uids) this.#queueErasure(uid);
         this.#sweepLater();
         this.#next();
       }),
     );
   }
 
+  #queueErasure(uid: string): void {
+    const lastMs = this.#options.deletions?.lastMs(uid) ?? null;
+    if (lastMs === null || lastMs === this.#erasedMs.get(uid) || this.#erasures.has(uid)) return;
+    this.#erasedMs.set(uid, lastMs);
+    this.#erasures.set(uid, orderPrefix(uid));
+  }
+
   /** Runs one operation at a time, so that per-job byte counts are read only after the previous write. */
   #next(): void {
     if (this.#isBusy) return;
     const [uid] = this.#trims.keys();
+    const [erasure] = this.#erasures;
     if (uid !== undefined) this.#trim(uid);
+    else if (erasure !== undefined) this.#erase(...erasure);
     else if (this.#pending.size > 0) this.#store();
   }
 
@@ -218,6 +242,8 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       if (bytes >= BATCH_BYTES_MAX) break;
       bytes += pending.bytes.length;
       batch.push([execution, pending.node]);
+      // A node that was down delivers its output late. It is acknowledged, so that the node drops its own copy.
+      if (this.#options.deletions?.covers(execution, Number.POSITIVE_INFINITY)) continue;
       writes.push(...putOutput(execution, pending.bytes, nowMs));
       const uid = uidOfAttempt(execution);
       jobBytes.set(uid, (jobBytes.get(uid) ?? jobOutputBytes(storage, uid)) + pending.bytes.length);
@@ -251,8 +277,29 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       }
       // A full page may have more rows behind it, so the job stays queued.
       if (total <= bytesMax || rows.length < TRIM_ROWS) this.#trims.delete(uid);
+      if (total <= 0) this.#erasedMs.delete(uid);
       writes.push(putJobOutputBytes(uid, total));
       this.#write(writes, () => {});
+    });
+  }
+
+  #erase(uid: string, from: string): void {
+    const { storage, deletions } = this.#options;
+    this.#isBusy = true;
+    this.#scan({ from, to: endOfPrefix(orderPrefix(uid)), limit: TRIM_ROWS }, (rows) => {
+      let total = jobOutputBytes(storage, uid);
+      const writes: Write[] = [];
+      for (const { key } of rows) {
+        const { execution, storedAtMs } = partsOfOrderKey(key);
+        if (!deletions?.covers(execution, storedAtMs)) continue;
+        const { writes: deletes, freedBytes } = deleteOutput(storage, key);
+        writes.push(...deletes);
+        total -= freedBytes;
+      }
+      if (rows.length < TRIM_ROWS) this.#erasures.delete(uid);
+      else this.#erasures.set(uid, `${rows.at(-1)?.key}\0`);
+      if (total <= 0) this.#erasedMs.delete(uid);
+      this.#write([...writes, putJobOutputBytes(uid, total)], () => {});
     });
   }
 

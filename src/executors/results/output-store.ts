@@ -61,6 +61,11 @@ export function orderPrefix(uid: string): string {
   return `${ORDER_PREFIX}${uid}/`;
 }
 
+export function partsOfOrderKey(orderKey: string): { readonly execution: string; readonly storedAtMs: number } {
+  const [, , storedAt, execution = ''] = orderKey.split('/');
+  return { execution, storedAtMs: Number(storedAt) };
+}
+
 /** Returns the writes that delete the tail of an `order/` row, and the number of bytes freed. */
 export function deleteOutput(storage: Storage, orderKey: string): { writes: readonly Write[]; freedBytes: number } {
   const execution = orderKey.slice(orderKey.lastIndexOf('/') + 1);
@@ -75,13 +80,13 @@ export function moveOutput(
   renamed: (execution: string) => string,
   nowMs: number,
 ): readonly Write[] {
-  const [, , storedAt, execution = ''] = orderKey.split('/');
-  const isMoved = Number(storedAt) > nowMs || renamed(execution) !== execution;
+  const { execution, storedAtMs } = partsOfOrderKey(orderKey);
+  const isMoved = storedAtMs > nowMs || renamed(execution) !== execution;
   const bytes = isMoved ? readOutput(storage, execution) : undefined;
   if (bytes === undefined) return [];
   return [
     ...deleteOutput(storage, orderKey).writes,
-    ...putOutput(renamed(execution), bytes, Math.min(Number(storedAt), nowMs)),
+    ...putOutput(renamed(execution), bytes, Math.min(storedAtMs, nowMs)),
   ];
 }
 

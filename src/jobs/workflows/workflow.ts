@@ -15,6 +15,8 @@ export interface WorkflowContext extends LogicalTime {
   readonly inputs?: InputValues;
   /** The number of the root's inputs that were too large to pass on. */
   readonly omittedInputs?: number;
+  /** The run that had these inputs was deleted, so nothing can run with them again. */
+  readonly areInputsDeleted?: true;
   /** In a run's context: the branch of its step, unless that is the main one. */
   readonly branch?: string;
 }

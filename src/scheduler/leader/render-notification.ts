@@ -21,7 +21,12 @@ import { clusterNotification, incidentNotification } from '../../messages/render
 import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { lostAgentOfRun } from '../state/failures/lost-agent.ts';
-import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
+import {
+  type MessageRow,
+  type NotifiedEvent,
+  type RunSummary,
+  withoutOutput,
+} from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { findRun, stateOfRun } from '../state/model/run-lookup.ts';
 import type { Roster } from './cache/roster.ts';
@@ -29,9 +34,11 @@ import type { Leader } from './leader.ts';
 
 export function notificationFromRow(
   state: State,
-  { about, undelivered }: MessageRow,
+  { about: stored, undelivered }: MessageRow,
   { cache }: Pick<Leader, 'cache'>,
 ): DeliveryRequest {
+  const subject = stored.type === 'news' ? stored.run?.id : stored.type === 'output' ? stored.run : undefined;
+  const about = subject !== undefined && findRun(state, subject)?.isDeleted ? withoutOutput(stored) : stored;
   const mayBeRepeated = undelivered?.some(({ mayHaveIt }) => mayHaveIt) ?? false;
   const receivers = undelivered?.map(({ receiver }) => receiver) ?? [''];
   const only = receivers.includes('') ? null : receivers;

@@ -21,6 +21,7 @@ function setup(jobBytesMax = 1_000_000) {
   const confirmed: string[] = [];
   const stops: unknown[] = [];
   const deletedJobs = new Set<string>();
+  const deletedAttempts = new Set<string>();
   const system = new ActorSystem({
     thread: 'main',
     clock,
@@ -40,6 +41,7 @@ function setup(jobBytesMax = 1_000_000) {
       others: () => ['s2', 's3'],
       toServer: (server, message) => peerMessages.push([server, message]),
       isGone: (uid) => deletedJobs.has(uid),
+      deletions: { lastMs: () => deletedAttempts.size || null, covers: (execution) => deletedAttempts.has(execution) },
       jobBytesMax,
     }),
   });
@@ -77,6 +79,7 @@ function setup(jobBytesMax = 1_000_000) {
     confirmed,
     stops,
     deletedJobs,
+    deletedAttempts,
     peerMessages,
     settle,
     send,
@@ -113,6 +116,24 @@ test('an output tail that is already stored is confirmed again without a write',
 
   assert.deepEqual(confirmed, ['a1 0-1-s1-0-1', 'a2 0-1-s1-0-1']);
   assert.equal(database.size, rows);
+});
+
+test('the output of deleted runs is erased at the next check, and not stored if it arrives late', () => {
+  const { database, storage, confirmed, deletedAttempts, settle, send } = setup();
+  const executions = Array.from({ length: 300 }, (_, index) => `0-1-s${index}-0-1`);
+  send(executions.map((execution) => outputMessage(execution, bytesOf(100))));
+  settle(10);
+  const stored = () => executions.filter((execution) => readOutput(storage, execution) !== undefined);
+
+  for (const execution of executions.slice(1)) deletedAttempts.add(execution);
+  settle(61_000);
+  assert.deepEqual(stored(), executions.slice(0, 1));
+  deletedAttempts.add('0-1-s0-0-1');
+  settle(61_000);
+  send([outputMessage('0-1-s7-0-1', bytesOf(100))], 'late');
+  settle(10);
+
+  assert.deepEqual([database.size, confirmed.at(-1)], [0, 'late 0-1-s7-0-1']);
 });
 
 test('a corrupt output tail is neither stored nor confirmed', () => {

@@ -28,6 +28,7 @@ import { checkAuditRecord } from './audit-checks.ts';
 import { CheckpointChecks } from './checkpoint-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
+import { DeletionChecks } from './deletion-checks.ts';
 import { EnqueueOptionChecks } from './enqueue-option-checks.ts';
 import { commandsOf } from './entry-commands.ts';
 import { checkRecordedError } from './error-checks.ts';
@@ -100,6 +101,7 @@ export class Invariants {
   readonly voters = new Voters();
   readonly events = new EventChecks();
   readonly payloads = new PayloadChecks();
+  readonly deletions = new DeletionChecks();
   readonly checkpoints = new CheckpointChecks();
   readonly workflows = new WorkflowChecks();
   readonly migration = new MigrationChecks();
@@ -232,6 +234,7 @@ export class Invariants {
     }
     const subcommands = commands.map(([subcommand]) => subcommand);
     this.#keyOrder.applied(writes, subcommands, meta.loggedMs, (uid) => jobRow(state, uid)?.job);
+    this.deletions.applied(state, subcommands, writes);
     this.migration.applied(state, subcommands, writes);
     this.positions.applied(state, subcommands, writes);
     this.#policies.checkUsage(state);

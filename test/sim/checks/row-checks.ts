@@ -17,7 +17,9 @@ import { Violation } from './violation.ts';
 /** Omits the comparison with schedules, and so is cheap enough while the backlog from the faults is still there. */
 export async function checkStoredRows(world: World): Promise<void> {
   const rows = (await rowsOnDisk(world)).filter(({ key }) => key !== HASH_KEY);
-  asViolation(() => checkRows(new Map(rows.map(({ key, value }) => [key, decodeRow<StateRow>(value)]))));
+  const decoded = new Map(rows.map(({ key, value }) => [key, decodeRow<StateRow>(value)]));
+  asViolation(() => checkRows(decoded));
+  world.invariants.deletions.checkRows(decoded);
 }
 
 export async function checkAllRows(world: World): Promise<void> {
@@ -34,6 +36,7 @@ export async function checkAllRows(world: World): Promise<void> {
     rows.map(({ key }) => key),
   );
   asViolation(() => checkState(machine));
+  world.invariants.deletions.checkRows(machine.rows());
 }
 
 function asViolation(assertRows: () => void): void {

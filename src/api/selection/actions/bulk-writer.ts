@@ -1,8 +1,10 @@
 /** Submits the matches of a bulk action to the log, and counts the outcomes. A preview predicts them instead. */
 
 import { CodedError } from '../../../base/errors.ts';
+import { sha256Hex } from '../../../base/hash.ts';
 import type { Acted, ActOnRuns, BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
 import { runView } from '../../../scheduler/state/model/reader.ts';
+import { deletionRefusal } from '../../../scheduler/state/model/run-deletion.ts';
 import { runsPerEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { missingParentsError } from '../../failures/missing-parents.ts';
 import type { Obstacle, RetryReview } from '../../failures/retry-review.ts';
@@ -16,7 +18,7 @@ import type { Match } from '../scan-step.ts';
 import { claimKey } from './claim-key.ts';
 
 const SELECTOR_LENGTH_MAX = 1_000;
-const DESCRIBED = [...Object.keys(SELECTOR_PARAMS), 'run', 'only'];
+const DESCRIBED = [...Object.keys(SELECTOR_PARAMS), 'only'];
 
 interface WriterOptions {
   readonly review: RetryReview | undefined;
@@ -52,7 +54,7 @@ export class BulkWriter {
     this.#review = review;
     this.#context = context;
     this.#request = request;
-    this.#shared = { ...shared, ...review?.options, selector: describeSelector(request.query) };
+    this.#shared = { ...shared, ...review?.options, selector: describeSelector(request.query, shared.action) };
   }
 
   get action(): BulkAction {
@@ -91,9 +93,10 @@ export class BulkWriter {
         continue;
       }
       try {
-        while (left.length > 0) {
+        for (let round = 0; left.length > 0;) {
           const runs = left.slice(0, runsPerEntry(this.action)).map(({ row }) => row.id);
-          const acted = await this.#submit({ name, runs, floorMs: floors.get(name) ?? 0 });
+          const acted = await this.#submit({ name, runs, floorMs: floors.get(name) ?? 0 }, round);
+          round = acted.handled === 0 ? round + 1 : 0;
           this.changed += acted.changed;
           for (const [reason, count] of Object.entries(acted.skipped)) this.#skip(reason, count, acted.skippedBecause);
           floors.set(name, acted.floorMs);
@@ -115,14 +118,24 @@ export class BulkWriter {
     return to && withFloor(to);
   }
 
+  /** Whether an earlier request with the same ID has changed a run that no longer exists. */
+  async hasChanged(name: string, run: string): Promise<boolean> {
+    if (this.isPreview || this.#request.requestId === undefined) return false;
+    return (await this.#submit({ name, runs: [run], floorMs: 0 })).skipped['gone'] === undefined;
+  }
+
   #mayEndEarly(error: unknown): error is CodedError {
     return this.#isOfQueue ? error instanceof CodedError && this.changed > 0 : isItemRefusal(error) && this.matched > 0;
   }
 
-  /** Finds the retries that would bypass `after`, or the token's scope. */
+  /** Finds the retries that would bypass `after`, or the token's scope, and the deletions that would be refused. */
   async #refusalsOf(name: string, matches: readonly Match[]): Promise<ReadonlyMap<Match, CodedError>> {
     const { backend, mayRun } = this.#context;
     const refusals = new Map<Match, CodedError>();
+    for (const match of this.action === 'delete' ? matches : []) {
+      const refusal = deletionRefusal(match.reader, match.row);
+      if (refusal !== undefined) refusals.set(match, new CodedError(refusal.code, refusal.message));
+    }
     const view = this.action === 'retry' && !this.#isOfQueue ? (await backend.jobs.get(name))?.job : undefined;
     if (view === undefined) return refusals;
     for (const match of matches)
@@ -137,9 +150,10 @@ export class BulkWriter {
     return refusals;
   }
 
-  async #submit(part: Pick<ActOnRuns, 'name' | 'runs' | 'floorMs'>): Promise<Acted> {
+  /** `round` counts the entries that have each deleted only a part of the first run. */
+  async #submit(part: Pick<ActOnRuns, 'name' | 'runs' | 'floorMs'>, round = 0): Promise<Acted> {
     const intent = { type: 'act-on-runs', ...this.#shared, ...part } as const;
-    const identity = { part: [this.action, part.runs], body: intent.selector };
+    const identity = { part: [this.action, part.runs, ...(round === 0 ? [] : [round])], body: intent.selector };
     return expectResult(await submitPart(this.#context, this.#request, intent, identity), 'acted');
   }
 
@@ -157,8 +171,11 @@ export class BulkWriter {
   }
 }
 
-function describeSelector(query: Query): string {
-  const fields = Object.entries(query)
+function describeSelector(query: Query, action: BulkAction): string {
+  // The audit log must not quote what was deleted. The hash still tells two requests apart.
+  const isHidden = action === 'delete' && typeof query['text'] === 'string';
+  const shown = isHidden ? { ...query, text: `sha256:${sha256Hex(String(query['text'])).slice(0, 8)}` } : query;
+  const fields = Object.entries(shown)
     .filter(([field]) => DESCRIBED.includes(field.replace(/\[.*$/s, '')))
     .map(([field, value]) => `${field}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   return shorten(fields.sort().join(' ') || 'all=true', SELECTOR_LENGTH_MAX);

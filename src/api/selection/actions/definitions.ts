@@ -1,7 +1,7 @@
 import { type OperationDefinition, PREVIEW, param, RETRY_PARAMS } from '../../operation-definition.ts';
 import { yesOrNo } from '../../query-parsers.ts';
 import { SCAN_PARAMS } from '../definitions.ts';
-import { CHANGED_RUNS } from './schemas.ts';
+import { CHANGED_RUNS, DELETED_RUNS } from './schemas.ts';
 
 export const ACTION_PARAMS = {
   ...SCAN_PARAMS,
@@ -41,5 +41,20 @@ export const ACTION_OPERATIONS = {
     http: ['POST /v1/runs/discard'],
     nats: 'runs.discard',
     ...ACTION,
+  },
+  'runs-delete': {
+    does: 'deletes the finished runs that match a selector, with their payloads, results, checkpoints and output. Follow `next` until it is null',
+    http: ['POST /v1/runs/delete'],
+    nats: 'runs.delete',
+    ...ACTION,
+    answer: DELETED_RUNS,
+  },
+  'run-delete': {
+    does: 'deletes a finished run, with its payload, result, checkpoint and output',
+    http: ['DELETE /v1/runs/:id'],
+    nats: 'run.delete',
+    ...ACTION,
+    query: { preview: PREVIEW },
+    answer: DELETED_RUNS,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -17,7 +17,7 @@ import { isOwed, keptFailureOf } from '../../runs/run-fields.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, selectsBeyond } from '../../runs/selector.ts';
 import { listedMatch } from '../handlers.ts';
 import { droppedFailures } from '../replay-runs.ts';
-import { periodWarnings, readSelection, writeProgress } from '../scan.ts';
+import { periodWarnings, readSelection, type Selection, writeProgress } from '../scan.ts';
 import type { Match, ScanOrder } from '../scan-step.ts';
 import { actOnSelection } from './act.ts';
 import { BulkWriter } from './bulk-writer.ts';
@@ -32,7 +32,9 @@ export const ACTION_HANDLERS = {
 
 export const SAMPLE_MAX = 10;
 
-const ACTIONS: Readonly<Record<BulkAction, { readonly phases: readonly RunPhase[]; readonly order: ScanOrder }>> = {
+type Action = Exclude<BulkAction, 'delete'>;
+
+const ACTIONS: Readonly<Record<Action, { readonly phases: readonly RunPhase[]; readonly order: ScanOrder }>> = {
   // Cancelling the oldest runs first would pass their slots and keys to the next selected ones.
   cancel: { phases: ACTIVE_PHASES, order: 'newest' },
   retry: { phases: ['failed', 'partially-failed', 'missed'], order: 'oldest' },
@@ -43,12 +45,21 @@ const ACTIONS: Readonly<Record<BulkAction, { readonly phases: readonly RunPhase[
 /** Beyond this number, only jobs with a matching run are checked for dropped runs. */
 const CHECKED_JOBS_MAX = 1_000;
 
-async function act(context: ApiContext, request: ApiRequest, action: BulkAction): Promise<ApiResponse> {
+/** Refuses an empty selector, unless the request asks for all runs. */
+export async function readActionSelection(
+  context: ApiContext,
+  request: ApiRequest,
+): Promise<{ readonly selection: Selection; readonly isPreview: boolean }> {
   await context.backend.catchUp();
-  const given = await readSelection(context, request);
+  const selection = await readSelection(context, request);
   const { all, preview } = readFields(ACTION_PARAMS, request.query);
-  if (all !== 'true' && !selectsBeyond(given.selector))
+  if (all !== 'true' && !selectsBeyond(selection.selector))
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
+  return { selection, isPreview: preview === 'true' };
+}
+
+async function act(context: ApiContext, request: ApiRequest, action: Action): Promise<ApiResponse> {
+  const { selection: given, isPreview } = await readActionSelection(context, request);
   // Retrying a tenant's finished runs must not bring back the flood that was just cancelled.
   const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));
   const sparesExpired = action === 'retry' && !/missed/i.test(String(request.query['phase']));
@@ -71,7 +82,6 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     return true;
   };
   const review = action === 'retry' ? startReview(context, request) : undefined;
-  const isPreview = preview === 'true';
   const writer = new BulkWriter(
     context,
     request,

@@ -35,7 +35,13 @@ export function retryQuery({ asScheduled }: Pick<BulkFlags, 'asScheduled'>): Que
   return asScheduled ? { as_scheduled: 'true' } : {};
 }
 
-const PARTICIPLES = { cancel: 'cancelled', retry: 'retried', now: 'made due', discard: 'discarded' } as const;
+const PARTICIPLES = {
+  cancel: 'cancelled',
+  retry: 'retried',
+  now: 'made due',
+  discard: 'discarded',
+  delete: 'deleted',
+} as const;
 type Action = keyof typeof PARTICIPLES;
 
 /** Reasons for skipping a run that has moved on by itself, which is no failure. */
@@ -60,9 +66,13 @@ export function hasBulkFlags(flags: BulkFlags): boolean {
   return flags.all === true || flags.dryRun === true || Object.keys(selectorQuery(flags)).length > 0;
 }
 
+export function bulkQuery(flags: BulkFlags): Query {
+  return { ...selectorQuery(flags), ...retryQuery(flags), ...(flags.all && { all: 'true' }) };
+}
+
 /** Returns the exit code: 1 if a run was refused, or if a retry is incomplete because of retention. */
 export async function bulkAction(session: Session, action: Action, flags: BulkFlags): Promise<number> {
-  const query = { ...selectorQuery(flags), ...retryQuery(flags), ...(flags.all && { all: 'true' }) };
+  const query = bulkQuery(flags);
   const noteIfEmpty = (result: BulkResult): BulkResult => {
     if (result.matched === 0) noteNoMatch(session, flags);
     return result;
@@ -85,8 +95,15 @@ export async function bulkAction(session: Session, action: Action, flags: BulkFl
     session.warn(`${pluralize(count, 'run')} skipped: ${reason}`);
   if (total.skipped_because !== undefined) session.warn(`for example, ${total.skipped_because}`);
   noteIfEmpty(total);
+  if (action === 'delete') warnOfRemains(session, total);
   if (dropped.warn(session)) return 1;
   return Object.keys(total.skipped).every((reason) => OVERTAKEN.includes(reason)) ? 0 : 1;
+}
+
+/** Names the selected runs whose data a deletion does not reach. */
+function warnOfRemains(session: Session, { active_runs: active = 0, skipped_payloads: unread = 0 }: Preview): void {
+  if (active > 0) session.warn(`not deleted: ${pluralize(active, 'active run')}; use carillon run cancel first`);
+  if (unread > 0) session.warn(`--text has not searched ${pluralize(unread, 'large payload')}`);
 }
 
 /** Collects the failures that retention has dropped from the responses to a retry. */
@@ -118,7 +135,7 @@ export function previewOf(session: Session, action: Action, query: Query): Promi
   );
 }
 
-interface Preview extends Partial<Pick<BulkResult, 'skipped' | 'skipped_because'>> {
+interface Preview extends Partial<Omit<BulkResult, 'sample'>> {
   /** Includes the skipped runs. */
   readonly matched: number;
   readonly sample: readonly Partial<ListedRun>[];
@@ -158,9 +175,17 @@ export function printPreview(session: Session, action: Action, preview: Preview)
           '',
         );
   const more = rows.length > 0 && matched > rows.length ? `and ${matched - rows.length} more\n` : '';
-  const text = `${list}${more}dry run: ${pluralize(matched, 'run')} would be ${PARTICIPLES[action]}`;
-  session.print(`${session.isJson ? JSON.stringify({ matched, changed: 0, sample }) : text}\n`);
+  const { open_failures, purged_runs, active_runs } = preview;
+  const text = `${list}${more}dry run: ${pluralize(matched, 'run')} would be ${PARTICIPLES[action]}${describeLosses(preview)}`;
+  const json = { matched, changed: 0, open_failures, purged_runs, active_runs, sample };
+  session.print(`${session.isJson ? JSON.stringify(json) : text}\n`);
   for (const [reason, count] of skipped) session.warn(`${pluralize(count, 'run')} would be skipped: ${reason}`);
   if (preview.skipped_because !== undefined) session.warn(`for example, ${preview.skipped_because}`);
+  if (action === 'delete') warnOfRemains(session, preview);
   return 0;
+}
+
+/** For a deletion: the runs whose work can no longer be repeated afterwards. */
+export function describeLosses({ open_failures: failures = 0, purged_runs: purged = 0 }: Preview): string {
+  return failures + purged === 0 ? '' : ` (${pluralize(failures, 'open failure')}, ${pluralize(purged, 'purged run')})`;
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
 
 export function runCommands(typed?: string): Promise<Command> {
-  const description = 'list, count, inspect, wait for, retry and cancel runs';
+  const description = 'list, count, inspect, wait for, retry, cancel and delete runs';
   return commandGroup({ name: 'run', description, loaders: LOADERS, suggestions: SUGGESTIONS }, typed);
 }
 
@@ -23,6 +23,7 @@ const LOADERS: CommandLoaders = {
   stop,
   cancel: stop,
   discard: async () => (await import('./discard.ts')).addRunDiscard,
+  delete: async () => (await import('./delete.ts')).addRunDelete,
   logs: async () => (await import('./logs.ts')).addRunLogs,
 };
 

@@ -28,6 +28,7 @@ import { jobView, runView } from '../model/reader.ts';
 import type { RequestRow, StoredJob } from '../model/request-row.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { findUndeletedRun } from '../model/run-lookup.ts';
 import { hasEnded } from '../model/run-row.ts';
 import { type ApplyContext, jobRow } from './apply-context.ts';
 import { hasDeletedItself, putHeldResponse, putResponse, unexpiredRow } from './response-expiry.ts';
@@ -160,8 +161,8 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   if (answer.type === 'jobs') return { type: 'jobs', jobs: answer.jobs.map((stored) => rebuildJob(state, stored)) };
   if (answer.type === 'runs')
     return { ...answer, runs: answer.runs.map((kept) => (kept.type === 'run' ? rebuildRun(state, kept) : kept)) };
-  const [uid, key] = partsOfRun(answer.run);
-  const run = state.get(keys.run(uid, key));
+  const [uid] = partsOfRun(answer.run);
+  const run = findUndeletedRun(state, answer.run);
   const job = jobRow(state, uid) as JobRow | undefined;
   if (job === undefined && !hasDeletedItself(state, uid)) return notFound(deletedRunMessage(answer.run));
   if (job === undefined || run === undefined) return { type: 'refused', code: 'not-found', ...removedRun(answer.run) };
@@ -170,10 +171,10 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
 }
 
 function rebuildRun(state: State, kept: { readonly run: string; readonly isRepeated?: true }): RunOutcome {
-  const [uid, key] = partsOfRun(kept.run);
+  const [uid] = partsOfRun(kept.run);
   // A deleted job's runs are removed gradually, so the row may still exist.
   if (!state.has(keys.job(uid)) && !hasDeletedItself(state, uid)) return notFound(deletedRunMessage(kept.run));
-  const run = state.get(keys.run(uid, key));
+  const run = findUndeletedRun(state, kept.run);
   if (run === undefined) return { type: 'refused', code: 'not-found', ...removedRun(kept.run), removedRun: kept.run };
   return { ...kept, type: 'run', run: runView(run) };
 }

@@ -123,7 +123,7 @@ const WRITES = {
     jobUid: uidByName,
     addedRuns: ({ action, runs }) => (action === 'retry' ? runs.length : 0),
     needsSpace: ({ action }) => action === 'retry',
-    quarantineGuard: ({ action, name }) => (action === 'discard' || action === 'cancel' ? undefined : name),
+    quarantineGuard: ({ action, name }) => (action === 'retry' || action === 'now' ? name : undefined),
     audit: ({ action, operation = `runs-${action}` }) => ['run', operation],
   },
   'restore-runs': {

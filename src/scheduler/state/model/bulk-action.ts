@@ -3,7 +3,7 @@
 import { isProblem, type RunPhase } from '../../../jobs/run.ts';
 import { hasEnded, type RunRow, stateOf } from './run-row.ts';
 
-export const BULK_ACTIONS = ['cancel', 'retry', 'now', 'discard'] as const;
+export const BULK_ACTIONS = ['cancel', 'retry', 'now', 'discard', 'delete'] as const;
 export type BulkAction = (typeof BULK_ACTIONS)[number];
 
 export interface ActOnRuns {
@@ -29,7 +29,7 @@ export interface ActOnRuns {
 export interface Acted {
   readonly type: 'acted';
   readonly atMs: number;
-  /** How many of the runs fitted into the entry. */
+  /** How many of the runs fitted into the entry. With 0, it has deleted a part of the first run. */
   readonly handled: number;
   readonly changed: number;
   /** The other handled runs, by reason: `phase-changed`, `gone`, `already-done` or an error code. */
@@ -49,6 +49,8 @@ export function appliesTo(action: BulkAction, run: RunRow, isKept: boolean): boo
       return run.phase === 'delayed' || run.phase === 'retrying';
     case 'discard':
       return isKept;
+    case 'delete':
+      return hasEnded(run);
     case 'retry':
       return (isProblem(stateOf(run)) || run.phase === 'cancelled') && (run.retriedAs ?? run.isDiscarded) === undefined;
   }

@@ -72,6 +72,12 @@ export interface MessageRow {
   readonly undelivered: readonly Undelivered[] | null;
 }
 
+/** Removes what a run's handler has written. */
+export function withoutOutput(about: MessageRow['about']): MessageRow['about'] {
+  if (about.type === 'output') return { ...about, output: '' };
+  return about.type === 'news' && about.run ? { ...about, run: { ...about.run, output: '', reason: '' } } : about;
+}
+
 /** Stored in the cluster-wide `MetaRow`. */
 export interface MessageCounts {
   /** Number of the next row. */

@@ -13,6 +13,12 @@ export function findRun(source: RowLookup, id: string): RunRow | undefined {
   return source.get(keys.runById(id));
 }
 
+/** Like `findRun`, but without the stub of a deleted run. */
+export function findUndeletedRun(source: RowLookup, id: string): RunRow | undefined {
+  const run = findRun(source, id);
+  return run?.isDeleted ? undefined : run;
+}
+
 export function stateOfRun(source: RowLookup, id: string): RunState | undefined {
   const run = findRun(source, id);
   return run && stateOf(run);

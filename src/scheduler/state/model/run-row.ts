@@ -86,6 +86,8 @@ export interface RunNotes {
   readonly isStopped?: true;
   /** A purge cancelled it, which may be undone. */
   readonly wasPurged?: true;
+  /** The row is only the stub of a deleted run (`run-deletion.ts`). */
+  readonly isDeleted?: true;
   /** Absent if another run replaced it. */
   readonly stoppedBy?: Caller;
   /** The last caller who updated or postponed the run by its key. */

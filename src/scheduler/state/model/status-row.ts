@@ -44,6 +44,8 @@ export interface StatusRow extends ResultSummary {
   /** Likewise for older failed runs. */
   readonly failedFirst: number;
   readonly failedNext: number;
+  /** When a run was last deleted (`delete-runs.ts`). Each server then checks its output store. */
+  readonly lastDeletionMs: number | null;
   /** Failures after this time are retained. 0: all of them; null: no run was dropped, or only before level 7. */
   readonly failuresSinceMs: number | null;
   /** When the newest dropped run ended that had not failed. Null also if it was dropped before level 17. */
@@ -308,6 +310,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   statisticsPages: null,
   restoredStatistics: null,
   lastDroppedMs: null,
+  lastDeletionMs: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

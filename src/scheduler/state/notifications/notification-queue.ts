@@ -13,7 +13,8 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
-import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import { type MessageCounts, type MessageRow, NO_MESSAGES, withoutOutput } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
 type Settle = Extract<Command, { type: 'settle-messages' }>;
@@ -108,7 +109,9 @@ function enqueue(state: State, dueMs: number, row: Omit<MessageRow, 'term'>, num
 
 function abandon({ state, loggedMs }: ApplyContext, row: Omit<MessageRow, 'term'>): void {
   const { undeliveredFirst, undeliveredNext } = state.meta.messages ?? NO_MESSAGES;
-  state.create(keys.undelivered(undeliveredNext), { ...row, triedMs: loggedMs, term: state.meta.appliedTerm });
+  // It is never sent again, and must not keep the output of a run that is deleted later.
+  const about = hasFeature(state, 'run-deletion') ? withoutOutput(row.about) : row.about;
+  state.create(keys.undelivered(undeliveredNext), { ...row, about, triedMs: loggedMs, term: state.meta.appliedTerm });
   let dropped = 0;
   for (; dropped < DROPPED_MAX; dropped += 1) {
     const key = keys.undelivered(undeliveredFirst + dropped);

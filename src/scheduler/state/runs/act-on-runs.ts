@@ -1,4 +1,4 @@
-/** Cancels, promotes, retries or discards a list of runs. Each is checked again, since it may have changed after the scan. */
+/** Cancels, promotes, retries, discards or deletes a list of runs. Each is checked again, since it may have changed after the scan. */
 
 import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
@@ -8,20 +8,22 @@ import { isPurged } from '../core/purged-runs.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { type ActOnRuns, appliesTo, type BulkAction } from '../model/bulk-action.ts';
 import type { RetryPlaces } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
-import { backoffsOf, findRun } from '../model/run-lookup.ts';
-import { isFannedOut, type RunRow } from '../model/run-row.ts';
+import { backoffsOf, findUndeletedRun } from '../model/run-lookup.ts';
+import { type EndedRun, isFannedOut, type RunRow } from '../model/run-row.ts';
 import { Promoter } from '../queue/promote-runs.ts';
 import { cancelActiveRun } from './apply-ends.ts';
 import { jobToRun } from './apply-enqueue.ts';
 import { cancelIfPurged } from './apply-queue-purge.ts';
+import { deleteFinishedRun } from './delete-runs.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { isOpenFailure, markSettled } from './record-repairs.ts';
 import { scheduleRetention } from './retention.ts';
 import { isEntryFull, runsPerEntry, settle } from './settle-failures.ts';
 
-type Outcome = 'changed' | 'phase-changed' | 'gone' | 'already-done' | Refusal;
+type Outcome = 'changed' | 'phase-changed' | 'gone' | 'already-done' | 'unfinished' | Refusal;
 
 /** Handles at least the first run, and stops where the entry's budget or the job's backlog is full. */
 export function actOnRuns(applying: ApplyContext, request: ActOnRuns & RetryPlaces): Applied {
@@ -29,6 +31,8 @@ export function actOnRuns(applying: ApplyContext, request: ActOnRuns & RetryPlac
   const { name, action, runs, floorMs = 0 } = request;
   const none = { type: 'acted', atMs: applying.loggedMs, handled: 0, changed: 0, skipped: {}, floorMs } as const;
   if (runs.length === 0) return { result: none, answer: none };
+  if (action === 'delete' && !hasFeature(state, 'run-deletion'))
+    return refused('conflict', 'runs cannot be deleted until all servers have been upgraded');
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const runnable = action === 'retry' ? jobToRun(applying, { name, uid: row.uid }) : row;
@@ -39,8 +43,9 @@ export function actOnRuns(applying: ApplyContext, request: ActOnRuns & RetryPlac
   let [handled, weight, payloadBytes] = [0, 0, 0];
   for (const id of runs) {
     if (handled > 0 && (weight >= runsPerEntry(action) || isEntryFull(applying, payloadBytes))) break;
-    const run = parseRunId(id)?.uid === row.uid ? findRun(state, id) : undefined;
+    const run = parseRunId(id)?.uid === row.uid ? findUndeletedRun(state, id) : undefined;
     const outcome = run === undefined ? 'gone' : actOnRun(applying, { row, run, promoter }, request);
+    if (outcome === 'unfinished') break;
     if (typeof outcome !== 'string') {
       if (outcome.code === 'overloaded' && handled === 0) return { result: outcome, answer: outcome };
       if (outcome.code === 'overloaded') break;
@@ -88,6 +93,7 @@ function actOnRun(
     return 'changed';
   }
   if (!appliesTo(action, run, isKept)) return 'already-done';
+  if (action === 'delete') return deleteFinishedRun(applying, run as EndedRun);
   if (action === 'cancel') {
     const signed = signature.by === undefined ? run : { ...run, stoppedBy: signature.by };
     if (!cancelIfPurged(applying, run)) cancelActiveRun(applying, signed);

@@ -187,7 +187,7 @@ function nextActive(state: State, uid: string, row: PurgeRow): { run: string; re
  * if the rest fits. An active run that holds shared-limit units is removed whole, because its attempts must be counted
  * together.
  */
-function shrinkLargeRun(applying: ApplyContext, run: RunRow): number {
+export function shrinkLargeRun(applying: ApplyContext, run: RunRow): number {
   const { state } = applying;
   if (!isLarge(run) || (!hasEnded(run) && run.holds !== undefined)) return 0;
   const [uid, key] = partsOfRun(run.id);
@@ -240,6 +240,13 @@ export function dropRun(applying: ApplyContext, run: RunRow): void {
     endStepOfRun(applying, run);
     if (run.request !== undefined) abandonResponse(applying, run.request);
   }
+  dropRunData(applying, run);
+  deleteRun(applying, run.id);
+}
+
+/** Removes a run's further rows: its waits, attempts, payload, result and checkpoints. */
+export function dropRunData(applying: ApplyContext, run: RunRow): void {
+  const { state } = applying;
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     endTargetWait(applying, run, ordinal);
     const rows = attemptsOfTarget(state, run, ordinal) - (ordinal === 0 ? 1 : 0);
@@ -249,5 +256,4 @@ export function dropRun(applying: ApplyContext, run: RunRow): void {
   releasePayload(applying, run);
   deleteResult(applying, run);
   deleteCheckpoints(applying, run);
-  deleteRun(applying, run.id);
 }

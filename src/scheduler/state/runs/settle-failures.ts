@@ -21,6 +21,7 @@ import { overlapRefusal, type RetryTiming, retryTiming } from '../model/retry-ti
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { expiryStartOf, hasExpired } from '../model/run-expiry.ts';
+import { findUndeletedRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { isPlainTime, unitOfRun } from '../model/unit-index.ts';
 import { reservedUntilMs } from '../queue/run-keys.ts';
@@ -67,7 +68,7 @@ export function settleFailures(applying: ApplyContext, request: SettleFailures &
   let payloadBytes = 0;
   for (const id of runs.slice(0, runsPerEntry(action))) {
     if (isEntryFull(applying, payloadBytes)) break;
-    const run = parseRunId(id)?.uid === row.uid ? state.get(keys.run(...partsOfRun(id))) : undefined;
+    const run = parseRunId(id)?.uid === row.uid ? findUndeletedRun(state, id) : undefined;
     payloadBytes += JSON.stringify(run?.change ?? '').length;
     const outcome = run === undefined ? GONE : settle(applying, row, run, request);
     if (outcome.type === 'refused' && outcome.code === 'overloaded') {

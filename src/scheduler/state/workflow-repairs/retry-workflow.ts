@@ -9,7 +9,7 @@ import { locateTime } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { RetryPlaces } from '../model/command.ts';
 import type { Refusal } from '../model/intent.ts';
-import { keys } from '../model/row-keys.ts';
+import { findUndeletedRun } from '../model/run-lookup.ts';
 import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import { withQueuedOverlaps } from '../queue/serial-queues.ts';
@@ -18,7 +18,7 @@ import { oweSkippedJoins } from '../runs/owed-joins.ts';
 import { markRetried } from '../runs/record-repairs.ts';
 import { type Retried, submitRetry } from '../runs/settle-failures.ts';
 import { planReset, RETRIED_STEPS_MAX, type Reset, resetSteps } from '../workflows/reset-steps.ts';
-import { CANCELLING, isBeingCancelled } from '../workflows/retry-step.ts';
+import { CANCELLING, INPUTS_DELETED, isBeingCancelled } from '../workflows/retry-step.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
 import { continueReview, workflowChanged } from './review-workflow.ts';
 import { rootAmong, selectedBy, spareSteps } from './spare-steps.ts';
@@ -72,6 +72,7 @@ export function planRepair(
   isAlone = false,
 ): Reset | string {
   if (isBeingCancelled(workflow)) return CANCELLING;
+  if (workflow.areInputsDeleted) return INPUTS_DELETED;
   const reset = planReset(applying, workflow, isSelected);
   if (reset === undefined) return `it has more than ${RETRIED_STEPS_MAX} jobs; use carillon run again`;
   // A waiting descendant would start after the rerun, or with the result that it replaces.
@@ -92,7 +93,7 @@ function retryRoot(
   const { job: name, run: earlier, hasOverrides, parents } = step;
   const row = refusedByQuarantine(state, name) ?? runnableJob(applying, name);
   if (row.type === 'refused') return row;
-  const run = earlier === undefined ? undefined : state.get(keys.run(...partsOfRun(earlier)));
+  const run = earlier === undefined ? undefined : findUndeletedRun(state, earlier);
   if (run === undefined && hasOverrides === true)
     return { type: 'refused', code: 'conflict', message: `run ${earlier} and its payload are no longer retained` };
   const cause = earlier === undefined ? CAUSE.schedule : causeOfRun(earlier);

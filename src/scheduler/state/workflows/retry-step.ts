@@ -12,6 +12,7 @@ import { stepRow } from './steps.ts';
 /** A workflow run with this many retries refuses those that would add a branch. */
 const BRANCHING_RETRIES_MAX = 10_000;
 export const CANCELLING = 'it is still being cancelled';
+export const INPUTS_DELETED = 'its inputs were deleted with its first run; start a new run instead';
 
 /** The new run takes its place in its step if it can, and otherwise opens a branch. */
 export function retryStepRun(
@@ -22,8 +23,10 @@ export function retryStepRun(
 ): SettleOutcome {
   const { id } = context;
   const workflow = findWorkflow(applying.state, id);
-  if (workflow === undefined) return submit({ type: 'copy', context });
   const refuse = (message: string, code: Refusal['code'] = 'conflict'): Refusal => ({ type: 'refused', code, message });
+  if (context.areInputsDeleted || workflow?.areInputsDeleted)
+    return refuse(`workflow run ${id} cannot be retried: ${INPUTS_DELETED}`);
+  if (workflow === undefined) return submit({ type: 'copy', context });
   const step = stepRow(applying.state, id, run.job, context.branch);
   const isCurrent = step?.run === run.id;
   if (isCurrent && step.state === 'waiting') return refuse(`the retry of workflow run ${id} will run it again`);

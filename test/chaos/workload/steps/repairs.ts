@@ -1,5 +1,6 @@
-/** Steps that cancel, start, retry and discard runs. Each creates the run that it refers to. */
+/** Steps that cancel, start, retry, discard and delete runs. Each creates the run that it refers to. */
 
+import { levelOf } from '../../../../src/base/features.ts';
 import type { BulkAction } from '../../../../src/scheduler/state/model/bulk-action.ts';
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
@@ -72,6 +73,16 @@ export const REPAIR_STEPS: Steps = {
     run: onFailed(bySelector('retry', 'retry', '&as_scheduled=true')),
   },
   'discard-by-selector': { operations: ['runs-discard'], run: onFailed(bySelector('discard', 'discard')) },
+  'delete-by-selector': { operations: ['runs-delete'], ...deletion(bySelector('delete', 'discard')) },
+  delete: {
+    operations: ['run-delete'],
+    ...deletion(async (team, { job, run }) => {
+      const { outcome } = await team.write(`DELETE /v1/runs/${run}`, [{ effect: 'discard', job, run }]);
+      if (outcome !== 'accepted') return;
+      const { status } = await team.options.operator.send(`GET /v1/runs/${run}?consistent=true`);
+      if (status < 500) team.compare('effect', `the deleted run ${run} is found`, status === 200, false);
+    }),
+  },
   purge: {
     operations: ['queue-purge'],
     async run(team) {
@@ -107,6 +118,17 @@ function bySelector(action: BulkAction, effect: Target['effect'], fields = ''): 
     await team.send(team.options.operator, `${route}${fields}&preview=true`, []);
     await team.observe();
     await team.write(`${route}${fields}`, [{ effect, job, key }]);
+  };
+}
+
+/** The previous release cannot delete runs, so the step waits for the upgrade. */
+function deletion(action: Action): Pick<Step, 'level' | 'run'> {
+  const level = levelOf('run-deletion');
+  return {
+    level,
+    async run(team) {
+      if (!team.world.hasOldNodes && team.world.level >= level) await onFailed(action)(team);
+    },
   };
 }
 

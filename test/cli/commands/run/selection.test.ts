@@ -29,6 +29,28 @@ test('the same flags count, list, search, preview and cancel the runs of one cus
   assert.equal(await ok('run count --phase active'), '2\n');
 });
 
+test('`run delete` needs IDs or --yes, and reports what is lost and what is left', { slow: true }, async () => {
+  const { cli, ok, enqueue } = await virtualCli();
+  const [other] = await enqueue(...ofTenant('bolt', 1), ...ofTenant('acme', 2));
+  await enqueue(...ofTenant('acme', 1, { delay: '1h' }));
+
+  for (const line of [
+    'run delete',
+    'run delete --job mail --yes',
+    'run delete --header= --yes',
+    `run delete ${other} --all`,
+  ])
+    assert.notEqual((await cli(line)).code, 0, line);
+  assert.match((await cli('run delete --header tenant=acme')).error, /would delete 2 runs .* add --yes/);
+  assert.match(await ok('run delete --header tenant=acme --dry-run'), /2 runs would be deleted \(2 open failures, 0 p/);
+  assert.match(await ok(`run delete ${other} --dry-run`), /1 run would be deleted/);
+  const { out, error } = await cli('run delete --header tenant=acme --yes');
+
+  assert.deepEqual([out, await ok(`run delete ${other}`)], ['2 runs deleted\n', `run ${other} deleted\n`]);
+  assert.match(error, /not deleted: 1 active run/);
+  assert.equal(await ok('run count --phase finished'), '0\n');
+});
+
 test('`run count --by node` shows the failing worker first, with its tags', { slow: true }, async () => {
   const { ok, post, enqueue } = await virtualCli({ executor: 'worker' });
   await enqueue({}, {}, {}, {});
