@@ -8,11 +8,18 @@ import { attributesOf, type RunAttributes } from '../jobs/runs/run-attributes.ts
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
+import { EagerCalls } from './fake-eager.ts';
+import { isActive, newHistory, type RunHistory } from './fake-listing.ts';
 import { FakeSchedules } from './fake-schedules.ts';
+import { FakeSelection } from './fake-selection.ts';
+import { unsupported } from './fake-selector.ts';
 import { type RequestKind, refusalOf } from './fake-validation.ts';
-import { wrapHandler } from './middleware.ts';
+import { type Middleware, wrapHandler } from './middleware.ts';
 import type { EnqueueOptions } from './options.ts';
+import type { Queue } from './queue.ts';
 import { type HandlerOutcome, runHandler } from './run-handler.ts';
+import { RunSelection } from './run-selection.ts';
+import type { RunType } from './typed-queue.ts';
 import { AttemptAbortedError } from './work/attempt-aborted-error.ts';
 import type { Handler } from './work/handler.ts';
 import { type PoolQueues, poolOf } from './work/pool.ts';
@@ -34,6 +41,7 @@ interface StoredRun extends FakeRun {
   readonly outcomes: HandlerOutcome[];
   readonly abort: AbortController;
   readonly enqueuedAt: Date;
+  readonly history: RunHistory;
   /** Its latest attempt. */
   attempt?: Promise<unknown>;
   batch?: EndedBatch;
@@ -47,33 +55,63 @@ interface FakeBatch {
   followUp: FollowUp | null;
 }
 
+export interface FakeClusterOptions {
+  /** An enqueue runs the handler of a worker, or of the declared type, before it returns. */
+  readonly eager?: boolean;
+  /** In eager mode, an enqueue throws the error of a failed run. */
+  readonly propagate?: boolean;
+  /** Deprecated: a fake always refuses an invalid name, option or schedule. */
+  readonly strict?: boolean;
+}
+
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Records every run. It does not apply delays, keys, priorities, limits or retries, and any queue exists. */
+/** Records every run. It does not apply delays, keys, priorities, limits or backoff, and any queue exists. */
 export class FakeCluster {
+  /** A test can switch the mode of a shared cluster. Runs that are already pending still need `drain`. */
+  eager: boolean;
+  readonly #propagates: boolean;
+  readonly #eagerCalls = new EagerCalls<StoredRun>((run) => this.#process(run));
+  /** The handlers of the declared types, by queue and type. */
+  readonly #declared = new Map<string, Handler>();
+  readonly #jobs = new Map<string, Fields>();
+  #runCount = 0;
   readonly #runs = new Map<string, StoredRun>();
   readonly #workers = new Set<PoolQueues & { readonly work: Handler }>();
   /** Only those with `then`. */
   readonly #batches = new Map<string, FakeBatch>();
-  readonly #schedules = new FakeSchedules();
+  #schedules = new FakeSchedules();
   readonly #requests = new Map<string, StoredRun>();
+  readonly #selection = new FakeSelection<StoredRun>({
+    runs: this.#runs,
+    labelsOf: (queue) => (this.#jobs.get(queue)?.['metadata'] ?? {}) as Readonly<Record<string, string>>,
+    cancel: (run) => this.#cancel(run),
+    add: (queue, fields) => this.#add(queue, fields),
+    wake: (run) => this.#eagerCalls.add(run),
+    neededRuns: () => {
+      const following = new Set(this.#runs.values().map((run) => isActive(run) && run.batch?.id));
+      const unfinished = [...this.#batches].filter(([id, { followUp }]) => followUp !== null || following.has(id));
+      return new Set(unfinished.flatMap(([, { runs }]) => runs));
+    },
+  });
 
-  /** The option `strict` is deprecated: a fake always refuses an invalid name, option or schedule. */
-  constructor({ strict = true }: { readonly strict?: boolean } = {}) {
+  constructor({ eager = false, propagate = false, strict = true }: FakeClusterOptions = {}) {
+    this.eager = eager;
+    this.#propagates = propagate;
     if (!strict) throw new TypeError('FakeCluster always refuses what a server refuses: remove the option strict');
   }
 
-  /** Its workers process a run only in `drain`, or when a caller waits for that run. */
+  /** Unless the cluster is eager, its workers process a run only in `drain`, or when a caller waits for that run. */
   connect({ middleware = [] }: Pick<ConnectionOptions, 'middleware'> = {}): Connection {
-    const unsupported = (): never => {
+    const withoutStreams = (): never => {
       throw new Error('FakeCluster has no event streams');
     };
     const client: Client = {
       url: 'fake://',
       names: { url: '', cluster: '', natsCreds: '', token: '' },
       call: async (call) => ({ status: 200, header: () => undefined, text: JSON.stringify(await this.#respond(call)) }),
-      events: unsupported,
-      download: unsupported,
+      events: withoutStreams,
+      download: withoutStreams,
       close: async () => void (await Promise.all(workers.map((worker) => worker.close()))),
     };
     const workers: Worker[] = [];
@@ -85,7 +123,42 @@ export class FakeCluster {
       workers.push(worker);
       return worker;
     };
+    this.#addEagerMode(connection, client, middleware);
     return connection;
+  }
+
+  #addEagerMode(connection: Connection, client: Client, middleware: readonly Middleware[]): void {
+    const within = <Value>(work: () => Promise<Value>): Promise<Value> =>
+      this.eager ? this.#eagerCalls.within(work, this.#propagates) : work();
+    const { start, getQueue } = Connection.prototype;
+    const call = connection.call.bind(connection);
+    // Below these methods, a handler's error would count as a failed request.
+    connection.call = (operation, given) => within(() => call(operation, given));
+    connection.runs = (selector) => new RunSelection((request) => within(() => client.call(request)), selector);
+    connection.start = (...given) =>
+      within(async () => {
+        const id = await start.apply(connection, given);
+        const run = this.#runs.get(id);
+        if (run !== undefined && run.attempt === undefined) this.#eagerCalls.add(run);
+        return id;
+      });
+    connection.getQueue = <Payload, Result>(name: string) => {
+      const queue = getQueue.call(connection, name) as Queue<Payload, Result>;
+      const declare = queue.types.bind(queue);
+      queue.types = (types) => {
+        const typed = declare(types);
+        for (const [type, { handler }] of Object.entries<RunType<never>>(types))
+          if (handler) this.#declared.set(`${name} ${type}`, wrapHandler(middleware, handler as Handler));
+        return typed;
+      };
+      return queue;
+    };
+  }
+
+  /** Forgets all runs and schedules. Queues, workers and declared types stay. */
+  clear(): void {
+    for (const stored of [this.#runs, this.#requests, this.#batches]) stored.clear();
+    this.#schedules = new FakeSchedules();
   }
 
   /** The runs of a queue, or of all queues, in the order in which they were enqueued. */
@@ -93,7 +166,7 @@ export class FakeCluster {
     return [...this.#runs.values()]
       .filter((run) => queue === undefined || run.queue === queue)
       .map(
-        ({ abort: _abort, attempt: _attempt, batch: _batch, enqueuedAt: _enqueuedAt, ...run }) =>
+        ({ abort: _abort, attempt: _attempt, batch: _batch, enqueuedAt: _enqueuedAt, history: _history, ...run }) =>
           ({ ...run, outcomes: [...run.outcomes] }) as FakeRun<Payload>,
       );
   }
@@ -109,7 +182,7 @@ export class FakeCluster {
   async drain(): Promise<HandlerOutcome[]> {
     const outcomes: HandlerOutcome[] = [];
     for (const run of [...this.#runs.values()]) {
-      const outcome = await this.#attempt(run);
+      const outcome = await this.#process(run);
       if (outcome !== undefined) outcomes.push(outcome);
     }
     return outcomes;
@@ -130,23 +203,43 @@ export class FakeCluster {
     return { ended, close, setSlots } satisfies Pick<Worker, keyof Worker> as unknown as Worker;
   }
 
+  /** Runs one attempt or, in eager mode, also its retries. */
+  async #process(run: StoredRun): Promise<HandlerOutcome | undefined> {
+    let outcome = await this.#attempt(run);
+    while (outcome?.state === 'failed' && run.state === 'pending') outcome = await this.#attempt(run);
+    return outcome;
+  }
+
+  /** Only eager mode counts retries, and only those that the run or its queue sets. */
+  #retriesOf({ queue, options, outcomes }: StoredRun): { retriesUsed?: number; isLastAttempt?: boolean } {
+    if (!this.eager) return {};
+    const job: EnqueueOptions = this.#jobs.get(queue) ?? {};
+    const retriesUsed = outcomes.filter(({ state }) => state === 'failed').length;
+    const isRetried = (options.retry?.on ?? job.retry?.on)?.includes('failed') ?? true;
+    return { retriesUsed, isLastAttempt: !isRetried || retriesUsed >= (options.retries ?? job.retries ?? 0) };
+  }
+
   async #attempt(run: StoredRun): Promise<HandlerOutcome | undefined> {
-    const worker = [...this.#workers].find((queues) => receives(queues, run));
-    if (worker === undefined || run.state !== 'pending') return undefined;
+    const declared = this.eager ? this.#declared.get(`${run.queue} ${run.type ?? ''}`) : undefined;
+    const work = [...this.#workers].find((queues) => receives(queues, run))?.work ?? declared;
+    if (work === undefined || run.state !== 'pending') return undefined;
+    const retries = this.#retriesOf(run);
     run.state = 'running';
+    run.history.startedMs ??= Date.now();
     const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
     const batch = run.batch && { batch: run.batch };
     const headers = run.options.headers && { headers: run.options.headers };
     const { checkpoint } = run.outcomes.at(-1) ?? {};
-    const origin = { checkpoint, enqueuedAt: run.enqueuedAt, ...attributesOf(run) };
-    const attempt = runHandler(worker.work, run.payload, { ...facts, ...origin, ...batch, ...headers }).then(
-      (outcome) => {
-        run.outcomes.push(outcome);
-        if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
-        this.#startFollowUps();
-        return outcome;
-      },
-    );
+    const origin = { checkpoint, enqueuedAt: run.enqueuedAt, ...attributesOf(run), ...retries };
+    const attempt = runHandler(work, run.payload, { ...facts, ...origin, ...batch, ...headers }).then((outcome) => {
+      run.outcomes.push(outcome);
+      const isRetried = outcome.retry === true && retries.isLastAttempt === false;
+      if (run.state === 'running') run.state = outcome.state === 'snoozed' || isRetried ? 'pending' : outcome.state;
+      if (run.state === 'pending') run.history.dueMs = Date.now() + (isRetried ? 0 : (outcome.delayMs ?? 0));
+      else run.history.finishedMs = Date.now();
+      this.#startFollowUps();
+      return outcome;
+    });
     run.attempt = attempt;
     return attempt;
   }
@@ -163,9 +256,11 @@ export class FakeCluster {
     switch (operation) {
       case 'put':
         this.#check('job', name, fields);
+        this.#jobs.set(name, fields);
         return fields;
       case 'queue-put':
         this.#check('queue', name, fields);
+        this.#jobs.set(name, { ...this.#jobs.get(name), ...fields });
         return fields;
       case 'queue-schedule':
         for (const schedule of fields['schedules'] as readonly Fields[]) this.#check('schedule', name, schedule);
@@ -175,6 +270,7 @@ export class FakeCluster {
       case 'queue-unschedule':
         return this.#schedules.remove(name, query['key'] ?? '');
       case 'enqueue':
+        return this.#eagerCalls.outside(() => this.#addMany(name, fields));
       case 'run-many':
         return this.#addMany(name, fields);
       case 'batch-results':
@@ -186,18 +282,24 @@ export class FakeCluster {
       }
       case 'run-get':
         return query['wait'] === undefined ? describe(this.#find(id)) : this.#finish(this.#find(id));
-      case 'run-stop': {
-        const run = this.#find(id);
-        const state = run.state === 'pending' ? 'cancelled' : run.state;
-        const hadEnded = run.state !== 'pending' && run.state !== 'running';
-        if (!hadEnded) run.state = 'cancelled';
-        if (state === 'running') run.abort.abort(new AttemptAbortedError('cancelled'));
-        this.#startFollowUps();
-        return { cancel_outcome: cancelOutcomeOf(state, hadEnded), run: { ...describe(run), state } };
+      case 'run-stop':
+        return this.#cancel(this.#find(id));
+      default: {
+        const response = this.#selection.respond(operation, query);
+        if (response === undefined) throw unsupported(`the operation ${operation}`);
+        return response;
       }
-      default:
-        throw new Error(`FakeCluster does not support the operation ${operation}: test it against carillon dev`);
     }
+  }
+
+  #cancel(run: StoredRun): Fields {
+    const state = run.state === 'pending' ? 'cancelled' : run.state;
+    const hadEnded = !isActive(run);
+    if (!hadEnded) run.state = 'cancelled';
+    run.history.finishedMs ??= Date.now();
+    if (state === 'running') run.abort.abort(new AttemptAbortedError('cancelled'));
+    this.#startFollowUps();
+    return { cancel_outcome: cancelOutcomeOf(state, hadEnded), run: { ...describe(run), state } };
   }
 
   #check(kind: RequestKind, name: string, fields: Fields): void {
@@ -250,19 +352,22 @@ export class FakeCluster {
     this.#check('run', queue, fields);
     const { payload, ...options } = fields;
     this.#checkUpdate(queue, payload, options);
-    const id = `run-${this.#runs.size + 1}`;
+    const id = `run-${++this.#runCount}`;
+    const enqueuedAt = new Date();
     const run: StoredRun = {
       id,
       queue,
       ...attributesOf(options),
       payload,
       options,
-      enqueuedAt: new Date(),
+      enqueuedAt,
+      history: newHistory(options, this.#jobs.get(queue) ?? {}, enqueuedAt.getTime()),
       state: 'pending',
       outcomes: [],
       abort: new AbortController(),
     };
     this.#runs.set(id, run);
+    this.#eagerCalls.add(run);
     return run;
   }
 
@@ -287,7 +392,7 @@ export class FakeCluster {
 
   /** Throws where a real caller would keep waiting, so that the test does not hang. */
   async #finish(run: StoredRun): Promise<Fields> {
-    await (run.state === 'running' ? run.attempt : this.#attempt(run));
+    await (run.state === 'running' ? run.attempt : this.#process(run));
     if (run.state !== 'pending') return describe(run);
     const why =
       run.outcomes.length > 0

@@ -2,6 +2,6 @@
 import { FakeCluster } from './fake-cluster.ts';
 import { runHandler } from './run-handler.ts';
 
-export type { FakeRun } from './fake-cluster.ts';
+export type { FakeClusterOptions, FakeRun } from './fake-cluster.ts';
 export type { AttemptOptions, HandlerOutcome } from './run-handler.ts';
 export { FakeCluster, runHandler };

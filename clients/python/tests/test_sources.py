@@ -23,7 +23,7 @@ LAYERS = [
     {"producers": "_enqueuer _requests", "workers": "_checkpoints _session _state _worker_stream"},
     {"backends": "_blocking _remote"},
     {"clients": "__init__ _async _common _queue_handler _selection _sync _type_handle"},
-    {"command": "__main__ _command", "tracing": "otel", "fakes": "_fake testing"},
+    {"command": "__main__ _command", "tracing": "otel", "fakes": "_fake _fake_eager _fake_run _fake_selection testing"},
     {"frameworks": "django"},
 ]
 GROUPS = {

@@ -3,52 +3,32 @@
 import asyncio
 import re
 import threading
-import time
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from dataclasses import dataclass, field
+from contextvars import ContextVar
+from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any, Literal
-from urllib.parse import unquote
+from typing import Any, NamedTuple
+from urllib.parse import parse_qsl, unquote
 
 from ._backend import Accepted, Submission, completed, settle
 from ._batches import read_batch
 from ._codec import convert, dumps, loads
+from ._common import BaseClient
 from ._context import Context, EndedBatch, Progress
 from ._errors import CarillonError
-from ._handler import End, await_handler, call_handler
+from ._fake_run import ACTIVE_STATES, EnqueuedRun, Outcome, is_settled, new_history, now_ms, whole_run
+from ._fake_selection import FakeSelection
+from ._handler import End, Handler, await_handler, call_handler
+from ._middleware import hooks_of
 from ._options import format_fields, to_seconds
 from ._requests import result_omitted, run_failed
 from ._spec import WorkerSpec
 from ._validation import check_fields, check_name
 
 _DRAIN_RUNS_MAX = 100_000
-_ACTIVE_STATES = ("pending", "running", "snoozed")
-
-
-@dataclass(frozen=True)
-class Outcome[R]:
-    """What one attempt did."""
-
-    state: Literal["succeeded", "failed", "snoozed"]
-    result: R | None
-    error: str | None
-    exception: BaseException | None
-    retry: bool
-    """False if the attempt succeeded or failed permanently."""
-    delay: timedelta | None
-    """The delay that `Snooze` or `Fail` requested."""
-    output: str
-    progress: list[tuple[int | None, str]]
-    exact: bool = False
-    """Whether `delay` replaces the backoff."""
-    checkpoint: Any = None
-    """What the next attempt would get. After a success, it is the last value that was saved."""
-    result_omitted: bool = False
-    """Whether `result` is None because it could not be stored."""
-    omission: str | None = None
-    """Why the result could not be stored."""
+_SELECTOR_REQUEST = r"(?:GET /v1/runs/(find|count|page)|POST /v1/runs/(cancel|retry|now|discard|delete))(?:\?(.*))?"
 
 
 class _RecordingSaver:
@@ -62,15 +42,11 @@ class _RecordingSaver:
         return completed(None)
 
 
-def _now_ms() -> int:
-    return time.time_ns() // 1_000_000
-
-
 class Recorder(Context):
     def __init__(self, queue: str, run_id: str, attempt: int, **fields: Any) -> None:
         """`fields` are those of a task."""
         identity = {"run": run_id, "execution": f"{run_id}-{attempt}", "job": queue, "attempt": attempt}
-        defaults = {"fence": attempt, "max_result_bytes": 1024 * 1024, "enqueued_ms": _now_ms()}
+        defaults = {"fence": attempt, "max_result_bytes": 1024 * 1024, "enqueued_ms": now_ms()}
         given = {name: value for name, value in fields.items() if value is not None}
         self.saver = _RecordingSaver(dumps(fields.get("checkpoint")))
         super().__init__({**identity, **defaults, **loads(dumps(given))}, open_saver=lambda _: self.saver)
@@ -100,27 +76,6 @@ class Recorder(Context):
 
 
 @dataclass
-class EnqueuedRun:
-    id: str
-    queue: str
-    payload: Any
-    """As JSON values: a dataclass is a dict here."""
-    options: dict[str, Any]
-    """As passed to `enqueue`."""
-    state: Literal["pending", "running", "succeeded", "failed", "snoozed", "cancelled"] = "pending"
-    outcome: Outcome[Any] | None = field(default=None, repr=False)
-    checkpoint: Any = field(default=None, repr=False)
-    _task: dict[str, Any] = field(default_factory=dict, repr=False, compare=False)
-    """The fields of its next attempt that neither the payload nor the options give."""
-    _context: Context | None = field(default=None, repr=False, compare=False)
-    """That of its latest attempt."""
-
-    @property
-    def type(self) -> str | None:
-        return self.options.get("type") or None
-
-
-@dataclass
 class _Batch:
     id: str
     queue: str
@@ -128,6 +83,15 @@ class _Batch:
     refused: int
     then: Mapping[str, Any] | None
     """None once the batch has ended."""
+
+
+class Taker(NamedTuple):
+    """What handles a run."""
+
+    handler: Handler
+    is_async: bool
+    loop: asyncio.AbstractEventLoop | None = None
+    """The loop of an async worker."""
 
 
 class _FakeWorker:
@@ -155,6 +119,12 @@ class FakeBackend:
         self.requests: dict[str, list[Accepted]] = {}
         self.scheduled: dict[str, dict[str, Any]] = {}
         self.batches: dict[str, _Batch] = {}
+        self.is_eager = self.propagates = False
+        self.clients: list[BaseClient] = []
+        self.task_handlers: dict[str, Handler] = {}
+        """In eager mode, these take the other runs of their queues."""
+        self.due: ContextVar[list[deque[EnqueuedRun]]] = ContextVar("carillon_eager_runs")
+        """Holds the runs of the outermost eager call, while that lasts."""
         self._workers: list[_FakeWorker] = []
         self._lock = threading.RLock()
         self._count = 0
@@ -197,74 +167,118 @@ class FakeBackend:
         self._check("run", queue, fields)
         payload, key = fields.pop("payload"), submission.options.get("key")
         for run in self.runs.values() if key else ():
-            if (run.queue, run.options.get("key")) == (queue, key) and run.state in _ACTIVE_STATES:
+            if (run.queue, run.options.get("key")) == (queue, key) and run.state in ACTIVE_STATES:
                 _check_update(run, fields)
                 return Accepted(run.id, True)
+        return Accepted(self.store(queue, payload, submission.options).id, False)
+
+    def store(self, queue: str, payload: Any, options: Mapping[str, Any]) -> EnqueuedRun:
         self._count += 1
-        run = EnqueuedRun(f"run-{self._count}", queue, payload, dict(submission.options))
-        run._task = {"attempt": 1, "retries_used": 0, "enqueued_ms": _now_ms()}
-        self.runs[run.id] = run
-        return Accepted(run.id, False)
+        run = self.runs[f"run-{self._count}"] = EnqueuedRun(f"run-{self._count}", queue, payload, dict(options))
+        run._history = new_history(options, self.jobs.get(queue, {}))
+        run._task = {"attempt": 1, "retries_used": 0, "enqueued_ms": run._history.created_ms}
+        self._offer(run)
+        return run
+
+    def wake(self, run: EnqueuedRun) -> None:
+        """Ends a delay or a snooze."""
+        if run.state == "snoozed":
+            _requeue(run)
+        run._history.due_ms = now_ms()
+        self._offer(run)
+
+    def _offer(self, run: EnqueuedRun) -> None:
+        for due in self.due.get([]):
+            due.append(run)
 
     def _find(self, run_id: str) -> EnqueuedRun:
         if run_id not in self.runs:
             raise CarillonError(f"there is no run '{run_id}'", "not-found", 404)
         return self.runs[run_id]
 
-    def _spec(self, run: EnqueuedRun) -> WorkerSpec | None:
-        return next((worker.spec for worker in self.workers() if worker.takes(run)), None)
+    def taker(self, run: EnqueuedRun) -> Taker | None:
+        for worker in self.workers():
+            if worker.takes(run):
+                return Taker(worker.spec.handlers[run.queue], worker.spec.loop is not None, worker.spec.loop)
+        if not self.is_eager:
+            return None
+        for client in reversed(self.clients):
+            if declaration := client._declarations.get(run.queue, {}).get(run.type or ""):
+                hooks = hooks_of(client._middleware, "handle", client._is_async)
+                return Taker(replace(declaration.handler, hooks=hooks), client._is_async)
+        return Taker(self.task_handlers[run.queue], False) if run.queue in self.task_handlers else None
 
-    def runnable(self, include_async: bool) -> Iterator[tuple[EnqueuedRun, WorkerSpec]]:
+    def runnable(self, include_async: bool) -> Iterator[tuple[EnqueuedRun, Taker]]:
         before = self._count
         while self._count - before < _DRAIN_RUNS_MAX:
             count = self._count
             for run in list(self.runs.values()):
-                spec = self._spec(run)
-                if run.state == "pending" and spec is not None:
-                    if spec.loop is not None and not include_async:
+                if run.state == "pending" and (taker := self.taker(run)) is not None:
+                    if taker.is_async and not include_async:
                         raise RuntimeError(f"{run.queue} has an async handler: use drain_async")
-                    yield run, spec
+                    yield run, taker
             if self._count == count:
                 return
         raise RuntimeError(f"handlers have enqueued {_DRAIN_RUNS_MAX} runs during one drain")
 
-    def call(self, run: EnqueuedRun, spec: WorkerSpec) -> Outcome[Any]:
-        context = _start(run)
-        return self._record(run, context, call_handler(spec.handlers[run.queue], context))
+    def call(self, run: EnqueuedRun, taker: Taker) -> Outcome[Any]:
+        """Runs one attempt or, in eager mode, also its retries."""
+        while True:
+            context = _start(run, self._is_last_attempt(run))
+            outcome = self._record(run, context, call_handler(taker.handler, context))
+            if run.state != "pending":
+                return outcome
 
-    async def call_async(self, run: EnqueuedRun, spec: WorkerSpec) -> Outcome[Any]:
-        if spec.loop is None:
-            return self.call(run, spec)
-        context = _start(run)
-        return self._record(run, context, await await_handler(spec.handlers[run.queue], context))
+    async def call_async(self, run: EnqueuedRun, taker: Taker) -> Outcome[Any]:
+        if not taker.is_async:
+            return self.call(run, taker)
+        while True:
+            context = _start(run, self._is_last_attempt(run))
+            outcome = self._record(run, context, await await_handler(taker.handler, context))
+            if run.state != "pending":
+                return outcome
+
+    def _is_last_attempt(self, run: EnqueuedRun) -> bool:
+        """Only eager mode counts retries, and only those that the run or its queue sets."""
+        sources = (run.options, self.jobs.get(run.queue, {}))
+        retries = next((one["retries"] for one in sources if one.get("retries") is not None), 0)
+        outcomes = next(filter(None, ((one.get("retry") or {}).get("on") for one in sources)), ["failed"])
+        return self.is_eager and (run._task["retries_used"] >= retries or "failed" not in outcomes)
 
     def _record(self, run: EnqueuedRun, context: Recorder, end: End) -> Outcome[Any]:
         outcome = run.outcome = context.outcome(end, Any)
         run.state = "cancelled" if context.cancelled else outcome.state
         run.checkpoint = None if outcome.state == "succeeded" else outcome.checkpoint
+        run._history.outcomes.append(outcome)
+        if run.state == "snoozed" and outcome.delay is not None:
+            run._history.due_ms = now_ms() + outcome.delay // timedelta(milliseconds=1)
+        elif run.state != "snoozed":
+            run._history.finished_ms = now_ms()
+        is_over = context.is_last_attempt or isinstance(end.exception, KeyboardInterrupt | asyncio.CancelledError)
+        if self.is_eager and run.state == "failed" and outcome.retry and not is_over:
+            _requeue(run)
         self._start_follow_ups()
         return outcome
 
     def retry(self) -> list[EnqueuedRun]:
         runs = [run for run in self.runs.values() if run.state in ("failed", "snoozed")]
         runs = [run for run in runs if run.outcome is not None and run.outcome.retry and not _is_final(run)]
+        runs = [run for run in runs if not is_settled(run)]
         for run in runs:
-            run._task["attempt"] += 1
-            run._task["retries_used"] += run.state == "failed"
-            run.state = "pending"
+            _requeue(run)
         return runs
 
     def result(self, run_id: str, timeout: float | None) -> Future[Any]:
         run = self._find(run_id)
-        spec = self._spec(run)
-        if run.state == "pending" and spec is not None:
-            if spec.loop is not None:
-                return asyncio.run_coroutine_threadsafe(self._async_result(run, spec), spec.loop)
-            self.call(run, spec)
+        if run.state == "pending" and (taker := self.taker(run)) is not None:
+            if taker.is_async:
+                loop = taker.loop or asyncio.get_running_loop()
+                return asyncio.run_coroutine_threadsafe(self._async_result(run, taker), loop)
+            self.call(run, taker)
         return completed(_result(run))
 
-    async def _async_result(self, run: EnqueuedRun, spec: WorkerSpec) -> Any:
-        await self.call_async(run, spec)
+    async def _async_result(self, run: EnqueuedRun, taker: Taker) -> Any:
+        await self.call_async(run, taker)
         return _result(run)
 
     def cancel(self, run_id: str, deadline: float) -> Future[Any]:
@@ -272,6 +286,7 @@ class FakeBackend:
         outcome = "already-finished"
         if run.state in ("pending", "snoozed"):
             run.state = outcome = "cancelled"
+            run._history.finished_ms = now_ms()
             self._start_follow_ups()
         elif run.state == "running" and run._context is not None:
             outcome = "stopping"
@@ -299,7 +314,19 @@ class FakeBackend:
             return completed(self._add_batch(unquote(found[1]), body["runs"], loads(dumps(body["then"]))))
         if (found := re.match(r"GET /v1/batches/([^/]+)/results", line)) and found[1] in self.batches:
             return completed({"items": list(map(_batch_result, self.batches[found[1]].runs)), "next": None})
+        if found := re.fullmatch(_SELECTOR_REQUEST, line):
+            query = dict(parse_qsl(found[3] or "", keep_blank_values=True))
+            with self._lock:
+                return completed(loads(dumps(FakeSelection(self, query).respond(found[1] or found[2]))))
+        if found := re.fullmatch(r"GET /v1/runs/([^/?]+)(?:\?consistent=true)?", line):
+            return completed(loads(dumps(whole_run(self._find(unquote(found[1]))))))
         raise NotImplementedError(f"FakeCluster does not implement {line}")
+
+    def needed_runs(self) -> set[str]:
+        """The IDs of the runs that an unfinished batch or its follow-up needs."""
+        following = {run._task.get("batch", {}).get("id") for run in self.runs.values() if run.state in ACTIVE_STATES}
+        unfinished = [batch for batch in self.batches.values() if batch.then is not None or batch.id in following]
+        return {run.id for batch in unfinished for run in batch.runs}
 
     def _add_batch(self, queue: str, runs: Sequence[dict[str, Any]], then: dict[str, Any]) -> dict[str, Any]:
         if then.get("only_if", "succeeded") != "succeeded":
@@ -316,7 +343,7 @@ class FakeBackend:
     def _start_follow_ups(self) -> None:
         with self._lock:
             for batch in self.batches.values():
-                if batch.then is None or any(run.state in _ACTIVE_STATES for run in reversed(batch.runs)):
+                if batch.then is None or any(run.state in ACTIVE_STATES for run in reversed(batch.runs)):
                     continue
                 then, batch.then = {**batch.then}, None
                 counts: Counter[str] = Counter(run.state for run in batch.runs)
@@ -356,10 +383,18 @@ def _is_final(run: EnqueuedRun) -> bool:
     return run.state == "failed" and outcomes is not None and "failed" not in outcomes
 
 
-def _start(run: EnqueuedRun) -> Recorder:
+def _requeue(run: EnqueuedRun) -> None:
+    run._task["attempt"] += 1
+    run._task["retries_used"] += run.state == "failed"
+    run.state = "pending"
+    run._history.due_ms, run._history.finished_ms = now_ms(), None
+
+
+def _start(run: EnqueuedRun, is_last_attempt: bool) -> Recorder:
     run.state = "running"
+    run._history.started_ms = run._history.started_ms or now_ms()
     fields = {"input": run.payload, "headers": run.options.get("headers"), "checkpoint": run.checkpoint}
-    context = run._context = Recorder(run.queue, run.id, type=run.type, **fields, **run._task)
+    context = run._context = Recorder(run.queue, run.id, type=run.type, last_attempt=is_last_attempt, **fields, **run._task)
     return context
 
 

@@ -14,7 +14,9 @@ from ._cancellation import CancelReason
 from ._codec import convert
 from ._common import BaseClient
 from ._context import Context, EndedBatch, Workflow
-from ._fake import EnqueuedRun, FakeBackend, Outcome, Recorder
+from ._fake import FakeBackend, Recorder
+from ._fake_eager import ClientBackend
+from ._fake_run import EnqueuedRun, Outcome
 from ._handler import End, Handler, await_handler, call_handler
 from ._middleware import Middleware
 from ._signature import HandlerFunction, with_context
@@ -130,34 +132,50 @@ class FakeCluster:
 
     A run gets one attempt, when the test calls `drain` or waits for its result. Delays, expiry, priorities and backoff
     are not simulated, and a duplicate `key` always keeps the existing run. Schedules are stored, but never fire.
+
+    With `eager`, an enqueue runs the handler of a worker or of the declared type before it returns, and repeats a
+    failed attempt at once if `retries` is set. With `propagate`, it then raises the exception of a failed run.
     """
 
-    def __init__(self, *, strict: bool = True) -> None:
+    def __init__(self, *, eager: bool = False, propagate: bool = False, strict: bool = True) -> None:
         """`strict` is deprecated: an invalid name, option or schedule always raises a `CarillonError`."""
         if not strict:
             raise ValueError("FakeCluster always refuses what a server refuses: remove the option strict")
         self._backend = FakeBackend()
+        self._backend.is_eager, self._backend.propagates = eager, propagate
         self.jobs = self._backend.jobs
         """The fields of the saved queues and jobs, by name."""
 
+    @property
+    def eager(self) -> bool:
+        """A test can switch the mode of a shared cluster. Runs that are already pending still need `drain`."""
+        return self._backend.is_eager
+
+    @eager.setter
+    def eager(self, eager: bool) -> None:
+        self._backend.is_eager = eager
+
     def client(self, *, middleware: Iterable[Middleware] = ()) -> Client:
-        client = Client.__new__(Client)
-        client._attach(self._backend, middleware, None)
-        return client
+        return self._attach(Client.__new__(Client), middleware)
 
     def async_client(self, *, middleware: Iterable[Middleware] = ()) -> AsyncClient:
-        client = AsyncClient.__new__(AsyncClient)
-        client._attach(self._backend, middleware, None)
+        return self._attach(AsyncClient.__new__(AsyncClient), middleware)
+
+    def _attach[C: BaseClient](self, client: C, middleware: Iterable[Middleware]) -> C:
+        client._attach(ClientBackend(self._backend, client), middleware, None)
+        self._backend.clients.append(client)
         return client
 
     @contextlib.contextmanager
     def intercept(self, client: BaseClient) -> Iterator[None]:
         """Within the block, an existing client and its queues and types use this cluster."""
-        original, client._backend = client._backend, self._backend
+        original, client._backend = client._backend, ClientBackend(self._backend, client)
+        self._backend.clients.append(client)
         try:
             yield
         finally:
             client._backend = original
+            self._backend.clients.remove(client)
 
     def enqueued(self, queue: str | None = None, *, type: str | None = None) -> list[EnqueuedRun]:
         """All runs so far, or those of one queue or type, oldest first."""
@@ -169,11 +187,11 @@ class FakeCluster:
 
     def drain(self) -> list[Outcome[Any]]:
         """Runs the pending runs that have a `Client` worker on this thread, including those that handlers enqueue."""
-        return [self._backend.call(run, spec) for run, spec in self._backend.runnable(include_async=False)]
+        return [self._backend.call(run, taker) for run, taker in self._backend.runnable(include_async=False)]
 
     async def drain_async(self) -> list[Outcome[Any]]:
         """Like `drain`, for the workers of both kinds of client."""
-        return [await self._backend.call_async(run, spec) for run, spec in self._backend.runnable(include_async=True)]
+        return [await self._backend.call_async(run, taker) for run, taker in self._backend.runnable(include_async=True)]
 
     def retry(self) -> list[EnqueuedRun]:
         """Makes snoozed runs and retryable failures pending again, with their checkpoints. Returns those runs."""

@@ -12,6 +12,7 @@ from django import db
 from django.core.cache import caches
 
 from .._context import Context
+from .._fake import Recorder
 from .._middleware import Middleware
 
 
@@ -19,6 +20,9 @@ class DatabaseCleanup(Middleware):
     """Treats an attempt as Django treats a request: reuses connections, and closes the broken and expired ones."""
 
     def handle(self, context: Context, call_next: Callable[[], Any]) -> Any:
+        if isinstance(context, Recorder):
+            # A fake cluster runs the handler within the test's transaction, whose connection must stay open.
+            return call_next()
         # asgiref hides the values of other threads, such as the script prefix, and has no public way to move them.
         if adopt := getattr(sync, "_restore_context", None):
             adopt(contextvars.copy_context())
@@ -31,6 +35,8 @@ class DatabaseCleanup(Middleware):
             self._idle_slots.append(slot)
 
     async def handle_async(self, context: Context, call_next: Callable[[], Awaitable[Any]]) -> Any:
+        if isinstance(context, Recorder):
+            return await call_next()
         slot = self._take_slot()
         # asgiref keeps one thread for each value, and Django keeps database connections for each thread.
         token = sync.SyncToAsync.thread_sensitive_context.set(slot.orm_thread)
