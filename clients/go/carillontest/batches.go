@@ -16,6 +16,8 @@ type batch struct {
 	runs  []*storedRun
 	then  followUp
 	ended bool
+	// Nil until the follow-up has been enqueued.
+	followUp *storedRun
 }
 
 type followUp struct {
@@ -74,7 +76,7 @@ func (c *Cluster) endBatch(b *batch) {
 		fields.Payload = json.RawMessage("null")
 	}
 	run, _ := c.add(b.then.Job, fields)
-	run.follows = &b.EndedBatch
+	run.follows, b.followUp = &b.EndedBatch, run
 }
 
 func (c *Cluster) batchResults(request *http.Request) any {

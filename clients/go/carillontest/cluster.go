@@ -21,8 +21,9 @@ import (
 )
 
 // Cluster is an in-memory stand-in for a cluster. It records queues, jobs and enqueued runs, and supports waiting,
-// cancelling, deduplication by key, follow-ups and checkpoints. It has no clock and no workers: runs stay as they are
-// until [Drain] or [DrainRoutes] processes them, and schedules are stored but never fire. It is safe for concurrent use.
+// cancelling, deduplication by key, follow-ups, checkpoints and selectors. It has no workers: unless it is
+// [Cluster.Eager], runs stay as they are until [Drain] or [DrainRoutes] processes them. Schedules are stored but never
+// fire. It is safe for concurrent use.
 type Cluster struct {
 	client     *carillon.Client
 	middleware []carillon.Middleware
@@ -38,6 +39,10 @@ type Cluster struct {
 	// By queue and key.
 	schedules map[string]map[string]json.RawMessage
 	batches   []*batch
+
+	eagerRoutes []carillon.Route
+	// See takeFresh.
+	fresh []*storedRun
 }
 
 type storedRun struct {
@@ -52,6 +57,16 @@ type storedRun struct {
 	// The batches that wait for it, and the batch whose follow-up it is.
 	batches []*batch
 	follows *carillon.EndedBatch
+	// The end of its delay or snooze, or else its creation.
+	dueAt time.Time
+	// Its own, or that of its queue.
+	priority int
+	failures int
+	// It was retried or discarded.
+	settled bool
+	// It retries a failure, which is open again if it is cancelled.
+	repairs bool
+	deleted bool
 }
 
 type runFields struct {
@@ -107,6 +122,14 @@ func NewClusterWith(middleware ...carillon.Middleware) *Cluster {
 		"PUT /v1/queues/{name}/schedules":    c.putSchedules,
 		"GET /v1/queues/{name}/schedules":    c.listSchedules,
 		"DELETE /v1/queues/{name}/schedules": c.removeSchedule,
+		"GET /v1/runs/find":                  c.withSelection(c.find, "payloads"),
+		"GET /v1/runs/page":                  c.withSelection(c.page, "payloads", "offset", "limit", "order"),
+		"GET /v1/runs/count":                 c.withSelection(c.count, "by"),
+		"POST /v1/runs/cancel":               c.act("cancel"),
+		"POST /v1/runs/retry":                c.act("retry"),
+		"POST /v1/runs/now":                  c.act("now"),
+		"POST /v1/runs/discard":              c.act("discard"),
+		"POST /v1/runs/delete":               c.act("delete"),
 		"/":                                  unsupported,
 	} {
 		routes.Handle(pattern, c.serve(handle))
@@ -116,7 +139,7 @@ func NewClusterWith(middleware ...carillon.Middleware) *Cluster {
 		Token:      "carillontest",
 		HTTPClient: &http.Client{Transport: transport{routes}},
 		RetryFor:   -1,
-		Middleware: middleware,
+		Middleware: append([]carillon.Middleware{{Enqueue: c.enqueueEagerly}}, middleware...),
 	})
 	if err != nil {
 		panic(err)
@@ -160,11 +183,15 @@ func (t transport) RoundTrip(request *http.Request) (*http.Response, error) {
 
 // serve calls handle with the lock held, once the run that the request waits for has finished.
 func (c *Cluster) serve(handle func(*http.Request) any) http.HandlerFunc {
-	return func(w http.ResponseWriter, request *http.Request) {
+	respond := func(w http.ResponseWriter, request *http.Request) []*storedRun {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		run := c.byID[request.PathValue("id")]
 		if wait, err := time.ParseDuration(request.URL.Query().Get("wait")); run != nil && err == nil {
+			// In eager mode, a handler can wait for a run that it has enqueued.
+			if len(run.Attempts) == 0 {
+				c.processWithRetries(request.Context(), run)
+			}
 			c.mu.Unlock()
 			select {
 			case <-run.finished:
@@ -182,6 +209,16 @@ func (c *Cluster) serve(handle func(*http.Request) any) http.HandlerFunc {
 		default:
 			json.NewEncoder(w).Encode(body)
 		}
+		return c.takeFresh()
+	}
+	return func(w http.ResponseWriter, request *http.Request) {
+		fresh := respond(w, request)
+		// Several calls can share an enqueue request, so each processes its own runs in enqueueEagerly.
+		if len(fresh) == 0 || request.Pattern == "POST /v1/queues/{name}/runs" {
+			return
+		}
+		// A loop of handlers that is cut short here leaves its last run pending.
+		c.eagerly(request.Context(), func(context.Context) []*storedRun { return fresh })
 	}
 }
 
@@ -297,6 +334,10 @@ func (c *Cluster) add(queue string, fields runFields) (run *storedRun, repeated 
 			fields.StartWithin = cmp.Or(fields.StartWithin, same.fields.StartWithin)
 			fields.ExpiresIn = cmp.Or(fields.ExpiresIn, same.fields.ExpiresIn)
 			same.fields, same.Payload, same.Headers = fields, fields.Payload, fields.Headers
+			same.priority = cmp.Or(fields.Priority, same.priority)
+			if fields.OnSameKey == carillon.Postpone {
+				same.dueAt, _ = c.timingOf(queue, fields, time.Now())
+			}
 			return same, true
 		default:
 			return same, true
@@ -306,10 +347,10 @@ func (c *Cluster) add(queue string, fields runFields) (run *storedRun, repeated 
 	run.ID, run.Job, run.Payload = fmt.Sprintf("run-%d", len(c.runs)+1), queue, fields.Payload
 	run.Headers, run.Type = fields.Headers, fields.Type
 	run.State, run.CreatedAt = carillon.StatePending, time.Now()
-	if duration(fields.Delay) > 0 || fields.At.After(run.CreatedAt) {
+	if run.dueAt, run.priority = c.timingOf(queue, fields, run.CreatedAt); run.dueAt.After(run.CreatedAt) {
 		run.State = carillon.StateDelayed
 	}
-	c.runs, c.byID[run.ID] = append(c.runs, run), run
+	c.runs, c.fresh, c.byID[run.ID] = append(c.runs, run), append(c.fresh, run), run
 	if fields.Key != "" {
 		c.byKey[key] = run
 	}

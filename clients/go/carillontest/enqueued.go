@@ -85,7 +85,7 @@ func (c *Cluster) snapshot(queue string) []storedRun {
 	defer c.mu.Unlock()
 	var runs []storedRun
 	for _, run := range c.runs {
-		if run.Job == queue {
+		if run.Job == queue && !run.deleted {
 			runs = append(runs, *run)
 		}
 	}

@@ -61,86 +61,92 @@ func Drain[P, R any](ctx context.Context, cluster *Cluster, queue string, handle
 // DrainRoutes is like [Drain], for the routes of a worker. Runs of a type without a route stay as they are. It fails
 // if [carillon.Client.Work] would refuse the routes.
 func DrainRoutes(ctx context.Context, cluster *Cluster, routes ...carillon.Route) ([]Outcome[json.RawMessage], error) {
-	if _, err := cluster.client.NewWorker(routes, nil); err != nil {
+	if err := cluster.checkRoutes(routes); err != nil {
 		return nil, err
-	}
-	for _, route := range routes {
-		for _, name := range route.Types {
-			if problem := refusalOf("run", map[string]any{"type": name}); problem != nil {
-				return nil, problem
-			}
-		}
 	}
 	return drain[json.RawMessage](ctx, cluster, routes), nil
 }
 
+func (c *Cluster) checkRoutes(routes []carillon.Route) error {
+	if _, err := c.client.NewWorker(routes, nil); err != nil {
+		return err
+	}
+	for _, route := range routes {
+		for _, name := range route.Types {
+			if problem := refusalOf("run", map[string]any{"type": name}); problem != nil {
+				return problem
+			}
+		}
+	}
+	return nil
+}
+
 func drain[R any](ctx context.Context, cluster *Cluster, routes []carillon.Route) []Outcome[R] {
+	cluster.mu.Lock()
+	defer cluster.mu.Unlock()
 	var outcomes []Outcome[R]
-	for position := 0; ctx.Err() == nil; {
-		ctx, stop := context.WithCancelCause(ctx)
-		run, handler, found := cluster.claim(routes, &position, stop)
-		if !found {
-			stop(nil)
-			break
+	for position := 0; position < len(cluster.runs) && ctx.Err() == nil; position++ {
+		if outcome, called := process[R](ctx, cluster, routes, cluster.runs[position], 0); called {
+			outcomes = append(outcomes, outcome)
 		}
-		for _, middleware := range slices.Backward(cluster.middleware) {
-			handler = middleware.Wrap(handler)
-		}
-		task := carillon.Task[json.RawMessage]{Queue: run.Job, RunID: run.ID, Attempt: len(run.Attempts) + 1, IsLastAttempt: true}
-		task.Headers, task.Traceparent = maps.Clone(run.Headers), run.Headers["traceparent"]
-		task.ExecutionID, task.Fence = fmt.Sprintf("%s-%d", run.ID, task.Attempt), int64(task.Attempt)
-		task.Type, task.EnqueuedAt, task.Checkpoint, task.Batch = run.Type, run.CreatedAt, run.checkpoint, run.follows
-		outcome, result := call[R](ctx, handler, task, run.Payload)
-		stop(nil)
-		ended := carillon.Attempt{ID: task.ExecutionID, Result: result}
-		if outcome.Omission != "" {
-			ended.ResultOmitted, ended.Reason = true, "result omitted: "+outcome.Omission
-		}
-		cluster.record(run.ID, ended, outcome.Err, outcome.Output, outcome.Checkpoint)
-		outcomes = append(outcomes, outcome)
 	}
 	return outcomes
 }
 
-// claim returns the next run to process from a position on, with its handler, and advances the position.
-func (c *Cluster) claim(
-	routes []carillon.Route, position *int, stop context.CancelCauseFunc,
-) (storedRun, carillon.RawHandler, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for *position < len(c.runs) {
-		run := c.runs[*position]
-		*position++
-		index := slices.IndexFunc(routes, func(route carillon.Route) bool {
-			return route.Queue == run.Job && (route.Types == nil || slices.Contains(route.Types, run.Type))
-		})
-		if index >= 0 && !run.claimed && !run.State.Finished() {
-			run.claimed, run.State, run.stop = true, carillon.StateRunning, stop
-			return *run, routes[index].Handler, true
-		}
+// process gives a run one attempt, if it is active, idle and has a route. The caller holds the lock, which is released while
+// the handler runs. After a failure, the run is pending again if it has retries left.
+func process[R any](
+	ctx context.Context, c *Cluster, routes []carillon.Route, run *storedRun, retries int,
+) (outcome Outcome[R], called bool) {
+	index := slices.IndexFunc(routes, func(route carillon.Route) bool {
+		return route.Queue == run.Job && (route.Types == nil || slices.Contains(route.Types, run.Type))
+	})
+	if index < 0 || run.claimed || run.State.Finished() {
+		return outcome, false
 	}
-	return storedRun{}, nil, false
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	run.claimed, run.State, run.stop = true, carillon.StateRunning, stop
+	handler, payload := routes[index].Handler, run.Payload
+	for _, middleware := range slices.Backward(c.middleware) {
+		handler = middleware.Wrap(handler)
+	}
+	task := carillon.Task[json.RawMessage]{Queue: run.Job, RunID: run.ID, Attempt: len(run.Attempts) + 1}
+	task.RetriesUsed, task.IsLastAttempt = run.failures, run.failures >= retries
+	task.Headers, task.Traceparent = maps.Clone(run.Headers), run.Headers["traceparent"]
+	task.ExecutionID, task.Fence = fmt.Sprintf("%s-%d", run.ID, task.Attempt), int64(task.Attempt)
+	task.Type, task.EnqueuedAt, task.Checkpoint, task.Batch = run.Type, run.CreatedAt, run.checkpoint, run.follows
+	c.mu.Unlock()
+	outcome, result := call[R](ctx, handler, task, payload)
+	c.mu.Lock()
+	ended := carillon.Attempt{ID: task.ExecutionID, Result: result}
+	if outcome.Omission != "" {
+		ended.ResultOmitted, ended.Reason = true, "result omitted: "+outcome.Omission
+	}
+	run.claimed, run.output, run.checkpoint = false, run.output+outcome.Output, outcome.Checkpoint
+	c.record(run, ended, outcome.Err, task.IsLastAttempt)
+	return outcome, true
 }
 
-func (c *Cluster) record(id string, ended carillon.Attempt, err error, output string, checkpoint json.RawMessage) {
+func (c *Cluster) record(run *storedRun, ended carillon.Attempt, err error, isLast bool) {
+	snooze, isSnoozed := errors.AsType[*carillon.SnoozeError](err)
+	_, isPermanent := errors.AsType[*carillon.PermanentError](err)
 	state := carillon.StateSucceeded
-	if err != nil {
-		state, ended.Reason = carillon.StateFailed, fmt.Sprint(err)
-	}
-	var snooze *carillon.SnoozeError
-	if errors.As(err, &snooze) {
-		state = carillon.StateCancelled
+	if isSnoozed {
+		state, ended.Reason = carillon.StateCancelled, fmt.Sprint(err)
+	} else if err != nil {
+		state, ended.Reason, run.failures = carillon.StateFailed, fmt.Sprint(err), run.failures+1
 	}
 	ended.Outcome = string(state)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	run := c.byID[id]
-	run.claimed, run.Attempts, run.output = false, append(run.Attempts, ended), run.output+output
-	run.checkpoint = checkpoint
-	if snooze == nil {
+	run.Attempts = append(run.Attempts, ended)
+	switch {
+	case run.State.Finished():
+	case isSnoozed:
+		run.State, run.dueAt = carillon.StateDelayed, time.Now().Add(snooze.Delay)
+	case err != nil && !isLast && !isPermanent:
+		run.State, run.dueAt = carillon.StatePending, time.Now()
+	default:
 		c.finish(run, state)
-	} else if !run.State.Finished() {
-		run.State = carillon.StateDelayed
 	}
 }
 
