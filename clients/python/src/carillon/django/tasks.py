@@ -23,6 +23,7 @@ from .._backend import quote_name
 from .._codec import dumps
 from .._context import Context
 from .._errors import CarillonError, Fail
+from .._fake_eager import eager_fake_of, eagerly
 from .._handler import check_result, format_error
 from .._options import merge_options
 from .._queue_handler import QueueHandler
@@ -70,6 +71,18 @@ class CarillonBackend(BaseTaskBackend):
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         self.validate_task(task)
+        if (fake := eager_fake_of(get_client())) is None:
+            return self._enqueue(task, args, kwargs)
+        # No worker has saved the queue or offered a handler. The task starts after the signal `task_enqueued`.
+        self.save_queue(task.queue_name)
+        queue = get_client().get_queue(self._prefix + task.queue_name)
+        fake.task_handlers[queue.name] = queue.handler(self._execute)
+        with eagerly(fake):
+            result = self._enqueue(task, args, kwargs)
+        result.refresh()
+        return result
+
+    def _enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         payload = normalize_json({"task": task.module_path, "args": args, "kwargs": kwargs, "priority": task.priority})
         payload["enqueued_at"] = datetime.now().astimezone().isoformat(timespec="milliseconds")
         options: dict[str, Any] = {"type": run_type(task.module_path), "priority": _run_priority(task.priority)}
