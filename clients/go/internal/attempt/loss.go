@@ -16,6 +16,7 @@ const inspectedMax = 10_000
 var (
 	jsonMarshaler = reflect.TypeFor[json.Marshaler]()
 	textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()
+	textAppender  = reflect.TypeFor[encoding.TextAppender]()
 )
 
 // MarshalLossless is like [Marshal], for application data. It fails if JSON would silently drop some of the content.
@@ -58,7 +59,9 @@ func encodesItself(v reflect.Value) bool {
 	if v.CanAddr() && t.Kind() != reflect.Pointer {
 		t = reflect.PointerTo(t)
 	}
-	return t.Implements(jsonMarshaler) || t.Implements(textMarshaler)
+	// By name, because encoding/json/v2 cannot be imported with GOEXPERIMENT=nojsonv2.
+	_, marshalsTo := t.MethodByName("MarshalJSONTo")
+	return marshalsTo || t.Implements(jsonMarshaler) || t.Implements(textMarshaler) || t.Implements(textAppender)
 }
 
 func hasOnlyUnexportedFields(t reflect.Type) bool {
