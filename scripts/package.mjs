@@ -79,7 +79,7 @@ const artefacts = [
   ...(isDebOnly ? [] : [pack(`${OUTPUT}/${baseName}.tar.xz`)]),
   makeDebianPackage({ ...options, architecture: platform.debian, output: OUTPUT }),
   ...(!isDebOnly && hasRpm() ? [makeRpm({ ...options, architecture: platform.rpm, output: OUTPUT })] : []),
-  ...(isDebOnly ? [] : [makeWheel(OUTPUT)]),
+  ...(isDebOnly ? [] : [makeWheel(OUTPUT), packClient()]),
 ];
 for (const file of artefacts) {
   const [digest] = run('sha256sum', file).split(' ');
@@ -157,6 +157,10 @@ function pack(file) {
   const compressed = ['--use-compress-program=xz --threads=2', `--file=${file}`];
   run('tar', '--create', ...reproducible, ...compressed, `--directory=${OUTPUT}`, baseName);
   return file;
+}
+
+function packClient() {
+  return `${OUTPUT}/${run('npm', 'pack', '--silent', '--pack-destination', OUTPUT, './clients/typescript').trim()}`;
 }
 
 /** The RPM is optional, because few Debian machines have `rpmbuild`. */

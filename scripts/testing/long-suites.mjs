@@ -34,7 +34,12 @@ const HELM = { helm: 'kubernetes-helm' };
 /** What images and packages are built from, besides the product. */
 const IN_IMAGES = ['deploy', 'examples', 'scripts/package.mjs', 'scripts/python-wheel.mjs', 'test/tsconfig.json'];
 const IN_PACKAGES = [...IN_IMAGES, ...JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8')).files];
-const CLIENT_SCRIPTS = ['scripts/pack-client.mjs', 'scripts/python-wheel.mjs', 'scripts/bundled-ws.mjs'];
+const CLIENT_SCRIPTS = [
+  'scripts/pack-client.mjs',
+  'scripts/prepare-client.mjs',
+  'scripts/python-wheel.mjs',
+  'scripts/bundled-ws.mjs',
+];
 const EVERYTHING = readdirSync(ROOT);
 const CLONING = ['deploy/compose-manual', 'deploy/compose-recovery', 'deploy/compose-secure'];
 const ON_OLDEST_NODE = [

@@ -31,13 +31,17 @@ test('the TypeScript client installs as one package, and its first example compi
   await assertPrints('typescript.md', cwd, [process.execPath, '--no-experimental-require-module', 'example.cjs']);
 });
 
-test('the TypeScript client works with each version of the NATS client that it accepts', async () => {
+test('the TypeScript client works with each version of the NATS client that it accepts, and leaves its transport alone', async () => {
   const manifest = JSON.parse(await readFile(join(ROOT, 'clients/typescript/package.json'), 'utf8'));
   const nats = await startNatsServer();
   after(() => nats.stop());
   await startDevNode({ args: ['--nats-url', nats.url] });
   const program = `
+    const own = await (await import('@nats-io/transport-node')).connect({ port: ${nats.port}, token: '${nats.token}' });
     const carillon = await (await import('@carillon/client')).connect('${nats.url}');
+    await own.reconnect();
+    for await (const { type } of own.status()) if (type === 'reconnect') break;
+    await own.close();
     const queue = await carillon.queue('double');
     queue.work((number) => 2 * number);
     console.log(await queue.run(21).finally(() => carillon.close()));`;
@@ -50,14 +54,25 @@ test('the TypeScript client works with each version of the NATS client that it a
   }
 });
 
-test('the TypeScript client packs to the same files without the dependencies of the server', async () => {
-  const [cwd, project] = [await temporaryDirectory(), await nodeProject()];
+test('the TypeScript client installs from git as the same files, without the dependencies of the server', async () => {
+  const [repository, cwd, packed] = [await temporaryDirectory(), await temporaryDirectory(), await nodeProject()];
+  const sources = 'LICENSE package.json package-lock.json tsconfig.json clients/typescript scripts src';
+  await runProgram(['sh', '-c', `tar -c --exclude=dist ${sources} | tar -x -C "$0"`, repository], { cwd: ROOT });
+  const commit = 'git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm library';
+  const { out: hash } = await runProgram(['sh', '-c', `${commit} && git rev-parse HEAD`], { cwd: repository });
+  const page = await readFile(join(ROOT, 'docs/clients/development.md'), 'utf8');
+  const [, documented = ''] = /npm install "(git\+[^"]+)"/.exec(page) ?? assert.fail('the page shows no git URL');
+  const url = documented.replace(/https:[^#]+#COMMIT/, `${pathToFileURL(repository).href}#${hash.trim()}`);
+  await writeFile(join(cwd, 'package.json'), '{ "private": true }\n');
 
-  const { out: tarball } = await runProgram([process.execPath, join(ROOT, 'scripts/pack-client.mjs')], { cwd });
+  await runProgram(['npm', 'install', '--no-audit', '--no-fund', url], { cwd });
 
-  await runProgram(['tar', '-xzf', tarball.trim()], { cwd });
-  const { out } = await runProgram(['diff', '-r', 'package', join(project, 'node_modules/@carillon/client')], { cwd });
-  assert.equal(out, '');
+  const library = 'node_modules/@carillon/client';
+  assert.equal((await runProgram(['diff', '-r', join(cwd, library), join(packed, library)])).out, '');
+  const { packages } = JSON.parse(await readFile(join(cwd, 'package-lock.json'), 'utf8'));
+  assert.deepEqual(Object.keys(packages), ['', library]);
+  // Otherwise `npm ci` would install the repository's root package.
+  assert.equal(packages[library].resolved, url);
 });
 
 test('the Python client installs from git and as a typed wheel with one dependency, and its first example runs', async () => {
