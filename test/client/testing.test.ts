@@ -75,14 +75,29 @@ test('on a fake cluster, waiting for a run executes it inline, and throws if the
 
 test('cancelling a running run of a fake cluster aborts its handler', async () => {
   const { cluster, queue } = await setup();
-  queue.work((_payload, { signal }) => once(signal, 'abort'));
+  queue.work((_payload, { signal }) => once(signal, 'abort').then(() => signal.reason.reason));
   const id = await queue.enqueue(1);
   const [drained, result] = [cluster.drain(), queue.result(id)];
 
-  await queue.cancel(id);
+  assert.deepEqual(await queue.cancel(id), { outcome: 'stopping', state: 'running' });
 
   await assert.rejects(result, { state: 'cancelled' });
-  assert.equal((await drained).length, 1);
+  assert.equal((await drained)[0]?.result, 'cancelled');
+});
+
+test('`cancel` on a fake cluster returns what it did', async () => {
+  const { queue } = await setup();
+  queue.work(() => 'sent');
+  const [sent, waiting] = [await queue.enqueue(1), await queue.enqueue(2)];
+  await queue.result(sent);
+
+  const results = [await queue.cancel(sent), await queue.cancel(waiting), await queue.cancel(waiting)];
+
+  assert.deepEqual(results, [
+    { outcome: 'already-finished', state: 'succeeded' },
+    { outcome: 'cancelled', state: 'cancelled' },
+    { outcome: 'already-finished', state: 'cancelled' },
+  ]);
 });
 
 test('`runHandler` runs a handler with JSON values, and records its output and progress', async () => {

@@ -30,6 +30,23 @@ test('an attempt adopted from another server times out at its original deadline'
   assert.equal(clock.now(), 60_000);
 });
 
+test('a stop keeps its reason after the grace period, and an attempt that nobody has stopped is lost', () => {
+  const clock = new VirtualClock(0);
+  const runs = new RemoteAttempts(clock, () => {});
+  for (const execution of ['unwanted', 'slow'])
+    runs.follow({ execution, graceMs: 0, outputBytesMax: 100, startedAtMs: 0, timeoutMs: 1_000 }, () => {});
+
+  runs.cancel('unwanted', 5_000);
+  while (clock.runNext());
+
+  assert.equal(runs.size, 0);
+  assert.deepEqual(runs.reasonsFor(['unwanted', 'slow', 'other']), {
+    unwanted: 'cancelled',
+    slow: 'timeout',
+    other: 'lease-expired',
+  });
+});
+
 for (const [elapsedMs, outcome] of [
   [59_999, 'failed'],
   [60_000, 'timed-out'],

@@ -33,8 +33,9 @@ export const HANDLER_SCENARIOS: Scenarios = {
 
     const cancelled = await driver.call('cancel', { queue, run });
 
-    assert.deepEqual(cancelled, { outcome: 'stopping', state: 'running' });
-    await driver.untilEvent({ event: 'aborted', run, reason: 'cancelled' });
+    const { reason } = await driver.untilEvent({ event: 'aborted', run });
+    if (!IS_RELEASED_LIBRARY)
+      assert.deepEqual([cancelled, reason], [{ outcome: 'stopping', state: 'running' }, 'cancelled']);
     const { error } = await driver.try('result', { queue, run });
     assert.deepEqual([error?.code, error?.state], ['run-failed', 'cancelled']);
     assert.equal(await driver.run(queue, 'next'), 'next');
@@ -134,7 +135,8 @@ export const RUN_OPTION_SCENARIOS: Scenarios = {
       await driver.call('enqueue', { queue, run: { payload: { do: 'wait' }, timeout_ms: 300, retries: 0 } }),
     );
 
-    await driver.untilEvent({ event: 'aborted', run, reason: 'timeout' });
+    const { reason } = await driver.untilEvent({ event: 'aborted', run });
+    if (!IS_RELEASED_LIBRARY) assert.equal(reason, 'timeout');
     const { error } = await driver.try('result', { queue, run });
     assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
     assert.equal(driver.events({ event: 'started', run }).length, 1);

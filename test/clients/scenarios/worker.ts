@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
+import { IS_RELEASED_LIBRARY } from '../driver-programs.ts';
 import { openTcpProxy } from '../proxies.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
@@ -76,7 +77,8 @@ export const WORKER_SCENARIOS: Scenarios = {
 
     await driver.call('close', { queue, timeout_ms: 200 });
 
-    await driver.untilEvent({ event: 'aborted', run, reason: 'shutdown' });
+    const { reason } = await driver.untilEvent({ event: 'aborted', run });
+    if (!IS_RELEASED_LIBRARY) assert.equal(reason, 'shutdown');
     await driver.call('release');
     await driver.call('work', { queue, slots: 1 });
     assert.equal(await driver.result(queue, run), 'released');
