@@ -23,6 +23,8 @@ from ._sequences import Sequences
 from ._settings import Settings
 
 logger = logging.getLogger("carillon")
+# Leaves the sequence of the shared generator to the application, which may have seeded it.
+jitter = random.SystemRandom()
 
 RESPONSE_SECONDS = 10.0
 IDLE_SECONDS = 30.0
@@ -39,7 +41,7 @@ def backoff_seconds(failures: int, addresses: int, longest: float) -> float:
     """Tries each address once without a pause, and then backs off exponentially."""
     if failures < addresses:
         return 0
-    return min(longest, 0.05 * 2.0 ** min(failures - addresses, 10)) * random.uniform(0.75, 1)
+    return min(longest, 0.05 * 2.0 ** min(failures - addresses, 10)) * jitter.uniform(0.75, 1)
 
 
 class Slots(Protocol):

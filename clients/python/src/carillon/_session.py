@@ -6,7 +6,6 @@ import contextlib
 import logging
 import math
 import os
-import random
 from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import Any
@@ -14,7 +13,7 @@ from typing import Any
 from ._backend import settle
 from ._cancellation import CancelReason
 from ._checkpoints import CheckpointWriter
-from ._cluster import Cluster, backoff_seconds, is_from_server
+from ._cluster import Cluster, backoff_seconds, is_from_server, jitter
 from ._context import Context
 from ._errors import CarillonError, UnavailableError
 from ._handler import End, failure
@@ -414,4 +413,4 @@ def _is_outage(error: CarillonError) -> bool:
 
 def idle_backoff_seconds(failures: int) -> float:
     """Uses full jitter, so that the workers of a failed server do not return together."""
-    return random.uniform(0, min(5, 0.25 * 2.0 ** min(failures, 10)))
+    return jitter.uniform(0, min(5, 0.25 * 2.0 ** min(failures, 10)))
