@@ -6,6 +6,7 @@ import type { DayStatistics, Statistics } from '../../../src/jobs/statistics.ts'
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { readStatistics } from '../../../src/scheduler/state/history/read-statistics.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { attemptViewsOf } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
@@ -30,6 +31,8 @@ export class StatisticsChecks {
   outcomes: Outcome[] = [];
   /** The times that got a run, as `<uid> <time>`. They count when the run ends. */
   readonly timesWithRun = new Set<string>();
+  /** The attempts that were assigned below level 18. The time of their predecessors does not count. */
+  readonly #oldAttempts = new Set<string>();
 
   applied(state: State, events: readonly StateEvent[]): void {
     const { appliedIndex: index, loggedMs } = state.meta;
@@ -38,9 +41,10 @@ export class StatisticsChecks {
       this.outcomes.push({ index, uid, day, figures, ...(firstMs !== undefined && { firstMs }) });
     };
     for (const event of events) {
+      if (event.type === 'assigned' && !hasFeature(state, 'attempt-details')) this.#oldAttempts.add(event.execution);
       if (event.type === 'run-ended') {
         const missedMs = event.state === 'missed' ? scheduledTimeOf(state, event) : undefined;
-        add(partsOfRun(event.run)[0], figuresOfRun(state, event), missedMs);
+        add(partsOfRun(event.run)[0], figuresOfRun(state, event, this.#oldAttempts), missedMs);
       }
       if (event.type !== 'fired' && event.type !== 'schedule-fired') continue;
       const { uid, outcome, firstMs, count } = event;
@@ -87,13 +91,22 @@ function scheduledTimeOf(state: State, event: Extract<StateEvent, { readonly typ
   return parseRunId(event.run)?.nominalMs ?? (event.rows?.run ?? findRun(state, event.run))?.scheduledAtMs ?? undefined;
 }
 
-function figuresOfRun(state: State, event: Extract<StateEvent, { readonly type: 'run-ended' }>): Figures {
+function figuresOfRun(
+  state: State,
+  event: Extract<StateEvent, { readonly type: 'run-ended' }>,
+  oldAttempts: ReadonlySet<string>,
+): Figures {
   if (event.state !== 'succeeded') return { [event.state === 'partially-failed' ? 'partiallyFailed' : event.state]: 1 };
   const run = event.rows?.run ?? findRun(state, event.run);
   const attempts = event.finished?.executions ?? (run === undefined ? [] : attemptViewsOf(state, run));
-  const durationsMs = attempts.flatMap(({ state: outcome, startedMs, finishedMs }) =>
-    outcome === 'succeeded' && startedMs !== null && finishedMs !== null ? Math.round(finishedMs - startedMs) : [],
-  );
+  const durationsMs: number[] = [];
+  let sumMs: number | undefined;
+  for (const { id, attempt, state: outcome, startedMs, finishedMs } of attempts) {
+    if (attempt === 1 || oldAttempts.has(id)) sumMs = undefined;
+    if (startedMs !== null && finishedMs !== null)
+      sumMs = (sumMs ?? 0) + Math.max(0, Math.round(finishedMs - startedMs));
+    if (outcome === 'succeeded' && sumMs !== undefined) durationsMs.push(sumMs);
+  }
   if (durationsMs.length === 0) return { succeeded: 1 };
   const durationMs = Math.max(0, ...durationsMs);
   return { succeeded: 1, durations: 1, durationSumMs: durationMs, durationMaxMs: durationMs };
