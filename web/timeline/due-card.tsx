@@ -10,7 +10,7 @@ import { TimeFilter } from '../components/time-filter.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
 import { formatTime, isInstant, useDebounced } from '../format/time.ts';
-import { DueJobs, NotShown } from './due-jobs.tsx';
+import { DelayedWork, DueJobs, NotShown } from './due-jobs.tsx';
 import { SPAN_CHOICES, type SpanName, useSpan } from './timeline-card.tsx';
 
 const PER_PAGE = 200;
@@ -66,6 +66,7 @@ export const DueCard = memo(function DueCard({
         <Card title={titleOf(upcoming)} note={windowOf(upcoming, zone)}>
           {upcoming.items.length > 0 && <DueJobs upcoming={upcoming} zone={zone} />}
           <Pagination total={upcoming.total} perPage={PER_PAGE} />
+          <DelayedWork jobs={upcoming.delayed} zone={zone} />
           <NotShown groups={upcoming.not_shown} />
         </Card>
       )}

@@ -2,7 +2,7 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import type { Upcoming } from '../../src/api/upcoming/schemas.ts';
-import { describeSkipped, NOT_SHOWN } from '../../src/jobs/schedule/not-shown.ts';
+import { describeDelayed, describeSkipped, NOT_SHOWN } from '../../src/jobs/schedule/not-shown.ts';
 import { encodeSegment } from '../api/client.ts';
 import { count } from '../format/text.ts';
 import { duration, formatTime } from '../format/time.ts';
@@ -14,6 +14,7 @@ type Period = NonNullable<DueJob['periods']>[number];
 /** A job with more runs in the window is frequent. Frequent jobs share one row if the list is long. */
 const RARE_RUNS_MAX = 30;
 const UNFOLDED_JOBS_MAX = 12;
+const DELAYED_JOBS_MAX = 10;
 /** The room for an axis label, in px. */
 const LABEL_WIDTH = 44;
 
@@ -141,6 +142,23 @@ function notesOf({ skipped, jitter_ms: jitterMs }: DueJob): string {
 function describe(job: DueJob, zone: string): string {
   const took = job.mean_duration_ms === undefined ? '' : `; takes ${duration(job.mean_duration_ms)} on average`;
   return `${job.schedule} in ${job.zone}; last at ${formatTime(job.last, zone)}${took}`;
+}
+
+export function DelayedWork({ jobs, zone }: { readonly jobs: Upcoming['delayed']; readonly zone: string }) {
+  if (jobs.length === 0) return null;
+  return (
+    <p className="soft">
+      Also due:{' '}
+      {jobs.slice(0, DELAYED_JOBS_MAX).map((work, index) => (
+        <span key={work.job}>
+          {index > 0 && '; '}
+          {describeDelayed(work)} of <Link href={`/jobs/${encodeSegment(work.job)}`}>{work.job}</Link>, from{' '}
+          {formatTime(work.first, zone)}
+        </span>
+      ))}
+      {jobs.length > DELAYED_JOBS_MAX && `; and runs of ${count(jobs.length - DELAYED_JOBS_MAX, 'other job')}`}
+    </p>
+  );
 }
 
 export function NotShown({ groups }: { readonly groups: Upcoming['not_shown'] }) {

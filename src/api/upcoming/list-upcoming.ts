@@ -15,6 +15,7 @@ import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, type JobScope } from '../state/job-filters.ts';
 import { type Page, selectPage } from '../state/page.ts';
+import { type DelayedWork, delayedWorkCounter } from './delayed-work.ts';
 import { type DueTimes, dueTimes } from './due-times.ts';
 import type { Upcoming } from './schemas.ts';
 
@@ -39,6 +40,12 @@ export interface DueJob {
   readonly meanDurationMs?: number | undefined;
 }
 
+export interface UpcomingJobs extends Page<DueJob> {
+  /** The soonest first. */
+  readonly delayed: readonly DelayedWork[];
+  readonly notShown: Upcoming['not_shown'];
+}
+
 const JOBS_PER_TURN = 5_000;
 const STEPS_PER_TURN = 500;
 /** Compiling a schedule costs about as much as this many steps. */
@@ -50,19 +57,23 @@ const SHARED_MAX = 20_000;
 const READS_PER_TURN = 50;
 const DURATION_DAYS = 30;
 const EXAMPLES_MAX = 5;
+/** Further jobs with delayed runs are not shown. */
+const DELAYED_JOBS_MAX = 200;
 
 export async function listUpcoming(
   reader: DiskReader,
   schedules: Schedules,
   jobs: Iterable<JobEntry>,
   filter: UpcomingFilter,
-): Promise<Page<DueJob> & { readonly notShown: Upcoming['not_shown'] }> {
+): Promise<UpcomingJobs> {
   const { toMs, start, end, gapMs } = filter;
   const withSchedules = new Set<string>();
   await reader.each('schedules', ({ timerMs }, key) => {
     if (timerMs !== null && timerMs < toMs) withSchedules.add(key);
   });
   const timesOf = timeCounter(schedules, reader.pauses, filter);
+  const delayedWorkOf = delayedWorkCounter(reader, filter);
+  const delayed: DelayedWork[] = [];
   let due: DueJob[] = [];
   let total = 0;
   const ranked = (first: number) => selectPage(due, { fits: () => true, compare: rarestFirst, start: first, end });
@@ -78,7 +89,8 @@ export async function listUpcoming(
     if (!hasMetadata(job, filter.metadata) || filter.fits?.(job) === false) continue;
     if (job.isDependent && !job.disabled) omit('dependent', job);
     if (withSchedules.size > 0 && withSchedules.has(keys.schedules(job.uid))) omit('queue-schedules', job);
-    if ((job.queue?.delayed ?? 0) > 0) omit('delayed', job);
+    const work = job.queue?.backlog ? await delayedWorkOf(job) : undefined;
+    if (work !== undefined) delayed.push(work);
     const times = await timesOf(job, Number.POSITIVE_INFINITY);
     const skip = times.count > 0 ? undefined : NOT_SHOWN_REASONS.find((reason) => reason in times.skipped);
     if (skip !== undefined) omit(skip, job);
@@ -94,7 +106,9 @@ export async function listUpcoming(
     items.push({ job, times: await timesOf(job, gapMs), meanDurationMs: meanDurationMs(reader, job, filter.nowMs) });
     if (items.length % READS_PER_TURN === 0) await pause();
   }
-  return { items, total, notShown: NOT_SHOWN_REASONS.flatMap((reason) => omitted.get(reason) ?? []) };
+  delayed.sort((left, right) => left.firstMs - right.firstMs || (left.job.name < right.job.name ? -1 : 1));
+  for (const { job } of delayed.splice(DELAYED_JOBS_MAX)) omit('delayed', job);
+  return { items, total, delayed, notShown: NOT_SHOWN_REASONS.flatMap((reason) => omitted.get(reason) ?? []) };
 }
 
 function meanDurationMs(reader: DiskReader, { uid, lastSuccessMs }: JobEntry, nowMs: number): number | undefined {

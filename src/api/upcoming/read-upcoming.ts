@@ -6,6 +6,7 @@ import { OPERATIONS } from '../operation-table.ts';
 import { invalidField, readFields, readMetadata } from '../query.ts';
 import { instant } from '../query-parsers.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
+import type { DelayedWork } from './delayed-work.ts';
 import type { DueJob } from './list-upcoming.ts';
 import type { Upcoming } from './schemas.ts';
 
@@ -21,7 +22,7 @@ export async function readUpcoming(context: ApiContext, { query }: ApiRequest): 
   const clock = wallClockIn(context);
   const { fromMs, toMs } = readWindow(from, to, clock);
   const hasPeriods = periods === 'true';
-  const { items, total, notShown, index } = await context.backend.fires.upcoming({
+  const { items, total, delayed, notShown, index } = await context.backend.fires.upcoming({
     ...{ metadata: readMetadata(query), nowMs: clock.nowMs, fromMs, toMs, start },
     end: Math.min(_end ?? Number.POSITIVE_INFINITY, start + (hasPeriods ? JOBS_WITH_PERIODS_MAX : JOBS_MAX)),
     gapMs: hasPeriods ? Math.ceil((toMs - fromMs) / PERIODS_MAX) : Number.POSITIVE_INFINITY,
@@ -29,6 +30,7 @@ export async function readUpcoming(context: ApiContext, { query }: ApiRequest): 
   const body: Upcoming = {
     ...{ from: writeInstant(fromMs), to: writeInstant(toMs), zone: clock.zone.zone, total },
     items: items.map((item) => writeDueJob(item, hasPeriods)),
+    delayed: delayed.map(writeDelayedWork),
     not_shown: notShown,
   };
   return { status: 200, headers: { 'X-Carillon-Index': String(index) }, body, isPlain: true };
@@ -43,7 +45,8 @@ function readWindow(from: string | undefined, to: string | undefined, clock: Wal
     const lastMinuteMs = field === 'to' ? timeOf(`${text} 23:59`) : undefined;
     const atMs = lastMinuteMs === undefined ? (timeOf(text) ?? timeOf(`${text} 00:00`)) : lastMinuteMs + MINUTE_MS;
     if (atMs === undefined) throw invalidField(field, text, UNTIL_SYNTAX, 'cannot be read as a time');
-    if (atMs >= latestMs)
+    // The end is exclusive, so it may be at the limit.
+    if (field === 'to' ? atMs > latestMs : atMs >= latestMs)
       throw invalidField(field, text, `at most ${DAYS_AHEAD_MAX} days from now`, 'is too far ahead');
     return atMs;
   };
@@ -52,6 +55,11 @@ function readWindow(from: string | undefined, to: string | undefined, clock: Wal
   if (toMs > fromMs) return { fromMs, toMs };
   const start = `is not after the start of the window, ${writeInstantIn(fromMs, zone)}`;
   throw invalidField('to', to, 'a later time, or a duration', toMs < nowMs ? 'has passed' : start);
+}
+
+function writeDelayedWork({ job, delayed, retries, firstMs, lastMs, isCut }: DelayedWork): Upcoming['delayed'][number] {
+  const times = { first: writeInstant(firstMs), last: writeInstant(lastMs) };
+  return { job: job.name, delayed, retries, ...times, ...(isCut && { is_cut: true }) };
 }
 
 function writeDueJob({ job, times, meanDurationMs }: DueJob, hasPeriods: boolean): Upcoming['items'][number] {

@@ -1,5 +1,16 @@
 /** The JSON schema of the list of upcoming jobs. */
-import { integer, listOf, mapOf, object, optional, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import {
+  bool,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  optional,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
 import { NOT_SHOWN_REASONS } from '../../jobs/schedule/not-shown.ts';
 
 const TIMES = {
@@ -27,13 +38,24 @@ export const UPCOMING = object(
       }),
       'the due jobs, those with the fewest runs first',
     ),
+    delayed: listOf(
+      object({
+        job: text('the name of the job'),
+        delayed: integer('the number of its delayed runs that fall due in the window'),
+        retries: integer('the number of its retries whose backoff ends in the window'),
+        first: time('when the first of them is due; a pause may hold it back'),
+        last: time('when the last of them is due'),
+        is_cut: optional(bool('`true`: the job has more, which were not counted')),
+      }),
+      'up to 200 jobs with delayed runs or retries in the window, the soonest first; the same on every page',
+    ),
     not_shown: listOf(
       object({
         reason: word(NOT_SHOWN_REASONS, 'why all their times are skipped, or which of their runs are not predicted'),
         jobs: integer('the number of jobs'),
         examples: listOf(text(), 'the first five names'),
       }),
-      'the jobs with times or runs that `items` omits',
+      'the jobs with times or runs that `items` and `delayed` omit',
     ),
   },
   'Upcoming',

@@ -88,7 +88,6 @@ test('the answer names what it does not show', async () => {
     mail: { schedule: '@manually' },
   });
   await ok('POST', '/v1/jobs/paused/pause');
-  await ok('POST', '/v1/jobs/mail/runs', { runs: [{ delay: '5d' }] });
   await ok('PUT', '/v1/queues/mail/schedules', { schedules: [{ key: 'ann', schedule: '@daily' }] });
 
   const { items, not_shown: notShown } = await upcoming(WEEK);
@@ -99,15 +98,42 @@ test('the answer names what it does not show', async () => {
   );
   assert.deepEqual(
     notShown.map(({ reason, jobs, examples }) => `${reason} ${jobs} ${examples}`),
+    ['paused 1 paused', 'disabled 1 off', 'expired 1 over', 'dependent 1 load', 'queue-schedules 1 mail'],
+  );
+});
+
+test('the delayed runs and retries of the window are listed by job, the soonest first', async () => {
+  const { cluster, ok, upcoming } = await setup({
+    mail: {},
+    distant: {},
+    flaky: { retries: 1, retry: { delay: '10m' } },
+  });
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', outputBytes: 0 });
+  const runs = ['1m', '20m', '40m', '2h'].map((delay) => ({ delay, start_within: '5m' }));
+  await ok('POST', '/v1/jobs/mail/runs', { runs });
+  await ok('POST', '/v1/jobs/distant/runs', { runs: [{ delay: '30d' }] });
+  await ok('POST', '/v1/jobs/flaky/runs', { runs: [{}] });
+  await cluster.runFor(2_000);
+
+  const { delayed, not_shown: notShown } = await upcoming('from=2m&to=1h');
+
+  assert.deepEqual(
+    delayed.map((work) => [work.job, work.delayed, work.retries]),
     [
-      'paused 1 paused',
-      'disabled 1 off',
-      'expired 1 over',
-      'dependent 1 load',
-      'queue-schedules 1 mail',
-      'delayed 1 mail',
+      ['flaky', 0, 1],
+      ['mail', 2, 0],
     ],
   );
+  assert.deepEqual([delayed[1]?.first.slice(11, 16), delayed[1]?.last.slice(11, 16)], ['12:20', '12:40']);
+  assert.deepEqual(notShown, []);
+});
+
+test('the longest window is accepted', async () => {
+  const { upcoming } = await setup();
+
+  const { from, to } = await upcoming('to=366d');
+
+  assert.equal(Date.parse(to) - Date.parse(from), 366 * DAY_MS);
 });
 
 test('daylight saving time skips and repeats times, as each job specifies', async () => {

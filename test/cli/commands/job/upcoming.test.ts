@@ -68,3 +68,12 @@ test('an empty window, a number without a unit and a job name are explained', as
   assert.match((await cli('job upcoming backup')).error, /carillon schedule preview NAME/);
   assert.match(await ok('schedule preview backup'), /2026-01-02T03:00/);
 });
+
+test('delayed runs of the window follow the scheduled jobs', async () => {
+  const { ok, post } = await setup();
+  await post('/v1/jobs/vacuum/runs', { runs: [{ delay: '20m' }, { delay: '30d' }] });
+
+  const out = await ok('job upcoming --to 1h');
+
+  assert.match(out, /^poll .*\n\nJOB +ALSO DUE +FIRST.*\nvacuum +1 delayed run +Thu 2026-01-01 12:20:\d\d/m);
+});
