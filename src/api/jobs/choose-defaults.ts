@@ -161,7 +161,7 @@ export function isStaleDefaults(error: unknown): boolean {
   return error instanceof CodedError && error.reason === 'stale-job';
 }
 
-function lookupOf(context: ApiContext, request: ApiRequest): JobLookup {
+export function lookupOf(context: ApiContext, request: ApiRequest): JobLookup {
   const lookup = lookups.get(request) ?? context.backend.jobs.lookup();
   lookups.set(request, lookup);
   return lookup;

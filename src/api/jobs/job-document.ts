@@ -9,7 +9,7 @@ import { checkCronLine } from '../../jobs/schedule/cron/cron-parser-check.ts';
 import type { Schedule } from '../../jobs/schedule/schedule.ts';
 import { dstAtWarnings, type TimingContext, withStoredSchedule } from '../../jobs/schedule/schedule-check.ts';
 import { toExpression } from '../../jobs/schedule/schedule-words.ts';
-import { hasEventTriggers, triggersOf } from '../../jobs/triggers.ts';
+import { hasEventTriggers, isManualOnly, triggersOf } from '../../jobs/triggers.ts';
 import { text } from '../../jobs/values/field-types.ts';
 import { shorten, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
@@ -24,6 +24,8 @@ interface ReadJob {
 /** `stored` is the existing job of that name. It is set only if the document has local times or a cycle. */
 export interface DocumentContext extends JobCheckContext, LocalTimeContext {
   readonly stored?: StoredTimes;
+  /** What a document without a schedule or another trigger means. Default: its schedule is invalid. */
+  readonly withoutTrigger?: 'manual' | 'refused' | undefined;
 }
 
 /** Throws `invalid` with all validation errors. `pathName`, from the URL, is used if the document has no name. */
@@ -37,6 +39,7 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
   const errors: ValidationError[] = [];
   const named = { ...document, name: name ?? pathName ?? null };
   const { job, declared, warnings: readings, contradictions: found } = readFields(named, context, errors);
+  if (context.withoutTrigger === 'refused' && isManualOnly(job)) found.push(LOST_TRIGGER);
   /** Unparsable fields fall back to their defaults, so further errors about them would mislead. */
   const unparsable = new Set(errors.map(({ field }) => rootOf(field)));
   const check = checkJob(job, context);
@@ -48,6 +51,13 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
   if (all.length > 0) throw invalid(subjectOf(document), all.slice(0, VALIDATION_ERRORS_MAX).map(withShortValue));
   return { job, warnings: [...dstAtWarnings(declared, context), ...readings, ...check.warnings] };
 }
+
+const LOST_TRIGGER: ValidationError = {
+  field: 'schedule',
+  value: null,
+  allowed: 'a schedule or another trigger, or @manually to run the job only on request',
+  message: 'is missing, so the stored job would no longer run automatically',
+};
 
 function nameFaults(name: Json | undefined, pathName: string | undefined): readonly ValidationError[] {
   if (pathName === undefined || typeof name !== 'string' || name === pathName) return [];
@@ -67,10 +77,10 @@ const FIELDS = Object.entries(JOB_FIELDS) as [string, Field<unknown>][];
 /** `declared` is the job before its command and schedule are normalised. */
 function readFields(
   document: Document,
-  context: LocalTimeContext & Pick<DocumentContext, 'stored'>,
+  context: LocalTimeContext & Pick<DocumentContext, 'stored' | 'withoutTrigger'>,
   errors: ValidationError[],
 ) {
-  const given = readEach(document, errors);
+  const given = readEach(document, context.withoutTrigger !== undefined, errors);
   const translated = { ...given, schedule: toExpression(given.schedule, context.zones) };
   const { job: declared, warnings } = resolveLocalTimes(translated, document, context, context.stored);
   const command = document['command'] ?? null;
@@ -81,7 +91,7 @@ function readFields(
 }
 
 /** An unparsable field keeps its default, so that the other fields can still be validated. */
-function readEach(document: Document, errors: ValidationError[]): Job {
+function readEach(document: Document, mayBeManual: boolean, errors: ValidationError[]): Job {
   const read: Record<string, unknown> = { ...JOB_DEFAULTS };
   for (const [key, { json, kind }] of FIELDS) {
     const value = document[json] ?? null;
@@ -92,7 +102,10 @@ function readEach(document: Document, errors: ValidationError[]): Job {
   // Workers share a job's runs, so each run goes to one worker by default.
   const job = declared.executor === 'worker' ? { ...declared, targets: declared.targets ?? 1 } : declared;
   if (job.schedule.trim() !== '') return job;
-  return { ...job, schedule: hasEventTriggers(job) && triggersOf(job).parents.length === 0 ? '@manually' : '' };
+  return {
+    ...job,
+    schedule: (mayBeManual || hasEventTriggers(job)) && triggersOf(job).parents.length === 0 ? '@manually' : '',
+  };
 }
 
 /** Fields whose validity depends on others. If one of those was unparsable, the error may be spurious. */

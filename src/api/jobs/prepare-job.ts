@@ -13,7 +13,7 @@ import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrenc
 import { wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { withShortReferences } from '../../jobs/secrets/references.ts';
-import { parentField, triggersOf } from '../../jobs/triggers.ts';
+import { isManualOnly, parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import { requiredInputs } from '../../jobs/values/inputs.ts';
 import type { Warning } from '../../jobs/warning.ts';
@@ -30,7 +30,7 @@ import { type ApiContext, type ApiRequest, isPresent } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { errorOf } from '../submit.ts';
 import { checkCommand } from './check-command.ts';
-import { withJobDefaults } from './choose-defaults.ts';
+import { lookupOf, withJobDefaults } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
@@ -80,7 +80,7 @@ export async function prepareJob(
   const resolved = await withJobDefaults(context, request, document);
   const { job: given, warnings } = readJobDocument(
     resolved.document,
-    checking,
+    { ...checking, withoutTrigger: await meaningOfNoTrigger(context, request, fields) },
     request.name === '' ? undefined : request.name,
   );
   const executorConfig = given.executorConfig && withShortReferences(given.executor, given.executorConfig);
@@ -124,6 +124,18 @@ export async function prepareJob(
       ...(commandWarning === undefined ? [] : [commandWarning]),
     ],
   };
+}
+
+/** A save replaces the whole job, so a forgotten schedule would silently stop it. An empty one is always refused. */
+async function meaningOfNoTrigger(
+  context: ApiContext,
+  request: ApiRequest,
+  fields: JsonMap,
+): Promise<DocumentContext['withoutTrigger']> {
+  const name = fields['name'] ?? request.name;
+  if ((fields['schedule'] ?? null) !== null || typeof name !== 'string') return undefined;
+  const { job: stored } = await lookupOf(context, request)(name);
+  return stored === null || isManualOnly(stored) ? 'manual' : 'refused';
 }
 
 async function withoutInherited(

@@ -99,9 +99,9 @@ export const DKRON_FIELDS = {
     json: 'schedule',
     kind: text,
     standard: '',
-    standardText: 'required',
+    standardText: '`@manually`',
     meaning:
-      'cron expression or words, such as `0 3 * * *`, `@every 5m` or `daily at 3am`; optional for a job with a parent',
+      'cron expression or words, such as `0 3 * * *`, `@every 5m` or `daily at 3am`; required to replace a job that has a trigger with one that has none',
   }),
   owner: field({ json: 'owner', kind: text, standard: '', meaning: 'person or team responsible for the job' }),
   ownerEmail: field({
