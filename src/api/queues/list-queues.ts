@@ -195,7 +195,10 @@ export class QueueReader {
     this.#history.track(uid, figures);
     const own = row.job.executor === 'worker' ? (workers.get(row.job.name) ?? []) : [];
     const untakenTypes = typesWithoutWorker(types, row.job.name, own).map(({ type }) => type);
-    const flow = this.#history.flow(uid, figures);
+    const measured = this.#history.flow(uid, figures);
+    // However fast the backlog has shrunk, the runs that no worker takes will remain.
+    const isUntaken = row.job.executor === 'worker' && (own.length === 0 || untakenTypes.length > 0);
+    const flow = measured && isUntaken ? { ...measured, drainMs: null } : measured;
     return { job: jobView(reader, row), status, figures, oldest, flow, workers: own, untakenTypes };
   }
 

@@ -175,3 +175,15 @@ test("a queue shows its workers' types, and the waiting types that none of them 
   assert.deepEqual(at(shown, 'worker_list.0.types'), ['a', 'b']);
   assert.deepEqual(at(shown, 'types_without_worker'), ['', 'new']);
 });
+
+test('a queue has no time to drain while no worker takes one of its types', async () => {
+  const queue = await startQueue();
+  await queue.enqueue(typed('a', 'a', 'new'));
+  await queue.cluster.call('GET', '/v1/queues/mail');
+  await queue.cluster.runFor(2_000);
+
+  await new PollingWorker(queue, { slots: 2, types: { mail: ['a'] } }).settle();
+
+  const shown = await queue.cluster.call('GET', '/v1/queues/mail');
+  assert.deepEqual([at(shown, 'waiting'), at(shown, 'drain_ms')], [1, null]);
+});
