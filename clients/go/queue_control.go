@@ -71,15 +71,16 @@ type PurgeOptions struct {
 	DeletePayloads bool
 }
 
-// Counts returns the number of runs by state, the throughput and the number of workers.
+// Counts returns the number of runs by state, the throughput and the number of workers. A queue that does not exist
+// yet is empty.
 func (q *Queue[P, R]) Counts(ctx context.Context) (counts QueueCounts, err error) {
-	err = q.do(ctx, http.MethodGet, "queues", "", url.Values{"consistent": {"true"}}, &counts)
+	err = q.do(ctx, http.MethodGet, "queues", "", url.Values{"consistent": {"true"}, "missing": {"empty"}}, &counts)
 	return counts, err
 }
 
 // Failures lists the kept failures. The query may be nil; its fields are group, since, until, key, run, limit and cursor.
 func (q *Queue[P, R]) Failures(ctx context.Context, query url.Values) (page Failures, err error) {
-	all := url.Values{"consistent": {"true"}}
+	all := url.Values{"consistent": {"true"}, "missing": {"empty"}}
 	maps.Copy(all, query)
 	err = q.do(ctx, http.MethodGet, "queues", "/failures", all, &page)
 	return page, err

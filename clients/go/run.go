@@ -45,6 +45,10 @@ type Run struct {
 	Attempts   []Attempt `json:"executions"`
 	// Type is the type of the run, or empty.
 	Type string `json:"type"`
+	// Result is set only in a list with payloads, and only if it has at most 64 KiB.
+	Result json.RawMessage `json:"result"`
+	// ErrorLine is set only in a list: the line of output that explains a failure.
+	ErrorLine string `json:"error_line"`
 }
 
 // Attempt is one execution of a run.

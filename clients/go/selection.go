@@ -8,13 +8,17 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 )
 
-const sampleMax = 10
+const (
+	sampleMax       = 10
+	pageSizeDefault = 100
+)
 
 // Selector selects the runs that match all of its fields: job, type, metadata[LABEL], phase, since, until,
 // due_since, due_until, key, concurrency_key, schedule_key, header, batch, node, group and text.
-// Unknown fields and empty values are refused.
+// The fields type and phase take several values, separated by commas. Unknown fields and empty values are refused.
 // It is a map because a struct could not tell an empty customer ID from "every customer".
 type Selector map[string]string
 
@@ -22,6 +26,26 @@ type Selector map[string]string
 type Selection struct {
 	client   *Client
 	selector Selector
+}
+
+// PageOptions are the options of [Selection.Page].
+type PageOptions struct {
+	// Offset is the number of runs to skip, at most 100,000.
+	Offset int
+	// Limit is the size of the page, at most 1,000. Default: 100.
+	Limit int
+	// Order is "newest" or "oldest", by creation time. The default, "queue", lists running, waiting, delayed and then
+	// finished runs.
+	Order string
+	// Payloads includes each run's whole payload and its headers.
+	Payloads bool
+}
+
+// RunPage is the result of [Selection.Page].
+type RunPage struct {
+	Items []Run `json:"items"`
+	// Total is the number of matching runs on all pages.
+	Total int `json:"total"`
 }
 
 // CountOptions are the options of [Selection.Count].
@@ -109,6 +133,22 @@ func (s *Selection) find(ctx context.Context, query url.Values) iter.Seq2[Run, e
 			yield(Run{}, err)
 		}
 	}
+}
+
+// Page returns one numbered page of the runs, and their total, in a single request.
+func (s *Selection) Page(ctx context.Context, options PageOptions) (page RunPage, err error) {
+	query := url.Values{
+		"consistent": {"true"},
+		"offset":     {strconv.Itoa(options.Offset)},
+		"limit":      {strconv.Itoa(cmp.Or(options.Limit, pageSizeDefault))},
+		"order":      {cmp.Or(options.Order, "queue")},
+		"payloads":   {strconv.FormatBool(options.Payloads)},
+	}
+	for field, value := range s.selector {
+		query.Add(field, value)
+	}
+	err = s.client.Do(ctx, http.MethodGet, "/v1/runs/page?"+query.Encode(), nil, &page)
+	return page, err
 }
 
 // Count counts the runs.

@@ -40,6 +40,7 @@ const SHARED = [
     usedBy: [
       'run-find',
       'run-count',
+      'run-page',
       'run-search',
       'run-list',
       'runs-cancel',

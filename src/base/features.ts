@@ -9,6 +9,7 @@ export const FEATURES = {
   'run-expiry': [18, '`expires_in` bounds every attempt of a run, and the retry of a purged run keeps its expiry'],
   'attempt-details': [18, 'An attempt records its last progress, the snooze limit, and the time of earlier attempts'],
   'queue-actions': [18, "The audit log records a bulk action on a queue's route under that route's operation"],
+  'queue-order': [18, 'A scan of waiting runs follows their queue by default, with a cursor that any server can read'],
   'recorded-reasons': [18, "Stored refusals and a restore's pause record their reason, and not only a text"],
   'recorded-errors': [18, "Error groups use the fingerprint in an attempt's result, and count their messages"],
   'run-deletion': [18, 'Finished runs can be deleted, by ID or by selector'],

@@ -57,7 +57,15 @@ export type {
   RunOptions,
 } from './options.ts';
 export type { CancelResult, Queue } from './queue.ts';
-export type { BulkOptions, CountOptions, FindOptions, RunSelection, RunSelector } from './run-selection.ts';
+export type {
+  BulkOptions,
+  CountOptions,
+  FindOptions,
+  PageOptions,
+  RunPage,
+  RunSelection,
+  RunSelector,
+} from './run-selection.ts';
 export type { BulkResult, RunCount } from './scans.ts';
 export type { KeyedSchedule, ListedSchedule, ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 export type { TypeHandle } from './type-handle.ts';

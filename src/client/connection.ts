@@ -270,7 +270,7 @@ export class Connection {
 
   /** Lists the failed runs that a job keeps, grouped by error. */
   failures(job: string, query: CallOf<'queue-failures'>['query'] = {}, options?: CallOptions): Promise<KeptFailures> {
-    return this.call('queue-failures', { name: job, query, signal: options?.signal });
+    return this.call('queue-failures', { name: job, query: { ...query, missing: 'empty' }, signal: options?.signal });
   }
 
   /** Retries any number of kept failures, such as `{ since: '1h' }` or `{ all: true }`. Check `problem` and `skipped`. */

@@ -164,7 +164,7 @@ export class Queue<Payload = unknown, Result = unknown> {
 
   /** The number of runs by state, with the age of the oldest, the throughput and the number of workers. */
   async counts(options?: OrIndex<CallOptions>): Promise<QueueCounts> {
-    const call = { name: this.name, query: { consistent: true }, signal: options?.signal };
+    const call = { name: this.name, query: { consistent: true, missing: 'empty' }, signal: options?.signal } as const;
     const {
       history: _history,
       worker_list: _workers,

@@ -1,26 +1,45 @@
 /** The handle that `Connection.runs` returns: finds, counts and repairs any number of runs, in short requests. */
 import type { ListedRun } from '../api/runs/schemas.ts';
+import type { ListOrder } from '../api/selection/definitions.ts';
 import { CodedError } from '../base/errors.ts';
+import type { AttributeName } from '../jobs/runs/run-attributes.ts';
 import { SELECTOR_FIELDS } from '../jobs/runs/selector-fields.ts';
 import { checkOptions } from './check-options.ts';
-import type { ClientCall, SendRequest } from './client.ts';
+import { type ClientCall, parseReply, type SendRequest } from './client.ts';
 import type { CallOptions } from './options.ts';
 import { everyItem } from './pagination.ts';
 import { type BulkOperation, type BulkResult, changeRuns, countRuns, type RunCount } from './scans.ts';
 import { serializeCall } from './typed-call.ts';
 
-/** A run must match all fields. `metadata` holds job labels, and `header` is `name=value`. */
+/** A run must match all fields. `type` may be a list, `metadata` holds job labels, and `header` is `name=value`. */
 export type RunSelector = {
-  readonly [Field in Exclude<keyof typeof SELECTOR_FIELDS, 'metadata' | TimeField>]?: string;
+  readonly [Field in Exclude<keyof typeof SELECTOR_FIELDS, 'metadata' | TimeField | AttributeName>]?: string;
 } & {
   readonly metadata?: Readonly<Record<string, string>>;
-} & { readonly [Field in TimeField]?: Date | string };
+} & { readonly [Field in TimeField]?: Date | string } & {
+  readonly [Field in AttributeName]?: string | readonly string[];
+};
 
 type TimeField = 'since' | 'until' | 'due_since' | 'due_until';
 
 export interface FindOptions extends CallOptions {
   /** Includes each run's whole `payload` and its `headers`. */
   readonly payloads?: boolean | undefined;
+}
+
+export interface PageOptions extends FindOptions {
+  /** How many runs to skip, at most 100,000. */
+  readonly offset?: number | undefined;
+  /** At most 1,000. Default: 100. */
+  readonly limit?: number | undefined;
+  /** Default: `queue`, which lists running, waiting, delayed and then finished runs. The others go by creation time. */
+  readonly order?: ListOrder | undefined;
+}
+
+export interface RunPage {
+  readonly items: readonly ListedRun[];
+  /** The number of matching runs on all pages. */
+  readonly total: number;
 }
 
 export interface CountOptions extends CallOptions {
@@ -49,16 +68,25 @@ export class RunSelection {
     checkOptions('runs(selector)', selector, Object.keys(SELECTOR_FIELDS));
     // Ignoring a missing customer ID would select every customer.
     for (const [field, value] of Object.entries(selector))
-      if ((value ?? '') === '' || JSON.stringify(value) === '{}')
+      if ((value ?? '') === '' || ['{}', '[]', '[""]'].includes(JSON.stringify(value)))
         throw new CodedError('invalid', `${field} is empty: give it a value, or omit it`);
     this.#ask = ask;
     this.#selector = { ...selector };
   }
 
-  /** Iterates over the runs, job by job. */
+  /** Iterates over the runs, job by job: newest first, or in queue order if `phase` is `waiting`. */
   find(options: FindOptions = {}): AsyncGenerator<ListedRun> {
     const call = this.#call('run-find', { consistent: true, ...(options.payloads && { payloads: true }) }, options);
     return everyItem({ ask: this.#ask }, call) as AsyncGenerator<ListedRun>;
+  }
+
+  /** Returns one numbered page of the runs, and their total, in a single request. */
+  async page(options: PageOptions = {}): Promise<RunPage> {
+    checkOptions('page(options)', options, ['offset', 'limit', 'order', 'payloads', 'signal']);
+    const { offset, limit, order, payloads } = options;
+    const call = this.#call('run-page', { offset, limit, order, payloads, consistent: true }, options);
+    const { items, total } = parseReply(await this.#ask(call)) as unknown as RunPage;
+    return { items, total };
   }
 
   async count(options: CountOptions = {}): Promise<RunCount> {
@@ -101,7 +129,11 @@ export class RunSelection {
     );
   }
 
-  #call(operation: BulkOperation | 'run-find' | 'run-count', fields: object, { signal }: CallOptions): ClientCall {
+  #call(
+    operation: BulkOperation | 'run-find' | 'run-page' | 'run-count',
+    fields: object,
+    { signal }: CallOptions,
+  ): ClientCall {
     const query: object = { ...this.#selector, ...fields };
     return serializeCall(operation, { query, signal });
   }

@@ -33,6 +33,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'attempt-details',
   'converted-backups',
   'queue-actions',
+  'queue-order',
   'recorded-errors',
   'recorded-reasons',
 ];

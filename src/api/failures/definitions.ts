@@ -3,6 +3,7 @@
 import { FAILURE_FIELDS } from '../../jobs/runs/selector-fields.ts';
 import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { durationUpToDay, numberUpTo, type QueryParser, runId, wholeNumber, yesOrNo } from '../query-parsers.ts';
+import { MISSING_QUEUE_PARAMS } from '../queues/missing-queue.ts';
 import { scanCursor } from '../runs/scan-cursor.ts';
 import { paramsOf } from '../runs/selector.ts';
 import type { FailureRange } from '../state/failure-rows.ts';
@@ -44,6 +45,7 @@ export const FAILURE_OPERATIONS = {
       limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
       cursor: param(failureCursor, 'the `next` of the previous response'),
       ...CHECK_RETRY_PARAMS,
+      ...MISSING_QUEUE_PARAMS,
     },
     answer: KEPT_FAILURES,
     isRead: true,

@@ -111,7 +111,7 @@ export function matchesFailure(
     group === row.group &&
     isInPeriod(row.atMs, selector) &&
     matchesEitherKey(eitherKey, row.key, row.concurrencyKey) &&
-    ATTRIBUTE_NAMES.every((name) => selector[name] === undefined || selector[name] === attributeOf(name))
+    ATTRIBUTE_NAMES.every((name) => selector[name]?.includes(attributeOf(name) ?? '') !== false)
   );
 }
 

@@ -3,6 +3,7 @@
 import { anything, mapOf } from '../../base/json/shape.ts';
 import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
 import { endOf, numberUpTo, oneOf, past, plain, yesOrNo } from '../query-parsers.ts';
+import { MISSING_QUEUE_PARAMS } from './missing-queue.ts';
 import { QUEUE_PERIOD, QUEUES, SAVED_QUEUE, WHOLE_QUEUE } from './schemas.ts';
 
 export const QUEUES_MAX = 1_000;
@@ -33,6 +34,7 @@ export const QUEUE_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/queues/:job'],
     nats: 'queue.get',
+    query: MISSING_QUEUE_PARAMS,
     answer: WHOLE_QUEUE,
     isRead: true,
   },

@@ -22,6 +22,7 @@ import { writeInstantOrNull } from '../view-json.ts';
 import { QUEUE_OPERATIONS, QUEUES_MAX } from './definitions.ts';
 import { getHistory } from './get-history.ts';
 import type { QueueView } from './list-queues.ts';
+import { emptyQueue } from './missing-queue.ts';
 import { putQueue } from './put-queue.ts';
 import type { HistoryPoint } from './queue-history.ts';
 import { LISTED_TYPES_MAX, type QueueSample } from './schemas.ts';
@@ -58,8 +59,10 @@ async function jobsNeedingAttention({ backend }: ApiContext): Promise<readonly s
   return [...new Set(open.map(({ job }) => job.uid))];
 }
 
-async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+async function getQueue(context: ApiContext, { name, query }: ApiRequest): Promise<ApiResponse> {
+  const { missing } = readFields(QUEUE_OPERATIONS.queue.query, query);
   const queue = await context.backend.queues.get(name);
+  if (queue === undefined && missing === 'empty') return { status: 200, headers: {}, body: emptyQueue(name) };
   if (queue === undefined) throw unknownJob(name);
   const body = {
     ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), clusterNow(context))),
@@ -101,7 +104,7 @@ async function writeQueue(
     waiting_since: writeInstantOrNull(oldest?.waitingSinceMs ?? null),
     in_per_minute: flow && rounded(flow.inPerMinute),
     out_per_minute: flow && rounded(flow.outPerMinute),
-    drain_ms: waiting === 0 ? 0 : (flow?.drainMs ?? null),
+    drain_ms: waiting === 0 ? 0 : isHeld ? null : (flow?.drainMs ?? null),
     workers: workers.length,
     slots: workers.reduce((sum, { slots }) => sum + slots, 0),
     ...(untakenTypes.length > 0 && { types_without_worker: untakenTypes.slice(0, LISTED_TYPES_MAX) }),

@@ -101,7 +101,7 @@ export async function listRuns(
         if (found !== undefined && !listed.has(place.run)) {
           listed.add(place.run);
           items.push(await withNextTry(reader, found));
-          isFull = filter.loadsPayloads === true && fills(found.item.run);
+          isFull = filter.loadsPayloads === true && fills(found.item);
         }
       }
       if (items.length === limit || rows >= ROWS_MAX || isFull) return { items, next: place, rows };
@@ -313,7 +313,7 @@ export async function listNewestRuns(
     await pause();
     rows += page?.rows ?? 0;
     items.push(...(page?.items ?? []));
-    if (filter.loadsPayloads === true && page?.items.some(({ run }) => fills(run))) break;
+    if (filter.loadsPayloads === true && page?.items.some(fills)) break;
   }
   return { items: items.sort(byTime), next: null, isCut: chosen.total > jobCount };
 }

@@ -1,11 +1,12 @@
 import { pause } from '../../base/system-clock.ts';
 import { SNOOZED } from '../../jobs/execution.ts';
 import { isFinished } from '../../jobs/run.ts';
+import { isResultOmitted } from '../../jobs/stored-wording.ts';
 import type { ListedRun, RunView } from '../../scheduler/state/model/views.ts';
 import { maySeeSecrets, redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
-import { isOpen, writeListedRun, writePayload } from '../view-json.ts';
+import { isOpen, readResult, writeListedRun, writePayload } from '../view-json.ts';
 import { writeErrorLines } from './output-text.ts';
 import { runAsSupplied } from './run-as-supplied.ts';
 import { endingOf, RunExplainer } from './run-explainer.ts';
@@ -15,7 +16,7 @@ const RUNS_PER_TURN = 50;
 
 /**
  * Serialises the runs of a list, each with its explanation and a preview of its payload. With `isWhole`, adds
- * payloads and headers, which `dispatch.ts` masks as it does for a single run. Stored payloads require the operator
+ * payloads, headers and results, which `dispatch.ts` masks as it does for a single run. Stored payloads require the operator
  * role, and have no preview: masking megabytes would stall the main thread.
  */
 export async function writeListedRuns(
@@ -29,7 +30,11 @@ export async function writeListedRuns(
   const write = async (item: ListedRun): Promise<JsonOut> => {
     const run = runAsSupplied(item.run);
     const fields = { ...(await explainer.fields(item)), ...writeLastError(item) };
-    const whole = isWhole && { headers: run.options?.headers, ...writeWholePayload(context, rights, item.run) };
+    const whole = isWhole && {
+      headers: run.options?.headers,
+      ...writeWholePayload(context, rights, item.run),
+      ...writeResult(item),
+    };
     return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
   };
   const written: JsonOut[] = [];
@@ -45,6 +50,12 @@ function writeLastError({ run, telling }: ListedRun): Readonly<Record<string, Js
   if (telling.reasonCode === SNOOZED) return {};
   const { error_line: line } = writeErrorLines(telling);
   return { last_error: { why: endingOf(telling), ...(line !== undefined && { error_line: line }) } };
+}
+
+function writeResult({ run, telling }: ListedRun): Readonly<Record<string, JsonOut>> {
+  if (run.state !== 'succeeded' || telling === undefined) return {};
+  if (isResultOmitted(telling)) return { result_omitted: true };
+  return telling.result === null ? {} : { result: readResult(telling.result) };
 }
 
 function writeWholePayload(

@@ -3,7 +3,7 @@
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
-import { mapAttributes } from '../../jobs/runs/run-attributes.ts';
+import { ATTRIBUTE_NAMES, mapAttributes } from '../../jobs/runs/run-attributes.ts';
 import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
@@ -32,7 +32,7 @@ export const ROW_VALUES = {
   batch: (row: RunRow) => row.batch,
 } as const;
 
-const ROW_FIELDS = Object.keys(ROW_VALUES) as readonly (keyof typeof ROW_VALUES)[];
+const ROW_FIELDS = ['key', 'concurrency_key', 'schedule_key', 'batch'] as const;
 
 /** Tests all fields but the text and those of the job. Those that read further rows come last. */
 export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
@@ -43,6 +43,7 @@ export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelect
     (phases === undefined || phases.includes(row.phase)) &&
     matchesPeriod(row, selector) &&
     (due === undefined || isInPeriod(dueMsOf(row), due)) &&
+    ATTRIBUTE_NAMES.every((name) => selector[name]?.includes(row.options?.[name] ?? '') !== false) &&
     ROW_FIELDS.every((field) => selector[field] === undefined || selector[field] === ROW_VALUES[field](row)) &&
     matchesEitherKey(eitherKey, row.key, row.line) &&
     (header === undefined || headerOf(row, header[0], visible) === header[1]) &&
@@ -69,7 +70,7 @@ export function timeOf({ finishedMs, createdMs }: RunRow): number {
 }
 
 /** The end of the run's backoff or delay. A run without either is due when it is created. */
-function dueMsOf(row: RunRow): number {
+export function dueMsOf(row: RunRow): number {
   return row.phase === 'retrying' ? row.wait.fromMs : (row.beginsMs ?? row.linedUpMs ?? row.createdMs);
 }
 

@@ -5,7 +5,7 @@ import type { QueryParser } from '../query-parsers.ts';
 /** The next run to examine. */
 export interface ScanCursor {
   readonly job: string;
-  /** As `<cause><key>`, after its due time in a scan by due time; '' for the start of the job. */
+  /** As `<cause><key>`, after its due time in a scan by due time; a `queuePosition`; or '' for the start of the job. */
   readonly run: string;
   /** The target and attempt at which a text search continues. Attempt 0 is the run's own fields. */
   readonly ordinal: number;
@@ -28,7 +28,7 @@ export interface ScanStart {
 }
 
 const CURSOR =
-  /^([\w-]{1,340})\.([a-z0-9]{0,37})\.(\d{1,9})\.(\d{1,9})\.(\d)(?:\.(\d{1,14})\.(\d{1,15})\.(\d{0,22}))?(?:_(\d{1,15}))?$/;
+  /^([\w-]{1,340})\.([a-z0-9]{0,37}|Q[a-z0-9-]{1,160})\.(\d{1,9})\.(\d{1,9})\.(\d)(?:\.(\d{1,14})\.(\d{1,15})\.(\d{0,22}))?(?:_(\d{1,15}))?$/;
 
 export const scanCursor: QueryParser<ScanCursor> = {
   allowed: 'the `next` of an earlier response',

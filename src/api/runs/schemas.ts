@@ -201,8 +201,14 @@ export const LISTED_RUN = object(
     headers: optional(mapOf(text(), 'with `payloads`: its headers')),
     payload: optional(anything('with `payloads`: its whole payload, unless that has been deleted or is withheld')),
     stored_payload: optional(as(STORED_PAYLOAD, 'with `payloads`: the size of a large, gathered or deleted payload')),
+    result: optional(anything('with `payloads`: the result of a successful run, if it has one')),
+    result_omitted: optional(
+      bool('with `payloads`: true if the result exceeds 64 KiB or was not stored; see `run-get`'),
+    ),
     payload_withheld: optional(
-      bool('with `payloads`: true if the payload is large or gathered, and the caller is below the `operator` role'),
+      bool(
+        'with `payloads`: true if the payload is large or gathered and the caller is below the `operator` role, or if a numbered page already has 2 MiB of payloads',
+      ),
     ),
   },
   'ListedRun',

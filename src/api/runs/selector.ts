@@ -1,13 +1,17 @@
 /** The run selector, by which every route finds, counts and changes runs. A run must match all its fields. */
 
 import { RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
-import type { WithAttributes } from '../../jobs/runs/run-attributes.ts';
+import type { AttributeName } from '../../jobs/runs/run-attributes.ts';
 import type { Period } from '../../jobs/runs/run-matching.ts';
+import { isRunType, RUN_TYPE_SYNTAX } from '../../jobs/runs/run-type.ts';
 import { SELECTOR_FIELDS, type SelectorFields, type SelectorKind } from '../../jobs/runs/selector-fields.ts';
 import { LABELS } from '../operation-definition.ts';
-import { endOf, past, plain, type QueryParser, runId, runKey, runType, upcoming } from '../query-parsers.ts';
+import { endOf, past, plain, type QueryParser, runId, runKey, upcoming } from '../query-parsers.ts';
 
-export interface RunSelector extends WithAttributes, Period {
+/** A run must have one of the values. */
+type AttributeLists = { readonly [Name in AttributeName]?: readonly string[] | undefined };
+
+export interface RunSelector extends AttributeLists, Period {
   readonly job?: string | undefined;
   /** A case-insensitive substring of the job's name or display name. */
   readonly jobText?: string | undefined;
@@ -61,6 +65,17 @@ const phases: QueryParser<Pick<RunSelector, 'phases' | 'owedOnly'>> = {
   },
 };
 
+const NAMES_MAX = 100;
+
+const names: QueryParser<readonly string[]> = {
+  allowed: `${RUN_TYPE_SYNTAX}; up to ${NAMES_MAX} of them, separated by commas`,
+  refusesLists: true,
+  read(text) {
+    const list = text.split(',').map((name) => name.trim());
+    return list.length <= NAMES_MAX && list.every(isRunType) ? list : undefined;
+  },
+};
+
 const header: QueryParser<Header> = {
   allowed: 'name=value, such as tenant=acme',
   read(text) {
@@ -78,7 +93,7 @@ const searchText: QueryParser<string> = {
 
 const PARSERS = {
   text: plain,
-  name: runType,
+  names,
   key: runKey,
   run: runId,
   search: searchText,
@@ -101,6 +116,10 @@ export function paramsOf<Fields extends SelectorFields>(fields: Fields): ParamsO
 }
 
 export const SELECTOR_PARAMS = paramsOf(SELECTOR_FIELDS);
+
+export function isOnlyWaiting({ phases }: RunSelector): boolean {
+  return phases?.length === 1 && phases[0] === 'waiting';
+}
 
 /** Whether the selector has any field other than these. */
 export function selectsBeyond(selector: RunSelector, ...names: readonly (keyof RunSelector)[]): boolean {

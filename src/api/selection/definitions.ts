@@ -4,7 +4,7 @@ import { numberUpTo, oneOf, type QueryParser, shortWait, yesOrNo } from '../quer
 import { HISTORY_FILTERS, HISTORY_PAGE } from '../runs/definitions.ts';
 import { scanCursor } from '../runs/scan-cursor.ts';
 import { SELECTOR_PARAMS } from '../runs/selector.ts';
-import { COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
+import { COUNTED_RUNS, FOUND_RUNS, RUN_LIST, RUN_PAGE } from './schemas.ts';
 
 export interface CountBy {
   readonly field: (typeof COUNT_FIELDS)[number] | 'label' | 'header';
@@ -45,6 +45,11 @@ export const PAYLOAD_PARAMS = {
   payloads: param(yesOrNo, '`true`: include whole payloads and headers; a page then ends after about 2 MiB of them'),
 };
 
+const LIST_ORDERS = ['queue', 'newest', 'oldest'] as const;
+export type ListOrder = (typeof LIST_ORDERS)[number];
+
+const LIMIT = param(numberUpTo(1_000), 'page size, at most 1000; default: 100');
+
 export const SELECTION_OPERATIONS = {
   'run-list': {
     does: 'lists the runs of all jobs: active, then finished, newest first, with long backlogs after the other active runs; delayed runs, soonest first, only if a filter selects them',
@@ -56,17 +61,41 @@ export const SELECTION_OPERATIONS = {
     isRead: true,
   },
   'run-find': {
-    does: 'lists the runs that match a selector, job by job, newest first within each cause. Follow `next` until it is null',
+    does: 'lists the runs that match a selector, job by job. Follow `next` until it is null',
     role: 'viewer',
     http: ['GET /v1/runs/find'],
     nats: 'run.find',
     query: {
       ...SCAN_PARAMS,
-      limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
+      limit: LIMIT,
+      order: param(
+        oneOf(...LIST_ORDERS),
+        '`newest` or `oldest` first within each cause, or `queue`: the next to start first, which requires `phase=waiting`. Default: `queue` with `phase=waiting`, otherwise `newest`',
+      ),
       ...PAYLOAD_PARAMS,
     },
     input: 'selection',
     answer: FOUND_RUNS,
+    isRead: true,
+  },
+  'run-page': {
+    does: 'lists one numbered page of the runs that match a selector, with their total',
+    role: 'viewer',
+    http: ['GET /v1/runs/page'],
+    nats: 'run.page',
+    query: {
+      ...SELECTOR_PARAMS,
+      offset: param(numberUpTo(100_000, 0), 'how many runs to skip, at most 100,000'),
+      limit: LIMIT,
+      order: param(
+        oneOf(...LIST_ORDERS),
+        '`newest` or `oldest` first, by creation time. Default: `queue`, which lists running runs, then waiting runs in the order of their queue, then delayed and retrying runs by due time, then finished runs, the latest first',
+      ),
+      timeout: param(shortWait, 'how long to examine runs before the request is refused, at most 50s; default: `10s`'),
+      payloads: param(yesOrNo, '`true`: include whole payloads and headers, up to about 2 MiB of them'),
+    },
+    input: 'selection',
+    answer: RUN_PAGE,
     isRead: true,
   },
   'run-count': {

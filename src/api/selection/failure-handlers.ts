@@ -10,6 +10,7 @@ import { checkRetries } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
+import { noFailures } from '../queues/missing-queue.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -34,10 +35,13 @@ const LISTED_DEFAULT = 100;
 
 async function listFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name, query } = request;
-  const { limit = LISTED_DEFAULT, cursor: range = ALL_FAILURES } = readFields(
-    FAILURE_OPERATIONS['queue-failures'].query,
-    query,
-  );
+  const {
+    limit = LISTED_DEFAULT,
+    cursor: range = ALL_FAILURES,
+    missing,
+  } = readFields(FAILURE_OPERATIONS['queue-failures'].query, query);
+  if (missing === 'empty' && (await context.backend.jobs.get(name)) === undefined)
+    return { status: 200, headers: {}, body: noFailures(name) };
   const { job: view } = await requireJob(context, name);
   const filter = readFilter(context, request, view);
   const page = await context.backend.failures.kept(name, { filter, range, limit });

@@ -56,7 +56,10 @@ export function selectionReads({ jobIndex, stored }: Pick<StoredState, 'jobIndex
       running[kind] += 1;
       try {
         const jobs = await jobsOf(query, index);
-        return jobs && { ...(await new ScanStep(sources, query).run(jobs)), index };
+        // If the job was deleted during the scan, the caller must learn that its runs are incomplete.
+        if (jobs === undefined && (query.allowsUnknownJob !== true || query.cursor?.job)) return undefined;
+        const progress = await new ScanStep(sources, query).run(jobs ?? []);
+        return { ...progress, unknownJob: jobs === undefined ? query.selector.job : undefined, index };
       } finally {
         running[kind] -= 1;
       }

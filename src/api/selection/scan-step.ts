@@ -20,6 +20,7 @@ import type { JobEntry } from '../state/job-entry.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { candidatesOf, planScan } from './candidates.ts';
 import { duePosition, runOfTimer, timerPages } from './due-order.ts';
+import { queuePosition, rankingOf, runsInQueue } from './queue-order.ts';
 import { type ScanSources, type TextHit, TextSearch } from './text-search.ts';
 
 export interface ScanQuery extends JobScope {
@@ -29,6 +30,8 @@ export interface ScanQuery extends JobScope {
   /** See `ScanStart`. */
   readonly nowMs: number;
   readonly timeoutMs: number;
+  /** An unknown job has no runs, and is no error. */
+  readonly allowsUnknownJob?: boolean;
   /** Must be the same in all steps of a scan. Default: `newest`. */
   readonly order?: ScanOrder;
   /** Receives each matching run. Returns false to end the step after it. */
@@ -37,9 +40,9 @@ export interface ScanQuery extends JobScope {
 
 /**
  * `due` visits only delayed and retrying runs, the earliest first. `failure` visits only kept failures, in the order in
- * which they failed, and tests only the `FAILURE_FIELDS`.
+ * which they failed, and tests only the `FAILURE_FIELDS`. `queue` visits only waiting runs, the next to start first.
  */
-export type ScanOrder = 'newest' | 'oldest' | 'due' | 'failure';
+export type ScanOrder = 'newest' | 'oldest' | 'due' | 'failure' | 'queue';
 
 export type ScannedJob = Pick<JobEntry, 'uid' | 'name' | 'metadata'>;
 
@@ -60,6 +63,8 @@ export interface ScanProgress {
   readonly total: number | null;
   readonly skippedPayloads: number;
   readonly partialOutputs: number;
+  /** With `allowsUnknownJob`: the selector's job, if it does not exist. */
+  readonly unknownJob?: string | undefined;
 }
 
 type AttemptPosition = Pick<ScanCursor, 'ordinal' | 'attempt'>;
@@ -121,7 +126,7 @@ export class ScanStep {
       ...this.#start,
       group: from.start?.group || groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     };
-    const keyOf = order === 'due' ? duePosition : order === 'failure' ? failurePosition : keyPosition;
+    const keyOf = this.#positionsIn(job.uid);
     const cursorAt = (row: RunRow, position = RUN_START): ScanCursor => ({
       ...{ job: job.name, run: keyOf(row), ordinal: position.ordinal, attempt: position.attempt },
       ...{ timeouts: search?.timeouts ?? 0, start },
@@ -129,6 +134,10 @@ export class ScanStep {
     if (search !== undefined) search.timeouts = from.timeouts;
     for await (const rows of this.#pages(job.uid, status, from.run))
       for (const row of rows) {
+        if (row === undefined) {
+          if (this.#isTurnOver()) await this.#pause();
+          continue;
+        }
         if (this.#isOver) return cursorAt(row);
         if (!this.#isNew(row, start) && (order === 'failure' || matchesRun(reader, row, selector, visible))) {
           const hit = search && (await this.#findText(search, row, keyOf(row) === from.run ? from : RUN_START));
@@ -142,10 +151,23 @@ export class ScanStep {
     return null;
   }
 
+  #positionsIn(uid: string): (row: RunRow) => string {
+    const { order } = this.#query;
+    if (order !== 'queue') return order === 'due' ? duePosition : order === 'failure' ? failurePosition : keyPosition;
+    const ranking = rankingOf(this.#sources.reader, uid);
+    return (row) => queuePosition(ranking, row);
+  }
+
   /** Yields the rows from the key `first` on. They are decoded one by one, so that the caller can pause between them. */
-  async *#pages(uid: string, status: StatusRow, first: string): AsyncIterable<Iterable<RunRow>> {
+  async *#pages(uid: string, status: StatusRow, first: string): AsyncIterable<Iterable<RunRow | undefined>> {
     const [{ reader }, { selector, order }] = [this.#sources, this.#query];
     if (order === 'failure') return yield* keptRuns(reader, uid, status, selector, first);
+    if (order === 'queue') {
+      const rows = await runsInQueue(reader, uid, selector, { first, startMs: this.#start.loggedMs });
+      // Each step opens all lanes again.
+      if (first !== '') this.#startedMs = this.#sources.clock.monotonic();
+      return yield rows;
+    }
     if (order === 'due') {
       for (const entries of timerPages(reader, uid, first)) {
         yield readEach(entries, (entry) => runOfTimer(reader, entry, this.#start.loggedMs));

@@ -14,13 +14,19 @@ import type { Indexed } from '../state/stored-state.ts';
 import { type LIST_FILTERS, SCAN_PARAMS } from './definitions.ts';
 import type { ScanProgress, ScanQuery } from './scan-step.ts';
 
-export type Selection = Pick<ScanQuery, 'selector' | 'visible' | 'cursor' | 'timeoutMs'> & WallClock;
+export type Selection = Pick<ScanQuery, 'selector' | 'visible' | 'cursor' | 'timeoutMs' | 'allowsUnknownJob'> &
+  WallClock;
 
 export const STEP_MS = 250;
 
 /** Passes the matching runs of one bounded step to `visit`, within the token's scope. */
 export async function scanRuns({ backend }: ApiContext, query: ScanQuery): Promise<ScanProgress & Indexed> {
-  const progress = await backend.selection.scan(query);
+  let progress = await backend.selection.scan(query);
+  if (progress?.unknownJob !== undefined) {
+    // Another server may just have created the job. Without a leader, the local result stands.
+    await backend.catchUp().catch(() => {});
+    progress = await backend.selection.scan(query);
+  }
   if (progress === undefined) throw unknownJob(query.selector.job ?? '');
   return progress;
 }
@@ -42,6 +48,8 @@ export async function readSelection(context: ApiContext, request: ApiRequest): P
     visible: visibilityFor(request),
     cursor,
     timeoutMs,
+    // An application may look at its queue before the first enqueue creates it.
+    allowsUnknownJob: true,
     ...clock,
   };
 }
@@ -86,6 +94,7 @@ export function writeProgress(progress: ScanProgress): Readonly<Record<string, J
     total: progress.total,
     skipped_payloads: progress.skippedPayloads || undefined,
     partial_outputs: progress.partialOutputs || undefined,
+    unknown_job: progress.unknownJob,
     next: progress.next && writeScanCursor(progress.next),
   };
 }

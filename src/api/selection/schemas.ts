@@ -14,12 +14,17 @@ export const TEXT_FIELDS = [
   'result',
 ] as const;
 
-/** The progress of a scan, in each of its responses. */
-export const STEP_FIELDS = {
+const SCAN_FIELDS = {
   scanned: integer('the runs that this request examined, whether or not they match'),
-  total: orNull(integer('an estimate of the runs to examine; only in the first response, and for up to 1,000 jobs')),
   skipped_payloads: optional(integer('with `text`: large or gathered payloads, which were not searched')),
   partial_outputs: optional(integer('with `text`: outputs of which only the end was searched')),
+  unknown_job: optional(text('the name in `job`, if there is no such job; it then has no runs')),
+};
+
+/** The progress of a scan, in each of its responses. */
+export const STEP_FIELDS = {
+  ...SCAN_FIELDS,
+  total: orNull(integer('an estimate of the runs to examine; only in the first response, and for up to 1,000 jobs')),
   next: orNull(text('the cursor that continues the scan; null when it is complete')),
 };
 
@@ -32,6 +37,17 @@ export const FOUND_RUNS = object(
   'FoundRuns',
 );
 export type FoundRuns = ValueOf<typeof FOUND_RUNS>;
+
+export const RUN_PAGE = object(
+  {
+    items: listOf(LISTED_RUN, 'the matching runs from `offset` on'),
+    total: integer('the number of matching runs, on all pages'),
+    ...SCAN_FIELDS,
+    ...DROPPED_FIELD,
+  },
+  'RunPage',
+);
+export type RunPage = ValueOf<typeof RUN_PAGE>;
 
 export const RUN_LIST = object({
   items: listOf(LISTED_RUN),

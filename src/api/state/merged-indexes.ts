@@ -64,7 +64,7 @@ export async function* timersInOrder(reader: DiskReader, uid: string | null, aft
 type Range = Iterator<string, undefined>;
 
 /** Holds the next entry of each range, sorted by `orderOf`. */
-class Merge {
+export class Merge {
   readonly #orderOf: (entry: string) => string;
   readonly #orders: string[] = [];
   readonly #heads: (readonly [entry: string, range: Range])[] = [];

@@ -6,9 +6,9 @@ import { mapAttributes } from './run-attributes.ts';
 
 export type SelectorKind =
   /** The value is compared as it is given. */
-  | ('text' | 'name' | 'key' | 'run' | 'search')
+  | ('text' | 'key' | 'run' | 'search')
   | ('since' | 'until' | 'due-since' | 'due-until')
-  | ('phases' | 'header' | 'labels');
+  | ('names' | 'phases' | 'header' | 'labels');
 
 export interface SelectorField {
   readonly kind: SelectorKind;
@@ -25,7 +25,12 @@ function exact<Kind extends SelectorKind>(kind: Kind, noun: string, argument: st
   return { kind, meaning: `an exact ${noun}`, argument, help: `filter by ${noun}` };
 }
 
-const ATTRIBUTES = mapAttributes(({ kind, noun }) => exact(kind.type, noun));
+const ATTRIBUTES = mapAttributes(({ noun }) => ({
+  kind: 'names' as const,
+  meaning: `an exact ${noun}, or several, separated by commas`,
+  argument: 'names',
+  help: `filter by ${noun}; separate several with commas`,
+}));
 
 /** The most common fields come first, because the short help shows only a few. */
 export const SELECTOR_FIELDS = {

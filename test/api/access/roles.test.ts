@@ -22,7 +22,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
   viewer: words(`
     list get check plan versions version job-contents deleted-jobs backup-status
     job-ranking job-stats fires missed why preview score starts upcoming calendars calendar
-    runs run-list run-search run-find run-count run-get logs failures executions execution busy batch batch-results
+    runs run-list run-search run-find run-page run-count run-get logs failures executions execution busy batch batch-results
     queues queue queue-history queue-failures queue-retrying attention queue-purge-get ranges workflows workflow
     queue-schedules queue-schedule-fires queue-schedule-why queue-schedule-missed
     members leader isleader cluster health doctor disk-usage settings limits stats events message-list

@@ -177,11 +177,21 @@ test('a misspelt, empty or repeated field is refused instead of selecting other 
   const { call } = await startQueues();
 
   for (const query of [
-    ...['phaze=failed', 'phase=pending', 'phase=failed,', 'key=', 'key=a&key=b', 'text=+', 'by=tenant', 'cursor=x'],
+    ...[
+      'phaze=failed',
+      'phase=pending',
+      'phase=failed,',
+      'key=',
+      'key=a&key=b',
+      'type=a,',
+      'type=a&type=b',
+      'text=+',
+      'by=tenant',
+      'cursor=x',
+    ],
     ...['header=tenant', 'header=tenant=', 'header[tenant]=a', 'metadata[]=a', 'metadata[team]=', 'since=1h&until=2h'],
   ])
     await assert.rejects(call('GET', `/v1/runs/count?${query}`), /400 /, query);
-  await assert.rejects(call('GET', '/v1/runs/find?job=none'), /404 /);
 });
 
 test('the last response of a list says that retention has dropped runs during the scan', async () => {

@@ -93,6 +93,10 @@ async def execute(command: dict[str, Any]) -> Any:
                 return [found["id"] async for found in selection.find()]
             if verb == "payloads":
                 return [[one["payload"], one["headers"]["tenant"]] async for one in selection.find(payloads=True)]
+            if verb == "page":
+                selector = command["selector"] | {"type": command["selector"]["type"].split(",")}
+                page = await client.runs(**selector).page(offset=1, limit=2)
+                return [page.total, *(found["id"] for found in page.items)]
             if verb == "count":
                 counted = await selection.count(command["by"])
                 return [counted.count, counted.groups[0].value, counted.groups[0].count]

@@ -89,6 +89,10 @@ def execute(command: dict[str, Any]) -> Any:
                 return [found["id"] for found in selection.find()]
             if verb == "payloads":
                 return [[one["payload"], one["headers"]["tenant"]] for one in selection.find(payloads=True)]
+            if verb == "page":
+                selector = command["selector"] | {"type": command["selector"]["type"].split(",")}
+                page = client.runs(**selector).page(offset=1, limit=2)
+                return [page.total, *(found["id"] for found in page.items)]
             if verb == "count":
                 counted = selection.count(command["by"])
                 return [counted.count, counted.groups[0].value, counted.groups[0].count]

@@ -49,7 +49,7 @@ interface Command {
   readonly key: string;
   readonly prefix: string;
   readonly selector: RunSelector;
-  readonly verb: 'find' | 'payloads' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
+  readonly verb: 'find' | 'page' | 'payloads' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
   readonly fields?: object;
   readonly options: {
     readonly batch: string;
@@ -110,6 +110,11 @@ async function select({ selector, verb, by, preview, as_scheduled }: Command): P
     const found = [];
     for await (const run of selection.find({ payloads: true })) found.push([run.payload, run.headers?.['tenant']]);
     return found;
+  }
+  if (verb === 'page') {
+    const types = String(selector.type).split(',');
+    const { items, total } = await carillon.runs({ ...selector, type: types }).page({ offset: 1, limit: 2 });
+    return [total, ...items.map(({ id }) => id)];
   }
   if (verb === 'count') {
     const { count, groups } = await selection.count({ by });

@@ -37,4 +37,21 @@ export const SELECTION_SCENARIOS: Scenarios = {
     assert.deepEqual(await select('retry', { phase: 'cancelled' }, { as_scheduled: true }), changed(101));
     assert.deepEqual(await select('cancel', { due_since: '30m', due_until: '2h' }), changed(101));
   },
+
+  async 'a queue is empty before its first run, and then lists several types in numbered pages'(context) {
+    const { queue } = context;
+    const driver = context.driver();
+    const selector = { job: queue, phase: 'waiting', type: 'a,b' };
+    const select = (verb: string) => driver.call('runs', { queue, verb, selector });
+    const manage = (verb: string) => driver.call('manage', { queue, verb, options: {} });
+
+    assert.deepEqual([await select('find'), await select('page')], [[], [0]]);
+    assert.partialDeepStrictEqual([await manage('counts'), await manage('failures')], [{ waiting: 0 }, { count: 0 }]);
+    await driver.call('queue', { queue });
+    const runs = ['a', 'c', 'b', 'a', 'b'].map((type) => ({ payload: {}, type }));
+    const ids = (await driver.call('enqueue_many', { queue, runs })) as string[];
+
+    assert.deepEqual(await select('find'), ids.toSpliced(1, 1));
+    assert.deepEqual(await select('page'), [4, ids[2], ids[3]]);
+  },
 };

@@ -27,7 +27,7 @@ from ._middleware import EnqueueRequest, Middleware
 from ._options import Duration, RetryPolicy, RunOptions
 from ._queue_handler import QueueHandler
 from ._schedules import Schedule, ScheduleOptions, StoredSchedule
-from ._selection import AsyncSelection, BulkOptions, BulkResult, RunCount, RunGroup, Selection, Selector
+from ._selection import AsyncSelection, BulkOptions, BulkResult, RunCount, RunGroup, RunPage, Selection, Selector
 from ._sync import Client, FunctionType, Queue, Run, RunType, Worker
 
 __all__ = [
@@ -67,6 +67,7 @@ __all__ = [
     "RunCount",
     "RunFailedError",
     "RunGroup",
+    "RunPage",
     "RunLogHandler",
     "RunOptions",
     "RunType",

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from typing import Any, TypedDict, Unpack
+from typing import Any, Literal, TypedDict, Unpack
 from urllib.parse import quote, urlencode
 
 from ._common import BaseClient
@@ -14,12 +14,14 @@ from ._options import Duration, format_options
 
 _SAMPLE_MAX = 10
 
+type Order = Literal["queue", "newest", "oldest"]
+
 
 class Selector(TypedDict, total=False):
     """The keyword arguments of `runs`. A run must match all of them."""
 
     job: str
-    type: str
+    type: str | Sequence[str]
     metadata: Mapping[str, str]
     phase: str
     since: datetime | timedelta | str
@@ -40,13 +42,23 @@ class FailureQuery(TypedDict, total=False):
     """The keyword arguments of `failures`."""
 
     group: str
-    type: str
+    type: str | Sequence[str]
     since: datetime | timedelta | str
     until: datetime | timedelta | str
     key: str
     run: str
     limit: int
     cursor: str | None
+
+
+@dataclass(frozen=True)
+class RunPage:
+    """The result of `page`."""
+
+    items: list[dict[str, Any]]
+    """The runs, as `find` yields them."""
+    total: int
+    """The number of matching runs on all pages."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +72,10 @@ class RunGroup:
 
 @dataclass(frozen=True)
 class RunCount:
+    """The result of `count`."""
+
     count: int = 0
+    """The number of matching runs."""
     scanned: int = 0
     groups: Sequence[RunGroup] = ()
     """Largest first. Empty in progress reports."""
@@ -148,6 +163,16 @@ def _find_query(payloads: bool) -> dict[str, str]:
     return {"consistent": "true", **({"payloads": "true"} if payloads else {})}
 
 
+def format_filter(given: Mapping[str, Any], known: type, kind: str) -> dict[str, Any]:
+    """Like `format_options`, and joins a list of types as the API expects it."""
+    fields = format_options(given, known, kind)
+    if not isinstance(fields.get("type", ""), str):
+        fields["type"] = ",".join(fields["type"])
+        if not fields["type"]:
+            raise ValueError("type is empty: give it a value, or omit it")
+    return fields
+
+
 class _BaseSelection:
     def __init__(self, client: BaseClient, selector: Selector, request_timeout: Duration | None) -> None:
         for name, value in selector.items():
@@ -155,13 +180,17 @@ class _BaseSelection:
             if value in (None, "", {}):
                 raise ValueError(f"{name} is empty: give it a value, or omit it")
         self._client, self._request_timeout = client, request_timeout
-        fields = format_options(selector, Selector, "selector")
+        fields = format_filter(selector, Selector, "selector")
         labels = {f"metadata[{name}]": value for name, value in fields.pop("metadata", {}).items()}
         self._selector = fields | labels
 
     def _step(self, method: str, verb: str, query: Mapping[str, str], cursor: str) -> Future[Any]:
         fields = urlencode({**self._selector, **query, **({"cursor": cursor} if cursor else {})}, quote_via=quote)
         return self._client._request(method, f"/v1/runs/{verb}?{fields}", None, self._request_timeout)
+
+    def _page(self, offset: int, limit: int, order: Order, payloads: bool) -> Future[Any]:
+        query = {"offset": str(offset), "limit": str(limit), "order": order, **_find_query(payloads)}
+        return self._step("GET", "page", query, "")
 
 
 class Selection(_BaseSelection):
@@ -171,6 +200,11 @@ class Selection(_BaseSelection):
         """Iterates over the runs, as the API's JSON documents. `payloads` adds whole payloads and headers."""
         for step in self._scan("GET", "find", _find_query(payloads)):
             yield from step["items"]
+
+    def page(self, *, offset: int = 0, limit: int = 100, order: Order = "queue", payloads: bool = False) -> RunPage:
+        """Returns one numbered page and the total. `queue` lists running, waiting, delayed and then finished runs."""
+        page = self._page(offset, limit, order, payloads).result()
+        return RunPage(page["items"], page["total"])
 
     def count(self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None) -> RunCount:
         """Counts the runs, optionally by a field such as `type`, `node` or `header:tenant`."""
@@ -217,6 +251,13 @@ class AsyncSelection(_BaseSelection):
         async for step in self._scan("GET", "find", _find_query(payloads)):
             for run in step["items"]:
                 yield run
+
+    async def page(
+        self, *, offset: int = 0, limit: int = 100, order: Order = "queue", payloads: bool = False
+    ) -> RunPage:
+        """Returns one numbered page and the total. `queue` lists running, waiting, delayed and then finished runs."""
+        page = await wrap_future(self._page(offset, limit, order, payloads))
+        return RunPage(page["items"], page["total"])
 
     async def count(
         self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None

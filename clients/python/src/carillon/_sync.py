@@ -13,10 +13,10 @@ from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_
 from ._context import Context
 from ._declaration import Arguments, Declaration, DeclarationOptions, FunctionDeclaration
 from ._middleware import EnqueueRequest, call_through
-from ._options import CallOptions, Duration, RunOptions, format_options
+from ._options import CallOptions, Duration, RunOptions
 from ._queue_handler import QueueHandler, by_queue
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule, TypeScheduleOptions
-from ._selection import FailureQuery, Selection, Selector
+from ._selection import FailureQuery, Selection, Selector, format_filter
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
 from ._type_handle import BaseType, decorate
@@ -205,12 +205,12 @@ class Queue[P, R](BaseQueue[P, R]):
 
     def counts(self, *, request_timeout: Duration | None = None) -> dict[str, Any]:
         """The runs by state, such as `waiting` and `failed`, with the throughput and the number of workers."""
-        queue = self._call("GET", "queues/{}", {}, request_timeout).result()
+        queue = self._call("GET", "queues/{}", {"missing": "empty"}, request_timeout).result()
         return {name: value for name, value in queue.items() if name not in ("history", "worker_list", "schedules")}
 
     def failures(self, *, request_timeout: Duration | None = None, **query: Unpack[FailureQuery]) -> dict[str, Any]:
         """The kept failures: their `count`, their `groups` by error, a page of `items`, and the `next` cursor."""
-        fields = format_options(query, FailureQuery, "failure")
+        fields = format_filter(query, FailureQuery, "failure") | {"missing": "empty"}
         return dict(self._call("GET", "queues/{}/failures", fields, request_timeout).result())
 
     def runs(self, *, request_timeout: Duration | None = None, **selector: Unpack[Selector]) -> Selection:

@@ -29,6 +29,7 @@ export async function actOnSelection(
   const entriesMax = Math.min(ENTRIES_MAX, Math.max(ENTRIES_MIN, selection.timeoutMs / STEP_MS_PER_ENTRY));
   const sum = { scanned: 0, skippedPayloads: 0, partialOutputs: 0 };
   let total: number | null = null;
+  let unknownJob: string | undefined;
   try {
     do {
       const byJob = new Map<string, Match[]>();
@@ -43,11 +44,12 @@ export async function actOnSelection(
       };
       const progress = await scanRuns(context, { ...selection, cursor, timeoutMs: untilMs - clock.monotonic(), visit });
       total ??= progress.total;
+      unknownJob = progress.unknownJob;
       for (const field of ['scanned', 'skippedPayloads', 'partialOutputs'] as const) sum[field] += progress[field];
       cursor = await writer.write(byJob, cursor, progress.next);
     } while (cursor !== null && writer.blockedBy === undefined && clock.monotonic() < untilMs);
   } catch (error) {
     throw writer.changed === 0 ? error : afterWrite(error, `the request has changed ${writer.changed} of the runs`);
   }
-  return { ...sum, total, next: cursor };
+  return { ...sum, total, unknownJob, next: cursor };
 }

@@ -1,4 +1,5 @@
 /** Shows the progress of a scan by selector on stderr, and warns of anything that it could not search. */
+import { unknownJob } from '../../../api/problem.ts';
 import type { FoundRuns } from '../../../api/selection/schemas.ts';
 import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
@@ -32,6 +33,8 @@ export async function withProgress<Result>(session: Session, scan: (ask: Ask) =>
       if (sum.scanned > 0) show();
       const reply = await ask(call);
       const step: Step = parseReply(reply);
+      // On the command line, this is more likely a typo than a queue that does not exist yet.
+      if (step.unknown_job !== undefined) throw unknownJob(step.unknown_job);
       sum.matches += step.matched ?? step.count ?? step.items?.length ?? 0;
       for (const field of ['scanned', 'total', 'skipped_payloads', 'partial_outputs'] as const)
         sum[field] += step[field] ?? 0;

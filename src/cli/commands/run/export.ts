@@ -12,6 +12,8 @@ import { printOutAndWait } from '../common/terminal.ts';
 
 export interface ListFlags extends SelectorFlags {
   readonly limit?: string;
+  readonly offset?: string;
+  readonly order?: string;
   readonly format?: string;
   readonly payloads?: boolean;
 }
@@ -22,7 +24,8 @@ const LAST_LINE_MS = 5_000;
 export async function exportRuns(session: Session, flags: ListFlags): Promise<void> {
   const limit = flags.limit === undefined ? undefined : wholeNumber('--limit', flags.limit);
   const file = new RunExport({ format: readFormat(flags), hasPayloads: flags.payloads === true, limit });
-  const query = { ...selectorQuery(flags), ...file.query };
+  if (flags.offset !== undefined) throw new CodedError('invalid', '--offset and --format cannot be used together');
+  const query = { ...selectorQuery(flags), ...file.query, ...(flags.order !== undefined && { order: flags.order }) };
   keepHeapSmall();
   let hasStarted = false;
   let isPipeOpen = true;

@@ -11,8 +11,24 @@ import { describeRepair } from '../../../jobs/runs/work-state.ts';
 import { duration, namesText, oneLine, relativeTime, table, tableWithAttributes } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
-import { addSelectorFlags, hasFilterBeyond, noteNoMatch, selectorQuery, stateQuery } from '../common/selector-flags.ts';
-import { answerOf, cellText, itemsOf, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
+import {
+  addSelectorFlags,
+  hasFilterBeyond,
+  noteNoMatch,
+  type Query,
+  selectorQuery,
+  stateQuery,
+} from '../common/selector-flags.ts';
+import {
+  answerOf,
+  cellText,
+  definedFields,
+  itemsOf,
+  noteMore,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { exportRuns, type ListFlags } from './export.ts';
@@ -34,11 +50,16 @@ export function addRunList(run: Command): void {
     .option('--failed', 'show only runs that were missed or failed on at least one node');
   addSelectorFlags(list)
     .option('--limit <n>', `maximum number of runs (default: ${LIMIT}; with --format, all)`)
+    .option('--offset <n>', 'skip the first n runs, and show the total')
+    .option(
+      '--order <order>',
+      'newest, oldest or queue (default with --offset): running, waiting, delayed, then finished runs',
+    )
     .option('--format <format>', 'export all matching runs, job by job, as csv or jsonl (JSON lines)')
     .option('--payloads', 'with --format or --json, include whole payloads and headers')
     .addHelpText(
       'after',
-      '\nWith a filter other than --job, --label, --node, --key or --since, runs are listed job by job, including delayed ones.\n\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h\n  carillon run list --header x-request-id=4f2a\n  carillon run list --since 30d --format csv > runs.csv',
+      '\nWith a filter other than --job, --label, --node, --key or --since, runs are listed job by job, including delayed ones.\n--phase waiting lists them in the order in which they will start.\n\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h\n  carillon run list --header x-request-id=4f2a\n  carillon run list --since 30d --format csv > runs.csv',
     );
   sessionAction<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;
@@ -50,6 +71,10 @@ export function addRunList(run: Command): void {
       throw new CodedError('invalid', '--payloads requires --json or --format (csv or jsonl)');
     const extra = flags.payloads && { payloads: 'true' };
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
+    if ((flags.offset ?? flags.order) !== undefined) {
+      await printPage(session, flags, { ...extra, limit: String(limit) });
+      return 0;
+    }
     // Only `run-list` has the newest runs of all jobs first, but it knows fewer filters.
     const isScan = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label');
     let omitted: OmittedRuns | undefined;
@@ -72,6 +97,26 @@ export function addRunList(run: Command): void {
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
   });
+}
+
+async function printPage(session: Session, flags: ListFlags, fields: Query): Promise<void> {
+  const offset = wholeNumber('--offset', flags.offset ?? '0');
+  const query = {
+    ...selectorQuery(flags),
+    ...fields,
+    ...definedFields({ offset: String(offset), order: flags.order }),
+  };
+  const reply = await withProgress(session, (ask) => ask({ operation: 'run-page', query }));
+  const { items, total } = answerOf(reply);
+  session.print(session.isJson ? `${reply.text}\n` : runTable(items, Date.now()));
+  if (session.isJson) return;
+  const end = offset + items.length;
+  if (total === 0) noteNoMatch(session, flags);
+  else if (items.length === 0) session.note(`the list has only ${pluralize(total, 'run')}`);
+  else
+    session.note(
+      `runs ${offset + 1} to ${end} of ${total}${end < total ? `; --offset ${end} shows the next ones` : ''}`,
+    );
 }
 
 /** A bulk action with the same flags selects these runs too. */

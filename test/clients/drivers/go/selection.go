@@ -27,6 +27,13 @@ func selectRuns(ctx context.Context, c command) (any, error) {
 			found = append(found, []any{run.Payload, run.Headers["tenant"]})
 		}
 		return found, nil
+	case "page":
+		page, err := selection.Page(ctx, carillon.PageOptions{Offset: 1, Limit: 2})
+		found := []any{page.Total}
+		for _, run := range page.Items {
+			found = append(found, run.ID)
+		}
+		return found, err
 	case "count":
 		total, err := selection.Count(ctx, carillon.CountOptions{By: c.By})
 		if err != nil {
