@@ -14,7 +14,7 @@ import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-his
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
-import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import type { AttemptView, ListedRun } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
@@ -240,8 +240,13 @@ export function jobMatcher(reader: DiskReader, filter: JobFilter): (run: string)
   };
 }
 
+export interface RunWithResult extends ListedRun {
+  /** The last attempt of a successful run. */
+  readonly success?: AttemptView | undefined;
+}
+
 interface ReadRun {
-  readonly item: ListedRun;
+  readonly item: RunWithResult;
   readonly rows: number;
   /** No attempt is active. */
   readonly isIdle: boolean;
@@ -266,8 +271,9 @@ export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
   const nodes = [...new Set(attempts.map(({ nodeName }) => nodeName))];
   const isIdle = attempts.every(({ state }) => state !== 'assigned');
   const telling = decisiveAttempt(attempts, ({ state }) => state);
+  const success = row.phase === 'succeeded' ? attempts.at(-1) : undefined;
   return {
-    item: { run: withRepair(reader, row), nodes, startedMs, tookMs, telling },
+    item: { run: withRepair(reader, row), nodes, startedMs, tookMs, telling, ...(success && { success }) },
     rows: 2 + attempts.length,
     isIdle,
   };

@@ -7,6 +7,7 @@ import { maySeeSecrets, redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { isOpen, readResult, writeListedRun, writePayload } from '../view-json.ts';
+import type { RunWithResult } from './list-runs.ts';
 import { writeErrorLines } from './output-text.ts';
 import { runAsSupplied } from './run-as-supplied.ts';
 import { endingOf, RunExplainer } from './run-explainer.ts';
@@ -52,10 +53,9 @@ function writeLastError({ run, telling }: ListedRun): Readonly<Record<string, Js
   return { last_error: { why: endingOf(telling), ...(line !== undefined && { error_line: line }) } };
 }
 
-function writeResult({ run, telling }: ListedRun): Readonly<Record<string, JsonOut>> {
-  if (run.state !== 'succeeded' || telling === undefined) return {};
-  if (isResultOmitted(telling)) return { result_omitted: true };
-  return telling.result === null ? {} : { result: readResult(telling.result) };
+function writeResult({ success }: RunWithResult): Readonly<Record<string, JsonOut>> {
+  if (isResultOmitted(success)) return { result_omitted: true };
+  return success === undefined || success.result === null ? {} : { result: readResult(success.result) };
 }
 
 function writeWholePayload(

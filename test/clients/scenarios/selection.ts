@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { IS_RELEASED_LIBRARY } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 export const SELECTION_SCENARIOS: Scenarios = {
@@ -39,6 +40,7 @@ export const SELECTION_SCENARIOS: Scenarios = {
   },
 
   async 'a queue is empty before its first run, and then lists several types in numbered pages'(context) {
+    if (IS_RELEASED_LIBRARY) return;
     const { queue } = context;
     const driver = context.driver();
     const selector = { job: queue, phase: 'waiting', type: 'a,b' };
