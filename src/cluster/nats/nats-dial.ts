@@ -1,11 +1,12 @@
 /** Replaces the NATS library's `connect`, working around bugs that lose connections, leak memory or crash. */
 import {
   AuthorizationError,
+  type Deferred,
+  deferred,
   type NatsConnection,
   NatsConnectionImpl,
   ProtocolHandler,
   type Status,
-  setTransportFactory,
 } from 'nats';
 import type { Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -27,7 +28,6 @@ export async function dialNats(
   onFailed: (server: string, error: unknown) => void = () => {},
 ): Promise<NatsConnection> {
   signal?.throwIfAborted();
-  setTransportFactory({ factory: () => new NatsSocket(), dnsResolveFn: resolveHost });
   // Same as the library's `connect`, but its types make the constructor private.
   const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(endpoint, name, busy)]);
   const protocol = new PatchedProtocol(client.options, client);
@@ -169,6 +169,8 @@ const PING_LOOSE_MS = 100;
 const PINGS_OUT_MAX = 2;
 const RELAXED_PING_SECONDS = 5;
 
+type ServerEntry = Parameters<ProtocolHandler['_doDial']>[0];
+
 /** A new token causes two reloads in a row. */
 const REPEATED_LOGINS_MAX = 2;
 
@@ -178,6 +180,47 @@ class PatchedProtocol extends ProtocolHandler {
   onFailed: (server: string, error: unknown) => void = () => {};
   hasConnected = false;
 
+  constructor(...args: ConstructorParameters<typeof ProtocolHandler>) {
+    super(...args);
+    // The library's types make this method private.
+    Object.assign(this, { prepare: () => this.#prepare() });
+  }
+
+  /**
+   * Starts a dial. The library would take the socket from its process-wide transport, which belongs to the application:
+   * with version 3.4, setting it changes how the application's own connections reconnect.
+   */
+  #prepare(): Deferred<void> {
+    this.transport?.discard();
+    Object.assign(this, { info: undefined });
+    this.resetOutbound();
+    const pong = deferred<void>();
+    pong.catch(() => {});
+    this.pongs.unshift(pong);
+    this.connectError = (error) => pong.reject(error);
+    const socket = new NatsSocket();
+    socket.onData = (bytes) => this.#read(socket, bytes);
+    this.transport = socket;
+    void socket.closed().then(() => this.#onSocketClosed(socket));
+    return pong;
+  }
+
+  async #onSocketClosed(socket: NatsSocket): Promise<void> {
+    if (socket !== this.transport) return;
+    const error = socket.closeError ?? this.lastError;
+    if (!this.connected) return this.connectError?.(error ?? new Error('the server hung up'));
+    this.connected = false;
+    // The library keeps the old connection's pings running, which then abort the next dial.
+    this.heartbeats.cancel();
+    if (!this.isClosed()) await this.disconnected(error);
+  }
+
+  /** The library's DNS resolver is process-wide too. */
+  override _doDial(server: ServerEntry): Promise<void> {
+    const resolve: ServerEntry['resolve'] = (options) => server.resolve({ ...options, fn: resolveHost, resolve: true });
+    return super._doDial(Object.create(server, { resolve: { value: resolve } }));
+  }
+
   /** If closed during a DNS lookup, the library would still dial and leave the connection open. */
   override async dial(server: Parameters<ProtocolHandler['dial']>[0]): Promise<void> {
     if (this.isClosed()) throw new Error('closed');
@@ -185,7 +228,6 @@ class PatchedProtocol extends ProtocolHandler {
     const dialling = super.dial(server);
     // The library has just created it.
     const socket = this.transport as NatsSocket;
-    socket.onData = (bytes) => this.#read(socket, bytes);
     try {
       await dialling;
       this.busy.clear();
@@ -230,19 +272,6 @@ class PatchedProtocol extends ProtocolHandler {
       this.dispatchStatus({ type: 'error', error: error instanceof Error ? error : new Error(String(error)) });
       socket.disconnect();
     }
-  }
-
-  /**
-   * The library keeps the old connection's pings running, which then abort the next dial. If the server hangs up during
-   * a dial, version 3.4, which clients may have, also waits for its reply, loses the error, and leaks memory.
-   */
-  override disconnected(error?: Error): Promise<void> {
-    if (this.connectError === undefined) {
-      this.heartbeats.cancel();
-      return super.disconnected(error);
-    }
-    this.connectError(error ?? new Error('the server hung up'));
-    return Promise.resolve();
   }
 
   /** The library leaves pending flushes unsettled forever. */
