@@ -156,7 +156,9 @@ function startThread(onError: (error: unknown) => void): SharedThread {
   const pulse = new Int32Array(new SharedArrayBuffer(4));
   // Without the program's flags, which may preload modules or treat the source as an ES module.
   const env = { ...process.env, NODE_OPTIONS: '' };
-  const thread = new Thread(SOURCE, { eval: true, execArgv: [], env, workerData: pulse }).on('error', onError);
+  // It prints nothing. By default, Node would pipe its output, which adds listeners to the application's streams.
+  const options = { eval: true, execArgv: [], env, workerData: pulse, stdout: true, stderr: true };
+  const thread = new Thread(SOURCE, options).on('error', onError);
   thread.unref();
   return { thread, pulseTimer: setInterval(() => Atomics.add(pulse, 0, 1), PULSE_MS).unref(), users: 0 };
 }
