@@ -39,16 +39,17 @@ class MainGuardTest(ServerTest):
             stream.write_line(start=[task(str(index), payload)], done=[str(index - 1)])
             yield stream.read_end()
 
-    def test_without_a_guard_the_attempt_fails_and_names_it(self):
+    def test_without_a_guard_the_run_fails_and_names_it(self):
         payloads = [{"method": "forkserver"}, {"method": "spawn"}, {"method": "forkserver", "pool": True}]
 
-        errors = [end["error"] for end in self.attempts("True", *payloads)]
+        *ends, forked = self.attempts("True", *payloads, {"method": "fork"})
 
-        for error in errors:
-            self.assertIn(GUARD, error)
+        self.assertEqual([(GUARD in end["error"], end["retry"]) for end in ends], [(True, False)] * len(payloads))
+        self.assertEqual(forked["result"], 3)
 
     def test_with_a_guard_the_pool_works_and_a_crash_is_not_blamed_on_it(self):
         summed, crashed = self.attempts(GUARD, {"method": "forkserver"}, {"method": "forkserver", "crash": True})
 
         self.assertEqual(summed["result"], 3)
         self.assertRegex(crashed["error"], "^BrokenProcessPool: A process")
+        self.assertNotIn("retry", crashed)

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Protocol
 from ._cancellation import CancelReason
 from ._codec import dumps
 from ._errors import Cancelled, CarillonError, Fail, Snooze
+from ._main_guard import missing_guard_advice
 from ._options import Duration, to_seconds
 from ._round_trip import check_checkpoint
 from ._warnings import warn_once
@@ -220,7 +221,7 @@ class Context:
 
     def _allows_retry(self, error: BaseException) -> bool:
         # The exception may be the handler's reaction to a shutdown or a timeout.
-        return self.cancelled or isinstance(error, self._retry_on)
+        return self.cancelled or (isinstance(error, self._retry_on) and not missing_guard_advice(error))
 
     def raise_if_cancelled(self) -> None:
         if self.cancelled:

@@ -17,10 +17,19 @@ def refuse_worker_in_pool_process() -> None:
 
 
 def missing_guard_advice(error: BaseException) -> str:
-    """The handler learns only that its pool has broken. Returns the start of the attempt's reason, or nothing."""
-    modules = {frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__)}
-    if type(error).__name__ != "BrokenProcessPool" and "multiprocessing.popen_forkserver" not in modules:
+    """Returns the start of the attempt's reason if the guard is the cause, or else nothing."""
+    if not _is_broken_pool(error):
         return ""
-    script = linecache.getlines(getattr(sys.modules["__main__"], "__file__", ""))
+    path = getattr(sys.modules["__main__"], "__file__", "")
+    # `multiprocessing` does not import the `__main__.py` of a package again.
+    script = [] if path.endswith("__main__.py") else linecache.getlines(path)
     is_unguarded = script and not any("__name__" in line and "__main__" in line for line in script)
     return f"a process pool needs a guard in the script: {_REMEDY}. " if is_unguarded else ""
+
+
+def _is_broken_pool(error: BaseException) -> bool:
+    """All that a handler learns when a process has died while importing the script. A plain fork imports nothing."""
+    if type(error).__name__ == "BrokenProcessPool":
+        return any(f"multiprocessing.popen_spawn_{system}" in sys.modules for system in ("posix", "win32"))
+    modules = (frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__))
+    return isinstance(error, EOFError | ConnectionError) and "multiprocessing.popen_forkserver" in modules
