@@ -12,7 +12,7 @@ LINES_MAX = 500
 # Bottom to top. The groups in one row do not import each other.
 LAYERS = [
     {
-        "values": "_codec _deadline _errors _limits _options _pydantic _round_trip _schedules _types "
+        "values": "_cancellation _codec _deadline _errors _limits _options _pydantic _round_trip _schedules _types "
         "_validation _warnings"
     },
     {
