@@ -17,7 +17,7 @@ const (
 )
 
 // Selector selects the runs that match all of its fields: job, type, metadata[LABEL], phase, since, until,
-// due_since, due_until, key, concurrency_key, schedule_key, header, batch, node, group and text.
+// due_since, due_until, key, concurrency_key, schedule_key, header, run, batch, node, group and text.
 // The fields type and phase take several values, separated by commas. Unknown fields and empty values are refused.
 // It is a map because a struct could not tell an empty customer ID from "every customer".
 type Selector map[string]string
@@ -100,6 +100,12 @@ type BulkResult struct {
 	SkippedBecause string `json:"skipped_because"`
 	// Sample has up to ten of the matched runs.
 	Sample []Run `json:"sample"`
+	// OpenFailures counts the deleted runs that were open failures. They can no longer be retried.
+	OpenFailures int `json:"open_failures"`
+	// PurgedRuns counts the deleted runs that a purge had cancelled. That can no longer be undone.
+	PurgedRuns int `json:"purged_runs"`
+	// ActiveRuns counts the selected runs that Delete has left, because they have not finished.
+	ActiveRuns int `json:"active_runs"`
 	// SkippedPayloads counts the large or gathered payloads that a text selector did not search.
 	SkippedPayloads int `json:"skipped_payloads"`
 }
@@ -201,6 +207,11 @@ func (s *Selection) Discard(ctx context.Context, options BulkOptions) (BulkResul
 	return s.change(ctx, "discard", options)
 }
 
+// Delete deletes the finished runs, with their payloads, results, checkpoints and output. This cannot be undone.
+func (s *Selection) Delete(ctx context.Context, options BulkOptions) (BulkResult, error) {
+	return s.change(ctx, "delete", options)
+}
+
 func (s *Selection) change(ctx context.Context, action string, options BulkOptions) (BulkResult, error) {
 	query := url.Values{}
 	if options.Preview {
@@ -216,6 +227,9 @@ func (s *Selection) change(ctx context.Context, action string, options BulkOptio
 	err := s.scan(ctx, http.MethodPost, action, query, func(step scanStep) bool {
 		total.Matched += step.Matched
 		total.Changed += step.Changed
+		total.OpenFailures += step.OpenFailures
+		total.PurgedRuns += step.PurgedRuns
+		total.ActiveRuns += step.ActiveRuns
 		total.Scanned += step.Scanned
 		total.SkippedPayloads += step.SkippedPayloads
 		total.SkippedBecause = cmp.Or(total.SkippedBecause, step.SkippedBecause)

@@ -118,6 +118,11 @@ export class RunSelection {
     return this.#change('runs-discard', options);
   }
 
+  /** Deletes the finished runs, with their payloads, results, checkpoints and output. This cannot be undone. */
+  delete(options?: BulkOptions): Promise<BulkResult> {
+    return this.#change('runs-delete', options);
+  }
+
   async #change(operation: BulkOperation, options: BulkOptions = {}): Promise<BulkResult> {
     // A misspelt `preview` must not become a write.
     checkOptions(operation, options, ['preview', 'all', 'asScheduled', 'onProgress', 'signal']);

@@ -38,6 +38,7 @@ const ROW_FIELDS = ['key', 'concurrency_key', 'schedule_key', 'batch'] as const;
 export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
   const { run, states, phases, due, eitherKey, header, node, group } = selector;
   return (
+    row.isDeleted === undefined &&
     (run === undefined || row.id === run) &&
     (states === undefined || states.includes(stateOf(row))) &&
     (phases === undefined || phases.includes(row.phase)) &&

@@ -86,6 +86,7 @@ export const SELECTOR_FIELDS = {
     argument: 'name=value',
     help: 'filter by job label (repeatable)',
   },
+  run: { kind: 'run', meaning: 'one run', argument: 'id', help: 'only this run' },
   batch: { ...exact('text', 'batch', 'id'), meaning: 'the ID of the batch that created the run' },
   node: {
     ...exact('text', 'the node or worker of any attempt', 'name'),
@@ -121,7 +122,7 @@ export const FAILURE_FIELDS = {
   },
   ...ATTRIBUTES,
   key: exact('key', 'deduplication key or concurrency key'),
-  run: { kind: 'run', meaning: 'one run', argument: 'id', help: 'only this run' },
+  run: SELECTOR_FIELDS.run,
 } as const satisfies SelectorFields;
 
 /** The fields by which run counts can be grouped, apart from `label:NAME` and `header:NAME`. */

@@ -35,7 +35,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     put put-list apply delete version-restore enable disable toggle pause resume unquarantine
     exec run-again workflow-retry queue-retry queue-discard queue-purge ranges-run ranges-dismiss delete-executions
     calendar-put calendar-delete limit-set limit-delete node-drain node-undrain
-    run-now queue-run-now run-retry runs-cancel runs-retry runs-now runs-discard
+    run-now queue-run-now run-retry runs-cancel runs-retry runs-now runs-discard runs-delete run-delete
     workflow-mark workflow-retry-many
     audit secrets message-test message-dismiss`),
   admin: words(`

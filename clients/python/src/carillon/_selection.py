@@ -32,6 +32,7 @@ class Selector(TypedDict, total=False):
     concurrency_key: str
     schedule_key: str
     header: str
+    run: str
     batch: str
     node: str
     group: str
@@ -96,6 +97,12 @@ class BulkResult:
     """The message of the first refusal."""
     skipped_payloads: int = 0
     """Large or gathered payloads that a `text` selector did not search."""
+    open_failures: int = 0
+    """Deleted runs that were open failures. They can no longer be retried."""
+    purged_runs: int = 0
+    """Deleted runs that a purge had cancelled. That can no longer be undone."""
+    active_runs: int = 0
+    """Selected runs that `delete` has left, because they have not finished."""
 
 
 class BulkOptions(TypedDict, total=False):
@@ -154,6 +161,9 @@ class _Change:
             [*self.total.sample, *step["sample"]][:_SAMPLE_MAX],
             self.total.skipped_because or step.get("skipped_because"),
             self.total.skipped_payloads + step.get("skipped_payloads", 0),
+            self.total.open_failures + step.get("open_failures", 0),
+            self.total.purged_runs + step.get("purged_runs", 0),
+            self.total.active_runs + step.get("active_runs", 0),
         )
         if self._on_progress:
             self._on_progress(self.total)
@@ -229,6 +239,10 @@ class Selection(_BaseSelection):
         """Discards the kept failures, so that they are not retried."""
         return self._change("discard", options)
 
+    def delete(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Deletes the finished runs, with their payloads, results, checkpoints and output. This cannot be undone."""
+        return self._change("delete", options)
+
     def _change(self, action: str, options: BulkOptions) -> BulkResult:
         change = _Change(options)
         for step in self._scan("POST", action, change.query):
@@ -283,6 +297,10 @@ class AsyncSelection(_BaseSelection):
     async def discard(self, **options: Unpack[BulkOptions]) -> BulkResult:
         """Discards the kept failures, so that they are not retried."""
         return await self._change("discard", options)
+
+    async def delete(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Deletes the finished runs, with their payloads, results, checkpoints and output. This cannot be undone."""
+        return await self._change("delete", options)
 
     async def _change(self, action: str, options: BulkOptions) -> BulkResult:
         change = _Change(options)
