@@ -202,12 +202,13 @@ function retryText({ next_try_at, blocked_by: blocker }: WholeRun, nowMs: number
 }
 
 function stateOf({ outcome, reason, progress }: Execution): string {
-  if (outcome !== null) return reason === '' ? outcome : `${outcome}: ${reason}`;
-  return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
+  if (outcome === null) return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
+  const ending = reason === '' ? outcome : `${outcome}: ${reason}`;
+  return progress === undefined ? ending : `${ending} (last progress: ${progressText(progress)})`;
 }
 
 function optionLines(run: WholeRun): string {
-  const { headers, attempt_timeout: timeout, retries, retry, start_within } = run;
+  const { headers, attempt_timeout: timeout, retries, retry, start_within, expires_in, expires_at } = run;
   const policy =
     retry &&
     Object.entries(retry)
@@ -220,6 +221,7 @@ function optionLines(run: WholeRun): string {
     retries,
     retry: policy,
     'start within': start_within,
+    'expires in': expires_in && `${expires_in}, at ${expires_at}`,
   };
   return Object.entries(options)
     .map(([name, value]) => (value === undefined ? '' : `${name} ${cellText(value)}\n`))
