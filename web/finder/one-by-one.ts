@@ -15,7 +15,7 @@ export async function* oneByOne(verb: Verb, selector: Selector, mode: Mode): Asy
   const runs: ListedRun[] = [];
   let cursor: string | null = null;
   do {
-    const path: string = `/v1/runs/find${selection({ ...selector, limit: 1_000, cursor })}`;
+    const path: string = `/v1/runs/find${selection({ ...selector, order: 'newest', limit: 1_000, cursor })}`;
     const { body } = await fetchJson<FoundRuns>(path);
     const sample = body.items.filter((run) => appliesTo(verb, run, selector));
     if (runs.push(...sample) > RUNS_MAX)

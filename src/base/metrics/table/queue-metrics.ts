@@ -15,7 +15,7 @@ export const QUEUE_METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   carillon_queue_drain_seconds: gauge(
     'Estimated time until no run of a queue is waiting.',
-    'based on the last minute; absent if the backlog is not shrinking',
+    'based on the last minute; absent if the backlog is not shrinking, or has runs that no worker takes',
     'job_name',
   ),
   carillon_queue_enqueued_total: {
