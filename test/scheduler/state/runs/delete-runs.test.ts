@@ -5,7 +5,7 @@ import { workOfRun } from '../../../../src/scheduler/state/model/owed-work.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from '../../invariants.ts';
 import { startRun } from '../../largest-states.ts';
-import { Machine, MINUTE_MS } from '../../machine.ts';
+import { Machine, MINUTE_MS, makeFinish } from '../../machine.ts';
 
 const SECRET = 'alice@example.com';
 
@@ -115,11 +115,13 @@ test('an active run, and a run of an unfinished batch, are not deleted', () => {
 
 test('a run with too many attempts for one entry is deleted by several', () => {
   const { machine, act } = setup({ targets: 'all', retries: 1 } as object);
-  const targets = Array.from({ length: 700 }, (_, index) => machine.node(`node-${index}`));
+  const targets = Array.from({ length: 820 }, (_, index) => machine.node(`node-${index}`));
   const run = startRun(machine, 'job');
   if (machine.run(run)?.phase !== 'running')
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets }] });
-  for (const execution of machine.openAttempts()) machine.finish(execution, 'succeeded');
+  const finishes = machine.openAttempts().map((execution) => makeFinish(execution, 'succeeded'));
+  for (let at = 0; at < finishes.length; at += 200)
+    machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes: finishes.slice(at, at + 200) });
 
   assert.equal(act('delete', run).handled, 0);
   assert.equal(act('delete', run).changed, 1);
