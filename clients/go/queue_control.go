@@ -26,6 +26,14 @@ type QueueCounts struct {
 	OutPerMinute float64   `json:"out_per_minute"`
 	// Paused is nil unless the queue is paused.
 	Paused *Pause `json:"paused"`
+	// PausedTypes has the types that [Type.Pause] has paused.
+	PausedTypes []PausedType `json:"paused_types"`
+}
+
+// PausedType is the pause of one type.
+type PausedType struct {
+	Type  string `json:"type"`
+	Pause Pause  `json:"pause"`
 }
 
 // Pause describes a pause. Without Until, it lasts until [Queue.Resume].
@@ -101,7 +109,7 @@ func (q *Queue[P, R]) Purge(ctx context.Context, options PurgeOptions) (int, err
 		query.Set("only", options.Only)
 	}
 	var purge struct{ Runs int }
-	err := q.do(ctx, http.MethodPost, "queues", "/purge", query, &purge)
+	err := q.do(ctx, http.MethodPost, "queues", "/purge", q.withType(query), &purge)
 	return purge.Runs, err
 }
 
@@ -114,12 +122,20 @@ func (q *Queue[P, R]) Pause(ctx context.Context, pause Pause) error {
 	if !pause.Until.IsZero() {
 		query.Set("until", pause.Until.UTC().Format(time.RFC3339Nano))
 	}
-	return q.do(ctx, http.MethodPost, "jobs", "/pause", query, nil)
+	return q.do(ctx, http.MethodPost, "jobs", "/pause", q.withType(query), nil)
 }
 
-// Resume ends a pause.
+// Resume ends the queue's pause. A paused type stays paused until [Type.Resume].
 func (q *Queue[P, R]) Resume(ctx context.Context) error {
-	return q.do(ctx, http.MethodPost, "jobs", "/resume", nil, nil)
+	return q.do(ctx, http.MethodPost, "jobs", "/resume", q.withType(url.Values{}), nil)
+}
+
+// withType limits a request to the type, if the queue is the handle of one.
+func (q *Queue[P, R]) withType(query url.Values) url.Values {
+	if q.runType != nil {
+		query.Set("type", q.runType.name)
+	}
+	return query
 }
 
 func (q *Queue[P, R]) do(ctx context.Context, method, collection, action string, query url.Values, result any) error {

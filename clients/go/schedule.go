@@ -136,7 +136,7 @@ func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P])
 // and the iteration continues.
 func (q *Queue[P, R]) Schedules(ctx context.Context, prefix string) iter.Seq2[Schedule[P], error] {
 	return func(yield func(Schedule[P], error) bool) {
-		query := url.Values{"consistent": {"true"}, "limit": {"1000"}}
+		query := q.withType(url.Values{"consistent": {"true"}, "limit": {"1000"}})
 		if prefix != "" {
 			query.Set("prefix", prefix)
 		}
@@ -162,10 +162,10 @@ func (q *Queue[P, R]) Schedules(ctx context.Context, prefix string) iter.Seq2[Sc
 	}
 }
 
-// Unschedule removes a schedule, and reports whether it existed.
+// Unschedule removes the key's schedules of all types, and reports whether one existed.
 func (q *Queue[P, R]) Unschedule(ctx context.Context, key string) (bool, error) {
 	var answer struct{ Removed bool }
-	err := q.callSchedules(ctx, http.MethodDelete, url.Values{"key": {key}}, nil, &answer)
+	err := q.callSchedules(ctx, http.MethodDelete, q.withType(url.Values{"key": {key}}), nil, &answer)
 	return answer.Removed, err
 }
 

@@ -3,6 +3,7 @@ package carillon
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -60,8 +61,8 @@ func (t *Type[P, R]) Run(ctx context.Context, client *Client, payload P, options
 }
 
 // Schedule is [Queue.Schedule] for runs of this type. The type's defaults fill the fields that the schedule does not
-// set; those without a field in a schedule, such as [Delay] and [Key], do not apply, and cause a warning. All types of
-// a queue share its schedule keys.
+// set; those without a field in a schedule, such as [Delay] and [Key], do not apply, and cause a warning. Each type has
+// its own schedule keys.
 func (t *Type[P, R]) Schedule(ctx context.Context, client *Client, schedule Schedule[P]) (ScheduleOutcome, error) {
 	return t.handle(client).Schedule(ctx, schedule)
 }
@@ -69,6 +70,44 @@ func (t *Type[P, R]) Schedule(ctx context.Context, client *Client, schedule Sche
 // ScheduleMany is like [Type.Schedule], for any number of schedules; see [Queue.ScheduleMany].
 func (t *Type[P, R]) ScheduleMany(ctx context.Context, client *Client, schedules []Schedule[P]) ([]ScheduleOutcome, error) {
 	return t.handle(client).ScheduleMany(ctx, schedules)
+}
+
+// Schedules is [Queue.Schedules] for the schedules of this type.
+func (t *Type[P, R]) Schedules(ctx context.Context, client *Client, prefix string) iter.Seq2[Schedule[P], error] {
+	return t.handle(client).Schedules(ctx, prefix)
+}
+
+// Unschedule removes this type's schedule with the key, and reports whether it existed.
+func (t *Type[P, R]) Unschedule(ctx context.Context, client *Client, key string) (bool, error) {
+	return t.handle(client).Unschedule(ctx, key)
+}
+
+// Pause holds the runs of this type, including new ones, until the pause ends. Other types continue.
+func (t *Type[P, R]) Pause(ctx context.Context, client *Client, pause Pause) error {
+	return t.handle(client).Pause(ctx, pause)
+}
+
+// Resume ends the type's pause. A pause of the whole queue stays.
+func (t *Type[P, R]) Resume(ctx context.Context, client *Client) error {
+	return t.handle(client).Resume(ctx)
+}
+
+// Purge is [Queue.Purge] for the runs of this type.
+func (t *Type[P, R]) Purge(ctx context.Context, client *Client, options PurgeOptions) (int, error) {
+	return t.handle(client).Purge(ctx, options)
+}
+
+// TypeCounts is the result of [Type.Counts].
+type TypeCounts struct{ Waiting, Delayed, Retrying, Running int }
+
+// Counts counts the active runs of this type, by reading them.
+func (t *Type[P, R]) Counts(ctx context.Context, client *Client) (TypeCounts, error) {
+	total, err := t.Runs(client, Selector{"phase": "active"}).Count(ctx, CountOptions{By: "phase"})
+	byPhase := map[string]int{}
+	for _, group := range total.Groups {
+		byPhase[group.Value] = group.Count
+	}
+	return TypeCounts{byPhase["waiting"], byPhase["delayed"], byPhase["retrying"], byPhase["running"]}, err
 }
 
 // FollowUp returns a follow-up that starts a run of this type. It has the type's defaults, except for [Delay], [At]

@@ -1,10 +1,10 @@
 /** Extracts one job's active runs and kept failures from a backup's state, in the order in which to restore them. */
 import { definedFields } from '../base/defined-fields.ts';
 import { isSameJson } from '../base/json/same-json.ts';
-import { hashKey, partsOfRun } from '../jobs/ids.ts';
+import { partsOfRun } from '../jobs/ids.ts';
 import { CAUSE, isRequestedCause } from '../jobs/run.ts';
 import { statusRow } from '../scheduler/state/core/apply-context.ts';
-import { isPurged } from '../scheduler/state/core/purged-runs.ts';
+import { hasPurgedType, isPurged } from '../scheduler/state/core/purged-runs.ts';
 import { keptFailure } from '../scheduler/state/failures/kept-failures.ts';
 import { lastAttemptRows } from '../scheduler/state/history/large-run.ts';
 import type { RestoredRun } from '../scheduler/state/model/job-restore.ts';
@@ -17,7 +17,7 @@ import { expiryStartOf } from '../scheduler/state/model/run-expiry.ts';
 import { listingsOfRun } from '../scheduler/state/model/run-index.ts';
 import { checkpointOf, findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
-import { reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
+import { keyHeldBy, reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
 import { hasSameInput } from '../scheduler/state/runs/checkpoints.ts';
 import { putRows } from '../store/async-storage.ts';
 import type { Storage } from '../store/storage.ts';
@@ -86,6 +86,7 @@ function lostRun(
   { purge, fates, restored = [], outdated, isRollback }: RunChoice,
 ): RestoredRun | undefined {
   if (purge && (hasEnded(run) || run.phase === 'running' || (purge.only ?? run.phase) !== run.phase)) return undefined;
+  if (purge && !hasPurgedType(purge, run)) return undefined;
   const isUpdated = isUpdatedSince(outdated, run);
   if (!isUpdated && restored.some((other) => findRun(other, run.id) !== undefined)) return undefined;
   const latest = fates?.latest(run) ?? run;
@@ -112,7 +113,7 @@ function isUpdatedSince(earlier: BackupState | undefined, run: RunRow): boolean 
 
 /** Returns undefined for a run whose work is done or was cancelled. */
 function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
-  const [uid, own] = partsOfRun(run.id);
+  const [uid] = partsOfRun(run.id);
   const { scheduledAtMs, change, options, priority, key, line, schedule, parents, afterBatch } = run;
   const isRequested = isRequestedCause(run.cause);
   const request = {
@@ -133,8 +134,8 @@ function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
   // A running attempt outlives the deletion, and its result is not recorded.
   if (run.phase === 'running') return { ...request, ...INTERRUPTED, ...lastAttempt(state, run) };
   if (!isRequested || waitsOn(run, 'overlap')) return { ...request, ...INTERRUPTED };
-  const holder = key === undefined ? undefined : state.get(keys.key(uid, hashKey(key)));
-  const reservedMs = holder?.run === own ? reservedUntilMs(holder, state.meta.loggedMs) : 0;
+  const held = keyHeldBy(state, run);
+  const reservedMs = held === undefined ? 0 : reservedUntilMs(held.row, state.meta.loggedMs);
   const phase = run.phase === 'delayed' ? 'delayed' : 'waiting';
   return { ...request, ...expiryFields(run), phase, ...(reservedMs > 0 && { reservedMs }) };
 }

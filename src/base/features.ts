@@ -13,6 +13,8 @@ export const FEATURES = {
   'recorded-reasons': [18, "Stored refusals and a restore's pause record their reason, and not only a text"],
   'recorded-errors': [18, "Error groups use the fingerprint in an attempt's result, and count their messages"],
   'run-deletion': [18, 'Finished runs can be deleted, by ID or by selector'],
+  'typed-keys': [18, 'Deduplication keys and the keys of queue schedules belong to their run type'],
+  'type-controls': [18, 'One run type of a queue can be paused or purged'],
 } as const satisfies Record<string, readonly [level: number, summary: string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -10,6 +10,7 @@ import type { Client, ClientCall } from './client.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { EagerCalls } from './fake-eager.ts';
 import { isActive, newHistory, type RunHistory } from './fake-listing.ts';
+import { FakePauses } from './fake-pauses.ts';
 import { FakeSchedules } from './fake-schedules.ts';
 import { FakeSelection } from './fake-selection.ts';
 import { unsupported } from './fake-selector.ts';
@@ -81,6 +82,7 @@ export class FakeCluster {
   /** Only those with `then`. */
   readonly #batches = new Map<string, FakeBatch>();
   #schedules = new FakeSchedules();
+  readonly #pauses = new FakePauses();
   readonly #requests = new Map<string, StoredRun>();
   readonly #selection = new FakeSelection<StoredRun>({
     runs: this.#runs,
@@ -155,9 +157,9 @@ export class FakeCluster {
     };
   }
 
-  /** Forgets all runs and schedules. Queues, workers and declared types stay. */
+  /** Forgets all runs, schedules and pauses. Queues, workers and declared types stay. */
   clear(): void {
-    for (const stored of [this.#runs, this.#requests, this.#batches]) stored.clear();
+    for (const stored of [this.#runs, this.#requests, this.#batches, this.#pauses]) stored.clear();
     this.#schedules = new FakeSchedules();
   }
 
@@ -222,7 +224,7 @@ export class FakeCluster {
   async #attempt(run: StoredRun): Promise<HandlerOutcome | undefined> {
     const declared = this.eager ? this.#declared.get(`${run.queue} ${run.type ?? ''}`) : undefined;
     const work = [...this.#workers].find((queues) => receives(queues, run))?.work ?? declared;
-    if (work === undefined || run.state !== 'pending') return undefined;
+    if (work === undefined || run.state !== 'pending' || this.#pauses.holds(run)) return undefined;
     const retries = this.#retriesOf(run);
     run.state = 'running';
     run.history.startedMs ??= Date.now();
@@ -266,9 +268,14 @@ export class FakeCluster {
         for (const schedule of fields['schedules'] as readonly Fields[]) this.#check('schedule', name, schedule);
         return this.#schedules.save(name, fields['schedules'] as readonly ScheduleDocument[]);
       case 'queue-schedules':
-        return this.#schedules.list(name, query['prefix']);
+        return this.#schedules.list(name, query['prefix'], query['type']);
       case 'queue-unschedule':
-        return this.#schedules.remove(name, query['key'] ?? '');
+        return this.#schedules.remove(name, query['key'] ?? '', query['type']);
+      case 'pause':
+      case 'resume':
+        return this.#setPause(name, query['type'], operation === 'pause');
+      case 'queue-purge':
+        return this.#selection.purge(name, query);
       case 'enqueue':
         return this.#eagerCalls.outside(() => this.#addMany(name, fields));
       case 'run-many':
@@ -290,6 +297,13 @@ export class FakeCluster {
         return response;
       }
     }
+  }
+
+  #setPause(queue: string, type: string | undefined, isPaused: boolean): Fields {
+    const held = [...this.#runs.values()].filter((run) => run.attempt === undefined && this.#pauses.holds(run));
+    this.#pauses.set({ queue, type }, isPaused);
+    for (const run of held) this.#eagerCalls.add(run);
+    return { name: queue };
   }
 
   #cancel(run: StoredRun): Fields {
@@ -351,7 +365,6 @@ export class FakeCluster {
   #add(queue: string, fields: Fields): StoredRun {
     this.#check('run', queue, fields);
     const { payload, ...options } = fields;
-    this.#checkUpdate(queue, payload, options);
     const id = `run-${++this.#runCount}`;
     const enqueuedAt = new Date();
     const run: StoredRun = {
@@ -371,19 +384,6 @@ export class FakeCluster {
     return run;
   }
 
-  /** Duplicates are recorded too, so the key belongs to the first active run, or to the last one that replaced it. */
-  #checkUpdate(queue: string, payload: unknown, { key, on_same_key: policy, type, inputs }: EnqueueOptions): void {
-    if (!key || (policy !== 'update' && policy !== 'postpone') || (!type && !inputs && payload === undefined)) return;
-    const active = [...this.#runs.values()].filter(
-      (run) => run.queue === queue && run.options.key === key && (run.state === 'pending' || run.state === 'running'),
-    );
-    const run = active.findLast(({ options }) => options.on_same_key === 'replace') ?? active[0];
-    if (run === undefined || run.attempt !== undefined || (run.type ?? '') === (type ?? '')) return;
-    const [own, wanted] = [run.type, type].map((name) => (name ? `the type ${name}` : 'no type'));
-    const why = `it has ${own}, but the request has ${wanted}`;
-    throw new CodedError('conflict', `run ${run.id} cannot be updated: ${why}; use on_same_key replace instead`);
-  }
-
   #find(id: string): StoredRun {
     const run = this.#runs.get(id);
     if (run === undefined) throw new CodedError('not-found', noSuch('run', id));
@@ -394,6 +394,7 @@ export class FakeCluster {
   async #finish(run: StoredRun): Promise<Fields> {
     await (run.state === 'running' ? run.attempt : this.#process(run));
     if (run.state !== 'pending') return describe(run);
+    if (this.#pauses.holds(run)) throw new Error(`FakeCluster cannot finish ${run.id}: its queue or type is paused`);
     const why =
       run.outcomes.length > 0
         ? 'its handler snoozed it'

@@ -1,5 +1,7 @@
 /** The operations of a `FakeCluster` that take a selector. Each responds in one step. */
+
 import { CodedError } from '../base/errors.ts';
+import { PURGED_KINDS } from '../jobs/runs/queue-purge.ts';
 import {
   byJob,
   inQueueOrder,
@@ -46,6 +48,24 @@ export class FakeSelection<Run extends SelectableRun> {
     if (operation === 'run-count') return this.#count(query);
     const action = ACTIONS.find((name) => operation === `runs-${name}`);
     return action && this.#act(action, query);
+  }
+
+  purge(name: string, { only, type, preview }: Query): object {
+    const runs = this.#select({ job: name, phase: only ?? PURGED_KINDS.join(), ...(type !== undefined && { type }) });
+    if (preview === 'true')
+      return { name, runs: runs.length, sample: runs.slice(0, SAMPLE_MAX).map((run) => listedRun(run)) };
+    for (const run of runs) this.#host.cancel(run);
+    const now = new Date().toISOString();
+    return {
+      name,
+      only: only ?? null,
+      type,
+      runs: runs.length,
+      remaining: 0,
+      done: true,
+      started_at: now,
+      finished_at: now,
+    };
   }
 
   #find({ payloads, ...selector }: Query): object {

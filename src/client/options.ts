@@ -19,7 +19,7 @@ export interface RunOptions extends WithAttributes {
   readonly at?: Date | string | undefined;
   /** From 0 to 9; higher goes first. */
   readonly priority?: number | undefined;
-  /** Deduplication key: a job has at most one active run per key. */
+  /** Deduplication key: a job has at most one active run per key and type. */
   readonly key?: string | undefined;
   /** Conflict policy if an active run has the same key. Default: `keep`. */
   readonly on_same_key?: (typeof ON_SAME_KEY)[number] | undefined;

@@ -4,6 +4,7 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
+import { definedFields } from '../base/defined-fields.ts';
 import type { RunState } from '../jobs/run.ts';
 import type { CancelOutcome } from '../jobs/runs/cancel-outcome.ts';
 import { type BatchOptions, startBatches } from './batches.ts';
@@ -21,6 +22,7 @@ import {
   timeoutMsOf,
 } from './options.ts';
 import { resultOf } from './run-failed-error.ts';
+import type { RunSelection, RunSelector } from './run-selection.ts';
 import {
   type KeyedSchedule,
   type ListedSchedule,
@@ -28,6 +30,7 @@ import {
   type ScheduleOutcome,
   saveSchedules,
 } from './schedules.ts';
+import type { TypeCounts } from './type-handle.ts';
 import type { AnswerOf, BodyOf, CallOf, FlatCallOf, ItemOf, ListName, OperationCaller } from './typed-call.ts';
 import { type KnownOptions, type RunTypes, type TypedQueue, typedQueue } from './typed-queue.ts';
 import type { Warn } from './warnings.ts';
@@ -36,6 +39,7 @@ import { WORK_OPTIONS, type Worker, type WorkOptions } from './worker.ts';
 
 /** The methods of `Connection` that a queue delegates to. */
 interface QueueConnection extends OperationCaller {
+  runs(selector: RunSelector): RunSelection;
   each<Name extends ListName>(operation: Name, call: FlatCallOf<Name>): AsyncGenerator<ItemOf<Name>>;
   start(job: string, given: BodyOf<'run'>, options: RequestOptions): Promise<string>;
   run(job: string, given: BodyOf<'run'>, options: RequestOptions): Promise<EndedRun>;
@@ -54,6 +58,10 @@ export interface CancelResult {
   readonly outcome: CancelOutcome;
   /** The run's state after the call. */
   readonly state: RunState;
+}
+
+interface OfType {
+  readonly type?: string | undefined;
 }
 
 const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId', 'signal'];
@@ -123,7 +131,7 @@ export class Queue<Payload = unknown, Result = unknown> {
     return { outcome: answer.cancel_outcome, state: answer.run.state };
   }
 
-  /** Creates the schedule with this key, or replaces all of it. Each of its times enqueues a run. */
+  /** Creates the schedule with this key and type, or replaces all of it. Each of its times enqueues a run. */
   async schedule(key: string, options: ScheduleOptions<Payload> & CallOptions): Promise<ScheduleOutcome> {
     if (typeof options !== 'object')
       throw new TypeError("schedule(key, options): pass options such as { schedule: '0 8 * * *' }");
@@ -140,19 +148,24 @@ export class Queue<Payload = unknown, Result = unknown> {
     return saveSchedules(this.#connection, this.name, schedules, options);
   }
 
-  /** Iterates over the schedules in key order, optionally only those whose key starts with `prefix`. */
+  /** Iterates over the schedules in key order, optionally only those whose key starts with `prefix`, or those of one `type`. */
   schedules(
-    options: CallOptions & { readonly prefix?: string | undefined } = {},
+    options: CallOptions & { readonly prefix?: string | undefined } & OfType = {},
   ): AsyncGenerator<ListedSchedule<Payload>> {
-    checkOptions('schedules(options)', options, ['prefix', 'signal']);
-    const { prefix = '', signal } = options;
-    const call = { name: this.name, query: { prefix, consistent: true }, signal };
+    checkOptions('schedules(options)', options, ['prefix', 'type', 'signal']);
+    const { prefix = '', type, signal } = options;
+    const call = { name: this.name, query: { prefix, ...definedFields({ type }), consistent: true }, signal };
     return this.#connection.each('queue-schedules', call) as AsyncGenerator<ListedSchedule<Payload>>;
   }
 
-  /** Removes a schedule, and returns whether it existed. Runs that it has enqueued continue. */
-  async unschedule(key: string, { signal }: CallOptions = {}): Promise<boolean> {
-    return (await this.#connection.call('queue-unschedule', { name: this.name, query: { key }, signal })).removed;
+  /** Removes the key's schedule of `type`, or else of all types, and returns whether one existed. Enqueued runs continue. */
+  async unschedule(key: string, options: CallOptions & OfType = {}): Promise<boolean> {
+    const call = {
+      name: this.name,
+      query: { key, ...typeIn('unschedule(key, options)', options) },
+      signal: options.signal,
+    };
+    return (await this.#connection.call('queue-unschedule', call)).removed;
   }
 
   /** Starts a worker that calls `work` with the payload of each run; see `Connection.work`. */
@@ -174,6 +187,20 @@ export class Queue<Payload = unknown, Result = unknown> {
     return counts;
   }
 
+  /** Counts the active runs of one type, by reading them. */
+  async countType(type: string, { signal }: CallOptions = {}): Promise<TypeCounts> {
+    const { groups } = await this.#connection
+      .runs({ job: this.name, type, phase: 'active' })
+      .count({ by: 'phase', signal });
+    const countOf = (phase: string): number => groups.find(({ value }) => value === phase)?.count ?? 0;
+    return {
+      waiting: countOf('waiting'),
+      delayed: countOf('delayed'),
+      retrying: countOf('retrying'),
+      running: countOf('running'),
+    };
+  }
+
   /** The failed runs that the queue keeps, grouped by error. */
   failures(
     query: CallOf<'queue-failures'>['query'] = {},
@@ -192,22 +219,34 @@ export class Queue<Payload = unknown, Result = unknown> {
   }
 
   /**
-   * Cancels the waiting, delayed and retrying runs, or `only` one kind. None of them starts after this returns; the
+   * Cancels the waiting, delayed and retrying runs, or `only` one kind or `type`. None of them starts after this returns; the
    * cluster records them as cancelled in the background.
    */
   purge(query: CallOf<'queue-purge'>['query'] = {}, options?: OrIndex<CallOptions>): Promise<AnswerOf<'queue-purge'>> {
     return this.#connection.call('queue-purge', { name: this.name, query, signal: options?.signal });
   }
 
-  /** Running attempts finish. New runs are accepted, and wait until `resume` or `until`. */
-  async pause(options: CallOptions & { readonly reason?: string; readonly until?: Date | string } = {}): Promise<void> {
-    const { until, signal, ...others } = options;
+  /** Running attempts finish. New runs are accepted, and wait until `resume` or `until`. `type` pauses only that type. */
+  async pause(
+    options: CallOptions & OfType & { readonly reason?: string; readonly until?: Date | string } = {},
+  ): Promise<void> {
+    const { until, signal, ...given } = options;
+    const others = definedFields(given);
     const query =
       until === undefined ? others : { ...others, until: typeof until === 'string' ? until : until.toISOString() };
     await this.#connection.call('pause', { name: this.name, query, signal });
   }
 
-  async resume(options?: OrIndex<CallOptions>): Promise<void> {
-    await this.#connection.call('resume', { name: this.name, signal: options?.signal });
+  /** A type's pause and the queue's pause are independent, so each needs its own `resume`. */
+  async resume(options?: OrIndex<CallOptions & OfType>): Promise<void> {
+    const query = typeIn('resume(options)', options);
+    await this.#connection.call('resume', { name: this.name, query, signal: options?.signal });
   }
+}
+
+/** A misspelt `type` must not select every type. */
+function typeIn(call: string, options: OrIndex<OfType> | undefined): { readonly type?: string } {
+  if (typeof options !== 'object') return {};
+  checkOptions(call, options, ['type', 'signal']);
+  return definedFields({ type: options.type });
 }

@@ -1,4 +1,7 @@
 /** The handle of one named type of work, which adds the type and its default options to each call. */
+
+import type { Purge } from '../api/queues/purge-definitions.ts';
+import type { PurgedKind } from '../jobs/runs/queue-purge.ts';
 import type { BatchOptions, FollowUp } from './batches.ts';
 import { checkOptions } from './check-options.ts';
 import { INHERITED_OPTIONS } from './inherited-options.ts';
@@ -10,6 +13,10 @@ import type { Worker, WorkOptions } from './worker.ts';
 
 type ResultOptions = CallOptions & { readonly timeout?: Duration | undefined };
 
+type OfType = CallOptions & { readonly type: string };
+
+export type TypeCounts = Readonly<Record<'waiting' | 'delayed' | 'retrying' | 'running', number>>;
+
 export interface QueueParts {
   /** The members of `Queue` that types delegate to. */
   readonly queue: {
@@ -19,6 +26,11 @@ export interface QueueParts {
     run(payload: unknown, options: EnqueueOptions): Promise<unknown>;
     result(run: string, options?: ResultOptions): Promise<unknown>;
     schedule(key: string, options: ScheduleOptions & CallOptions): Promise<ScheduleOutcome>;
+    unschedule(key: string, options: OfType): Promise<boolean>;
+    pause(options: OfType): Promise<void>;
+    resume(options: OfType): Promise<void>;
+    purge(query: { readonly type: string }, options?: CallOptions): Promise<Purge>;
+    countType(type: string, options?: CallOptions): Promise<TypeCounts>;
     work(work: Handler, options: WorkOptions): Worker;
   };
   /** Enqueues a run whose options have been checked. */
@@ -69,13 +81,39 @@ export class TypeHandle<Payload = unknown, Result = unknown> {
     return this.#queue.enqueueMany(complete, options);
   }
 
-  /** The key identifies the schedule among all those of the queue, whatever their types. */
+  /** The key identifies the schedule among those of this type. */
   async schedule(key: string, options: Omit<ScheduleOptions<Payload>, 'type'> & CallOptions): Promise<ScheduleOutcome> {
     const defaults = this.#defaultsFor('a schedule', INHERITED_OPTIONS);
     return this.#queue.schedule(
       key,
       typeof options === 'object' ? withDefaults(defaults, options, this.name) : options,
     );
+  }
+
+  /** Removes this type's schedule with the key, and returns whether it existed. */
+  unschedule(key: string, { signal }: CallOptions = {}): Promise<boolean> {
+    return this.#queue.unschedule(key, { type: this.name, signal });
+  }
+
+  /** Holds the runs of this type, including new ones, until `resume` or `until`. Other types continue. */
+  pause(options: CallOptions & { readonly reason?: string; readonly until?: Date | string } = {}): Promise<void> {
+    return this.#queue.pause({ ...options, type: this.name });
+  }
+
+  resume({ signal }: CallOptions = {}): Promise<void> {
+    return this.#queue.resume({ type: this.name, signal });
+  }
+
+  /** Like `Queue.purge`, for the runs of this type. */
+  purge(
+    query: { readonly only?: PurgedKind; readonly delete_payloads?: boolean } = {},
+    options?: CallOptions,
+  ): Promise<Purge> {
+    return this.#queue.purge({ ...query, type: this.name }, options);
+  }
+
+  counts(options?: CallOptions): Promise<TypeCounts> {
+    return this.#queue.countType(this.name, options);
   }
 
   /** Returns a value for a batch's `then`. */

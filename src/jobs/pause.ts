@@ -15,11 +15,15 @@ export interface Pause extends Attributed {
   readonly reason: string;
   /** It holds manual and enqueued runs, whatever the job's `on_pause`. */
   readonly isHolding?: boolean;
+  /** It holds only the job's runs of this type, and skips no scheduled time. */
+  readonly runType?: string;
   /** Set by the restore of a job. Read it with `restoreOfPause`, since older pauses lack it. */
   readonly restore?: { readonly earlierReason: string | null };
 }
 
 export const PAUSE_REASON_MAX = 500;
+/** Per job. They are in its status row, which every run rewrites. */
+export const TYPE_PAUSES_MAX = 50;
 
 export type Label = readonly [name: string, value: string];
 
@@ -41,6 +45,16 @@ export function pausesOf(
 export function hasPauseEnded({ untilMs }: Pause, nowMs: number): boolean {
   return untilMs !== null && untilMs <= nowMs;
 }
+
+/** Returns the pauses of single run types that are in effect. */
+export function activeTypePauses(
+  { typePauses }: { readonly typePauses?: readonly Pause[] | null },
+  nowMs: number,
+): readonly Pause[] {
+  return typePauses?.filter((pause) => !hasPauseEnded(pause, nowMs)) ?? NO_PAUSES;
+}
+
+const NO_PAUSES: readonly Pause[] = [];
 
 /** A reason, such as that of a pause, in parentheses, to append to a sentence. */
 export function reasonSuffix(reason: string): string {

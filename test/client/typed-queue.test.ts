@@ -208,17 +208,33 @@ test('`runHandler` sets the type, the used retries and the enqueue time, and rep
   assert.deepEqual([result, delayMs, exact], [['a', 2, new Date(5).toJSON()], 60_000, true]);
 });
 
-test('a fake cluster refuses to update or postpone a run with a request of another type', async () => {
-  const { cluster, queue, media } = setup();
+test('each type has its own keys', async () => {
+  const { queue, media } = setup();
   await media.thumbnail.enqueue(1, { key: 'k' });
+  await media.thumbnail.schedule('k', { schedule: '@daily' });
 
-  for (const on_same_key of ['update', 'postpone'] as const) {
-    await assert.rejects(media.transcode.enqueue('a', { key: 'k', on_same_key }), { code: 'conflict' });
-    await assert.rejects(queue.enqueue('a', { key: 'k', on_same_key, requestId: 'r' }), { code: 'conflict' });
-  }
-  await media.thumbnail.enqueue(2, { key: 'k', on_same_key: 'update' });
-  await media.transcode.enqueue('b', { key: 'k', on_same_key: 'replace' });
-  await media.transcode.enqueue('c', { key: 'k', on_same_key: 'update' });
+  await media.transcode.enqueue('a', { key: 'k', on_same_key: 'update' });
+  const outcome = await media.transcode.schedule('k', { schedule: '@daily' });
 
-  assert.deepEqual(cluster.payloads('media'), [1, 2, 'b', 'c']);
+  assert.equal(outcome, 'created');
+  assert.deepEqual([await media.thumbnail.unschedule('k'), await media.thumbnail.unschedule('k')], [true, false]);
+  assert.equal((await Array.fromAsync(queue.schedules({ type: 'transcode' }))).length, 1);
+  await assert.rejects(queue.unschedule('k', { typ: 'thumbnail' } as never), /typ/);
+  assert.equal(await queue.unschedule('k'), true);
+});
+
+test('one type can be paused, counted and purged', async () => {
+  const { cluster, media } = setup();
+  media.work();
+  await media.thumbnail.pause();
+  await media.thumbnail.enqueueMany([{ payload: 1 }, { payload: 2, delay: '1h' }]);
+  await media.transcode.enqueue('a');
+
+  const whilePaused = await cluster.drain();
+
+  assert.equal(whilePaused.length, 1);
+  assert.deepEqual(await media.thumbnail.counts(), { waiting: 1, delayed: 1, retrying: 0, running: 0 });
+  assert.equal((await media.thumbnail.purge({ only: 'delayed' })).runs, 1);
+  await media.thumbnail.resume();
+  assert.equal((await cluster.drain()).length, 1);
 });

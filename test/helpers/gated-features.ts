@@ -8,6 +8,8 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
 ];
 
 export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
+  ['type-controls', { operation: 'pause', name: 'orders', query: { type: 'invoice' } }],
+  ['type-controls', { operation: 'queue-purge', name: 'orders', query: { type: 'invoice' } }],
   ['run-deletion', { operation: 'runs-delete', query: { all: 'true' } }],
   ['run-expiry', { operation: 'run', name: 'mail', body: JSON.stringify({ expires_in: '1h' }) }],
   [
@@ -36,4 +38,5 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'queue-order',
   'recorded-errors',
   'recorded-reasons',
+  'typed-keys',
 ];

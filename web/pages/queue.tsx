@@ -87,6 +87,7 @@ function Summary({ queue, state: { needsAttention, kind, text } }: StateProps): 
         <b>{`${text === 'paused' ? pause : label}.`}</b>
       </StatusLabel>{' '}
       {pause !== null && text !== 'paused' && `${pause}. `}
+      {queue.paused_types?.map((one) => `The type ${one.type} is paused ${endOfPause(one.pause, zone)}. `)}
       {waiting === 0
         ? queue.retrying === 0
           ? 'No runs are waiting.'

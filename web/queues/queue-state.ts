@@ -91,6 +91,7 @@ function activityOf(queue: Queue): Pick<QueueState, 'kind' | 'text'> {
   if (queue.disabled) return { kind: 'skip', text: 'disabled' };
   if (queue.paused !== null) return { kind: 'skip', text: 'paused' };
   if (lacksWorkers(queue)) return { kind: 'next', text: 'no workers' };
+  if (queue.paused_types !== undefined) return { kind: 'skip', text: 'partly paused' };
   if (queue.blocked_by === 'limit') return { kind: 'next', text: 'waiting for a limit' };
   const isActive = queue.waiting + queue.running + queue.retrying + (queue.out_per_minute ?? 0) > 0;
   return isActive ? { kind: 'run', text: 'active' } : { kind: 'ok', text: 'idle' };

@@ -28,17 +28,22 @@ interface DetailsProps {
 export function ScheduleDetails({ name, item, zone }: DetailsProps): ReactNode {
   const { key, schedule: _schedule, timezone: _timezone, zone: _zone, next: _next, ...options } = item;
   const path = schedulesPath(name);
-  const why = useApi<Why>(`${path}/why${query({ key })}`);
-  const fires = useApi<Page<PastFire>>(`${path}/fires${query({ key, from: '366d', limit: OUTCOMES })}`);
+  const { type } = item;
+  const why = useApi<Why>(`${path}/why${query({ key, type })}`);
+  const fires = useApi<Page<PastFire>>(`${path}/fires${query({ key, type, from: '366d', limit: OUTCOMES })}`);
   const [dialog, setDialog] = useState<'edit' | 'remove'>();
   const writes = useWrites();
   const close = (): void => setDialog(undefined);
   // The row is gone by the time the request settles, so `mutate` would not call back. The dialog shows any error.
   const remove = (): void =>
-    void writes.mutateAsync([{ method: 'DELETE', path: `${path}${query({ key })}` }]).then(
-      () => showToast(`The schedule ${key} was removed.`),
-      () => {},
-    );
+    void writes
+      .mutateAsync([
+        { method: 'DELETE', path: `${path}${query(type === undefined ? { key, untyped: 'true' } : { key, type })}` },
+      ])
+      .then(
+        () => showToast(`The schedule ${key} was removed.`),
+        () => {},
+      );
   return (
     <div className="run-details">
       <p className="soft">

@@ -32,7 +32,9 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const path = schedulesPath(name);
   const newKey = useDebounced(stored === undefined ? key : '');
   const existing = useApi<QueueSchedules>(newKey === '' ? null : `${path}${query({ key: newKey })}`, false);
-  const isTaken = existing.data?.body.items[0]?.key === key && !writes.isPending;
+  const isTaken =
+    existing.data?.body.items.some((item) => item.key === key && (item.type ?? '') === type.trim()) === true &&
+    !writes.isPending;
   const payload = readPayload(text);
   const save = (): void => {
     // The server works out an implied DST rule again for the new schedule.
@@ -94,7 +96,13 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
       </datalist>
       <label>
         Run type
-        <input value={type} placeholder="none" onChange={({ target }) => setType(target.value)} />
+        <input
+          value={type}
+          placeholder="none"
+          readOnly={stored !== undefined}
+          onChange={({ target }) => setType(target.value)}
+        />
+        {stored !== undefined && <small>The key and the type identify the schedule.</small>}
       </label>
       <label className="check">
         <input type="checkbox" checked={isInheriting} onChange={({ target }) => setInherit(target.checked)} />

@@ -57,7 +57,7 @@ export function SchedulesCard({ name }: { readonly name: string }): ReactNode {
       <ErrorMessage error={found.error} />
       <ul className="queue-runs queue-schedules">
         {items.map((item) => (
-          <ScheduleRow key={item.key} name={name} item={item} />
+          <ScheduleRow key={`${item.type ?? ''} ${item.key}`} name={name} item={item} />
         ))}
       </ul>
       {Boolean(total) && items.length === 0 && <p className="soft none">No matching schedules.</p>}

@@ -32,11 +32,13 @@ type Cluster struct {
 	jobs map[string]map[string]any
 	runs []*storedRun
 	byID map[string]*storedRun
-	// The active run with each deduplication key, and the run with each idempotency key.
-	byKey     map[[2]string]*storedRun
+	// The active run with each queue, type and deduplication key, and the run with each idempotency key.
+	byKey     map[[3]string]*storedRun
 	byRequest map[[2]string]*storedRun
 	refusal   *carillon.Error
-	// By queue and key.
+	// By queue and type, which is empty for the whole queue.
+	paused map[[2]string]bool
+	// By queue, and by key and type.
 	schedules map[string]map[string]json.RawMessage
 	batches   []*batch
 
@@ -105,7 +107,8 @@ func NewClusterWith(middleware ...carillon.Middleware) *Cluster {
 		schedules:  map[string]map[string]json.RawMessage{},
 		jobs:       map[string]map[string]any{},
 		byID:       map[string]*storedRun{},
-		byKey:      map[[2]string]*storedRun{},
+		byKey:      map[[3]string]*storedRun{},
+		paused:     map[[2]string]bool{},
 		byRequest:  map[[2]string]*storedRun{},
 	}
 	routes := http.NewServeMux()
@@ -122,6 +125,9 @@ func NewClusterWith(middleware ...carillon.Middleware) *Cluster {
 		"PUT /v1/queues/{name}/schedules":    c.putSchedules,
 		"GET /v1/queues/{name}/schedules":    c.listSchedules,
 		"DELETE /v1/queues/{name}/schedules": c.removeSchedule,
+		"POST /v1/jobs/{name}/pause":         c.setPause(true),
+		"POST /v1/jobs/{name}/resume":        c.setPause(false),
+		"POST /v1/queues/{name}/purge":       c.purge,
 		"GET /v1/runs/find":                  c.withSelection(c.find, "payloads"),
 		"GET /v1/runs/page":                  c.withSelection(c.page, "payloads", "offset", "limit", "order"),
 		"GET /v1/runs/count":                 c.withSelection(c.count, "by"),
@@ -299,29 +305,17 @@ func (c *Cluster) check(queue string, fields runFields) *carillon.Error {
 	if c.refusal != nil {
 		return c.refusal
 	}
-	return cmp.Or(c.validate("run", queue, fields.sent), c.typeConflict(queue, fields))
-}
-
-// typeConflict refuses an update that would give a payload to the handler of another type.
-func (c *Cluster) typeConflict(queue string, fields runFields) *carillon.Error {
-	same := c.byKey[[2]string{queue, fields.Key}]
-	isUpdate := fields.OnSameKey == carillon.Update || fields.OnSameKey == carillon.Postpone
-	if !isUpdate || same == nil || same.claimed || len(same.Attempts) > 0 || same.Type == fields.Type {
-		return nil
-	}
-	detail := fmt.Sprintf("run %s cannot be updated: it has the type %q, but the request has %q; use on_same_key replace instead",
-		same.ID, same.Type, fields.Type)
-	return &carillon.Error{Status: http.StatusConflict, Code: "conflict", Detail: detail}
+	return c.validate("run", queue, fields.sent)
 }
 
 func (c *Cluster) add(queue string, fields runFields) (run *storedRun, repeated bool) {
-	key := [2]string{queue, fields.Key}
+	key := [3]string{queue, fields.Type, fields.Key}
 	if same := c.byKey[key]; same != nil {
 		switch fields.OnSameKey {
 		case carillon.Replace:
 			c.cancel(same)
 		case carillon.Update, carillon.Postpone:
-			if same.claimed || same.Type != fields.Type {
+			if same.claimed {
 				break
 			}
 			if fields.OnSameKey == carillon.Update {
@@ -384,7 +378,7 @@ func (c *Cluster) finish(run *storedRun, state carillon.State) {
 		return
 	}
 	run.State, run.FinishedAt = state, time.Now()
-	if key := [2]string{run.Job, run.fields.Key}; c.byKey[key] == run {
+	if key := [3]string{run.Job, run.Type, run.fields.Key}; c.byKey[key] == run {
 		delete(c.byKey, key)
 	}
 	close(run.finished)

@@ -101,7 +101,7 @@ func process[R any](
 	index := slices.IndexFunc(routes, func(route carillon.Route) bool {
 		return route.Queue == run.Job && (route.Types == nil || slices.Contains(route.Types, run.Type))
 	})
-	if index < 0 || run.claimed || run.State.Finished() {
+	if index < 0 || run.claimed || c.isPaused(run) || run.State.Finished() {
 		return outcome, false
 	}
 	ctx, stop := context.WithCancelCause(ctx)

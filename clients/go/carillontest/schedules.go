@@ -11,6 +11,15 @@ import (
 	"carillon.invalid/carillon"
 )
 
+// separator joins a schedule's key and type. No type contains it, and it sorts first.
+const separator = "\x00"
+
+// selects returns the key of a schedule, and whether it has the request's type, if there is one.
+func selects(request *http.Request, id string) (string, bool) {
+	cut, query := strings.LastIndex(id, separator), request.URL.Query()
+	return id[:cut], !query.Has("type") || query.Get("type") == id[cut+1:]
+}
+
 func (c *Cluster) putSchedules(request *http.Request) any {
 	var body struct{ Schedules []json.RawMessage }
 	if err := json.NewDecoder(request.Body).Decode(&body); err != nil {
@@ -20,8 +29,10 @@ func (c *Cluster) putSchedules(request *http.Request) any {
 	saved := map[string]json.RawMessage{}
 	var outcomes []map[string]any
 	for _, encoded := range body.Schedules {
-		var fields struct{ Key, Schedule string }
-		if json.Unmarshal(encoded, &fields) != nil || fields.Key == "" || fields.Schedule == "" || saved[fields.Key] != nil {
+		var fields struct{ Key, Type, Schedule string }
+		err := json.Unmarshal(encoded, &fields)
+		id := fields.Key + separator + fields.Type
+		if err != nil || fields.Key == "" || fields.Schedule == "" || saved[id] != nil {
 			return invalid("each schedule needs a unique key and a schedule")
 		}
 		var sent map[string]any
@@ -32,12 +43,12 @@ func (c *Cluster) putSchedules(request *http.Request) any {
 			return problem
 		}
 		outcome := carillon.ScheduleUpdated
-		if previous := c.schedules[queue][fields.Key]; previous == nil {
+		if previous := c.schedules[queue][id]; previous == nil {
 			outcome = carillon.ScheduleCreated
 		} else if bytes.Equal(previous, encoded) {
 			outcome = carillon.ScheduleUnchanged
 		}
-		saved[fields.Key], outcomes = encoded, append(outcomes, map[string]any{"key": fields.Key, "outcome": outcome})
+		saved[id], outcomes = encoded, append(outcomes, map[string]any{"key": fields.Key, "outcome": outcome})
 	}
 	if c.schedules[queue] == nil {
 		c.schedules[queue] = map[string]json.RawMessage{}
@@ -49,9 +60,9 @@ func (c *Cluster) putSchedules(request *http.Request) any {
 func (c *Cluster) listSchedules(request *http.Request) any {
 	schedules, prefix := c.schedules[request.PathValue("name")], request.URL.Query().Get("prefix")
 	items := []json.RawMessage{}
-	for _, key := range slices.Sorted(maps.Keys(schedules)) {
-		if strings.HasPrefix(key, prefix) {
-			items = append(items, schedules[key])
+	for _, id := range slices.Sorted(maps.Keys(schedules)) {
+		if key, ok := selects(request, id); ok && strings.HasPrefix(key, prefix) {
+			items = append(items, schedules[id])
 		}
 	}
 	return map[string]any{"items": items}
@@ -59,7 +70,10 @@ func (c *Cluster) listSchedules(request *http.Request) any {
 
 func (c *Cluster) removeSchedule(request *http.Request) any {
 	schedules, key := c.schedules[request.PathValue("name")], request.URL.Query().Get("key")
-	_, found := schedules[key]
-	delete(schedules, key)
-	return map[string]any{"key": key, "removed": found}
+	before := len(schedules)
+	maps.DeleteFunc(schedules, func(id string, _ json.RawMessage) bool {
+		own, ok := selects(request, id)
+		return ok && own == key
+	})
+	return map[string]any{"key": key, "removed": len(schedules) < before}
 }

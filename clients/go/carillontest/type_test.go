@@ -99,17 +99,39 @@ func TestAFollowUpHasTheOptionsOfItsType(t *testing.T) {
 	}})
 }
 
-func TestARequestOfAnotherTypeCannotUpdateARun(t *testing.T) {
+func TestEachTypeHasItsOwnKeys(t *testing.T) {
 	cluster, queue := open(t)
-	key := carillon.Key("k")
-	measure.Enqueue(t.Context(), cluster.Client(), "first", key)
+	ctx, client, key := t.Context(), cluster.Client(), carillon.Key("k")
+	schedule := carillon.Schedule[string]{Key: "k", Schedule: "@daily"}
+	measure.Enqueue(ctx, client, "first", key)
+	measure.Schedule(ctx, client, schedule)
 
-	for _, policy := range []carillon.KeyPolicy{carillon.Update, carillon.Postpone} {
-		for _, other := range []carillon.Option{carillon.OfType("other"), carillon.RequestID("untyped")} {
-			_, err := queue.Enqueue(t.Context(), "second", key, carillon.OnSameKey(policy), other)
-			equal(t, errors.Is(err, carillon.ErrConflict), true)
-		}
-	}
+	_, err := queue.Enqueue(ctx, "second", key, carillon.OnSameKey(carillon.Replace))
+	outcome, _ := queue.Schedule(ctx, schedule)
+	ofOther, _ := sum.Unschedule(ctx, client, "k")
+	ofType, _ := measure.Unschedule(ctx, client, "k")
+	ofAll, _ := queue.Unschedule(ctx, "k")
 
-	equal(t, carillontest.EnqueuedOf(t, cluster, measure)[0].Payload, "first")
+	equal(t, err, nil)
+	equal(t, carillontest.EnqueuedOf(t, cluster, measure)[0].State, carillon.StatePending)
+	equal(t, outcome, carillon.ScheduleCreated)
+	equal(t, []bool{ofOther, ofType, ofAll}, []bool{false, true, true})
+}
+
+func TestOneTypeCanBePausedCountedAndPurged(t *testing.T) {
+	cluster, queue := open(t)
+	ctx, client := t.Context(), cluster.Client()
+	equal(t, measure.Pause(ctx, client, carillon.Pause{}), nil)
+	measure.Enqueue(ctx, client, "held")
+	measure.Enqueue(ctx, client, "later", carillon.Delay(time.Hour))
+	queue.Enqueue(ctx, "other")
+
+	whilePaused := carillontest.Drain(ctx, cluster, "q", length)
+	counts, _ := measure.Counts(ctx, client)
+	purged, err := measure.Purge(ctx, client, carillon.PurgeOptions{Only: "delayed"})
+	equal(t, measure.Resume(ctx, client), nil)
+
+	equal(t, err, nil)
+	equal(t, counts, carillon.TypeCounts{Waiting: 1, Delayed: 1})
+	equal(t, []int{len(whilePaused), purged, len(carillontest.Drain(ctx, cluster, "q", length))}, []int{1, 1, 1})
 }

@@ -316,15 +316,32 @@ class FollowUpTest(FakeTest):
 
 
 class FakeValidationTest(FakeTest):
-    def test_a_request_of_another_type_cannot_update_a_run(self):
-        run = self.media.enqueue(1, type="a", key="k")
+    def test_each_type_has_its_own_keys(self):
+        names = ("a", "b", None)
+        first, again = ([self.media.enqueue(1, type=name, key="k").id for name in names] for _ in range(2))
+        outcomes = [self.media.schedule("k", "@daily", type=name) for name in (*names, "a")]
 
-        for policy, name in (("update", "b"), ("postpone", "b"), ("update", None)):
-            with self.assertRaisesRegex(carillon.CarillonError, "it has the type a") as caught:
-                self.media.enqueue(2, type=name, key="k", on_same_key=policy)
-            self.assertEqual(caught.exception.code, "conflict")
-        self.assertEqual(self.media.enqueue(2, type="a", key="k", on_same_key="update").id, run.id)
-        self.assertEqual(self.media.enqueue(2, type="b", key="k").id, run.id)
+        self.assertEqual((len(set(first)), again), (3, first))
+        self.assertEqual(outcomes, ["created", "created", "created", "unchanged"])
+        self.assertTrue(self.media.type("a")(thumbnail).unschedule("k"))
+        self.assertEqual([len(list(self.media.schedules(type=name))) for name in names], [0, 1, 2])
+        self.assertTrue(self.media.unschedule("k"))
+        self.assertEqual(list(self.media.schedules()), [])
+
+    def test_one_type_can_be_paused_counted_and_purged(self):
+        held, other = (self.media.type(name)(lambda number: number) for name in ("held", "other"))
+        self.media.work()
+        held.pause()
+        for handle in (held, held, other):
+            handle.enqueue(1)
+        held.enqueue(1, delay=60)
+
+        self.cluster.drain()
+
+        self.assertEqual(held.counts(), {"waiting": 2, "delayed": 1, "retrying": 0, "running": 0})
+        self.assertEqual((other.purge(), held.purge(only="delayed")), (0, 1))
+        held.resume()
+        self.assertEqual(len(self.cluster.drain()), 2)
 
     def test_a_failure_is_final_if_the_run_retries_only_other_outcomes(self):
         self.media.work(lambda number: 1 / number)

@@ -16,6 +16,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import { hasTypedKeys } from '../../scheduler/state/model/typed-keys.ts';
 import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { runWithKey } from '../../scheduler/state/queue/run-keys.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
@@ -143,10 +144,12 @@ export class RetryReview {
     const refusal =
       missingParentsError(run, { job, arrived }) ?? (this.options.isAsScheduled && overlapRefusal(reader, row, timing));
     if (refusal !== undefined || key === undefined) return refusal;
-    const holder = runWithKey({ state: reader, loggedMs: this.#nowMs }, uid, key)?.id ?? run.id;
-    if (holder !== run.id || this.#keys.has(`${uid} ${key}`))
+    const type = run.options?.type;
+    const claim = JSON.stringify([uid, key, hasTypedKeys(reader) ? type : undefined]);
+    const holder = runWithKey({ state: reader, loggedMs: this.#nowMs }, uid, key, type)?.id ?? run.id;
+    if (holder !== run.id || this.#keys.has(claim))
       return { code: 'conflict', message: `another run would hold the key '${unescapeKey(key)}'` };
-    this.#keys.add(`${uid} ${key}`);
+    this.#keys.add(claim);
     return undefined;
   }
 

@@ -40,6 +40,7 @@ import {
   past,
   plain,
   presence,
+  runType,
   timeText,
   yesOrNo,
 } from '../query-parsers.ts';
@@ -208,6 +209,10 @@ export const JOB_OPERATIONS = {
       until: param(timeText, '`2h`, `06:00`, `Monday 06:00`, or a time; default: until resumed'),
       metadata: LABELS,
       all: param(yesOrNo, '`true`: pause all jobs'),
+      type: param(
+        runType,
+        "for one job: hold only its runs of this type, including new ones; see the queue's `paused_types`",
+      ),
       replace: param(yesOrNo, '`true`: replace the current pause even if it would last longer'),
       hold: param(
         yesOrNo,
@@ -222,7 +227,11 @@ export const JOB_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/jobs/:job/resume', 'POST /v1/resume'],
     nats: 'job.resume',
-    query: { metadata: LABELS, all: param(yesOrNo, '`true`: end the pause of all jobs') },
+    query: {
+      metadata: LABELS,
+      all: param(yesOrNo, '`true`: end the pause of all jobs'),
+      type: param(runType, 'for one job: end the pause of this run type'),
+    },
     answer: PAUSE_RESULT,
     changes: 'jobs',
   },

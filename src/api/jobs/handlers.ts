@@ -38,6 +38,7 @@ import {
   indexHeader,
   jobWallClock,
   pageHeaders,
+  requireFeatureLevel,
   wallClockIn,
   withWarnings,
 } from '../request.ts';
@@ -207,6 +208,7 @@ async function unquarantineJob(context: ApiContext, request: ApiRequest): Promis
 }
 
 async function setPause(context: ApiContext, request: ApiRequest, change: PauseChange): Promise<ApiResponse> {
+  if ('runType' in change.of) await requireFeatureLevel(context, 'type', levelOf('type-controls'));
   const result = await submit(
     context,
     request,
@@ -238,7 +240,7 @@ function longerPauseNotes(
 function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
   // A resume ignores `hold`.
   const { hold: _hold, ...params } = OPERATIONS.pause.query;
-  const { reason = '', until = '', all } = readFields(params, query);
+  const { reason = '', until = '', all, type: runType } = readFields(params, query);
   const labels = Object.entries(readMetadata(query));
   const [label] = labels;
   if (Number(name !== '') + labels.length + Number(all === 'true') !== 1)
@@ -250,8 +252,14 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
     );
   if (reason.length > PAUSE_REASON_MAX)
     throw invalidField('reason', reason, `at most ${PAUSE_REASON_MAX} characters`, 'is too long');
+  if (runType !== undefined && name === '')
+    throw invalidField('type', runType, 'no type', 'requires the name of a job');
   const of: PauseChange['of'] =
-    label !== undefined ? { type: 'label', label } : name !== '' ? { type: 'job', name } : { type: 'all' };
+    label !== undefined
+      ? { type: 'label', label }
+      : name !== ''
+        ? { type: 'job', name, ...(runType && { runType }) }
+        : { type: 'all' };
   return { of, reason, until };
 }
 

@@ -100,12 +100,19 @@ async function describeKind(
       };
     case 'growing-backlog':
       return { summary: `behind, with ${pluralize(count, 'run')} waiting`, ...(await waitOf(explainer, run)) };
-    case 'paused-backlog':
+    case 'paused-backlog': {
+      const type = status.typePauses?.find(({ runType }) => runType === run?.options?.type)?.runType;
+      if (type !== undefined)
+        return {
+          summary: `type ${type} paused, with ${pluralize(count, 'run')} held`,
+          cause: `the pause has no end time; queue resume --type ${type} ends it`,
+        };
       return {
         summary: `paused, with ${pluralize(count, 'run')} waiting`,
         cause: 'the pause has no end time',
         placement: 'paused',
       };
+    }
     case 'full-queue': {
       const meta = reader.get(keys.meta);
       if (meta !== undefined && lacksPayloadSpace({ ...reader.asSource(), meta }, job.uid))

@@ -47,8 +47,8 @@ export function hasOverlapSince(
   { fireHead }: StatusRow,
   { run, sinceMs }: Pick<LongestRun, 'run' | 'sinceMs'>,
 ): boolean {
-  const key = findRun(reader, run)?.schedule;
-  const ofSchedule = key === undefined ? [] : (findSchedule(reader, uid, key)?.fires ?? []);
+  const { schedule: key, options } = findRun(reader, run) ?? {};
+  const ofSchedule = key === undefined ? [] : (findSchedule(reader, uid, key, options?.type)?.fires ?? []);
   const ofJob = fireHead === null ? undefined : reader.get(keys.fire(uid, fireHead));
   return [ofJob, ...ofSchedule].some((fire) => fire?.reason === 'overlap' && fire.lastMs > sinceMs);
 }

@@ -47,6 +47,8 @@ export interface Symptoms {
   /** Present while a run is being retried. For `excess`, see `FailureTrend`. */
   readonly attempts?: (Symptom & { readonly excess: number }) | undefined;
   readonly backlog?: Backlog | undefined;
+  /** The runs that paused types hold, if one of these pauses has no end time. */
+  readonly pausedType?: Symptom | undefined;
   readonly refusals?: (Symptom & { readonly lastMs: number; readonly isStillFull: boolean }) | undefined;
   readonly snoozes?: (Symptom & Pick<LongestRun, 'ownLimitMs'>) | undefined;
   readonly workflow?: Symptom | undefined;
@@ -128,8 +130,12 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
   return ATTENTION_KINDS.flatMap((kind) => (found[kind] === undefined ? [] : { ...found[kind], kind }));
 }
 
-function pausedBacklog({ backlog }: Symptoms, { nowMs, openPauseMs, blocker }: Circumstances): Symptom | undefined {
-  if (backlog === undefined || openPauseMs === undefined) return undefined;
+function pausedBacklog(
+  { backlog, pausedType }: Symptoms,
+  { nowMs, openPauseMs, blocker }: Circumstances,
+): Symptom | undefined {
+  if (backlog === undefined || openPauseMs === undefined)
+    return pausedType !== undefined && nowMs - pausedType.sinceMs >= PAUSED_MS ? pausedType : undefined;
   const sinceMs = Math.max(backlog.sinceMs, openPauseMs);
   return nowMs - sinceMs >= PAUSED_MS && blocker(backlog.run) === 'paused' ? { ...backlog, sinceMs } : undefined;
 }

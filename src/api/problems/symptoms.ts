@@ -57,7 +57,7 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
         ? undefined
         : { count: approvals.count, sinceMs: approvals.sinceMs, workflow: approvals.workflows[0] },
     lastRun: await failedRun(reader, uid, status),
-    backlog: await backlog(reader, uid, status),
+    ...(await backlogs(reader, uid, status)),
   };
 }
 
@@ -219,12 +219,24 @@ function isStepRepaired(reader: DiskReader, { workflow, job }: RunRow): boolean 
 }
 
 /** Backfills have the lowest priority, and are expected to wait. */
-async function backlog(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms['backlog']> {
+async function backlogs(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+): Promise<Pick<Symptoms, 'backlog' | 'pausedType'>> {
   const { waiting } = runCounts(status);
-  if (waiting === 0) return undefined;
-  const { oldest, types } = await readWaiting(reader, uid);
-  if (!oldest?.waitingSinceMs) return undefined;
-  if (causeOfRun(oldest.id) === CAUSE.backfill && waiting <= status.backfills) return undefined;
+  if (waiting === 0) return {};
+  const { oldest, types, paused } = await readWaiting(reader, uid);
+  const pausedType = paused?.types.flatMap(({ type, run, sinceMs }) => {
+    const pause = status.typePauses?.find(({ runType, untilMs }) => runType === type && untilMs === null);
+    return pause === undefined ? [] : { count: paused.count, sinceMs: Math.max(sinceMs, pause.sinceMs), run };
+  })[0];
+  if (!oldest?.waitingSinceMs) return { pausedType };
+  if (causeOfRun(oldest.id) === CAUSE.backfill && waiting <= status.backfills) return { pausedType };
   const { lastExpiredMs, lastSuccessMs } = status;
-  return { count: waiting, sinceMs: oldest.waitingSinceMs, run: oldest.id, types, lastExpiredMs, lastSuccessMs };
+  const count = types.length > 0 ? waiting - (paused?.count ?? 0) : waiting;
+  return {
+    pausedType,
+    backlog: { count, sinceMs: oldest.waitingSinceMs, run: oldest.id, types, lastExpiredMs, lastSuccessMs },
+  };
 }

@@ -4,7 +4,7 @@ import { pageOf } from '../common-schemas.ts';
 import { PAST_FIRE, WHY } from '../job-schemas.ts';
 import { JOB_OPERATIONS } from '../jobs/definitions.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { numberUpTo, plain, runKey } from '../query-parsers.ts';
+import { numberUpTo, plain, runKey, runType, yesOrNo } from '../query-parsers.ts';
 import {
   BACKFILLED_SCHEDULES,
   MISSED_SCHEDULES,
@@ -16,10 +16,16 @@ import {
 } from './schemas.ts';
 
 export const SCHEDULE_KEY = { key: param(runKey, 'the key of the schedule; required') };
+export const ONE_SCHEDULE = {
+  ...SCHEDULE_KEY,
+  type: param(runType, 'its run type; required if several types have the key, and no schedule without a type has it'),
+};
+const OF_TYPE = param(runType, 'only schedules of this run type');
 
 const { from, to, also, as_scheduled } = JOB_OPERATIONS.missed.query;
 export const MISSED_SELECTOR = {
-  key: param(runKey, 'only the schedule with this key'),
+  key: param(runKey, 'only the schedules with this key'),
+  type: OF_TYPE,
   from,
   to,
   also,
@@ -29,7 +35,7 @@ export const MISSED_SELECTOR = {
 
 export const QUEUE_SCHEDULE_OPERATIONS = {
   'queue-schedule': {
-    does: 'creates or replaces schedules that enqueue runs, by key; if one is invalid, none is saved',
+    does: 'creates or replaces schedules that enqueue runs, by key and type; if one is invalid, none is saved',
     role: 'runner',
     http: ['PUT /v1/queues/:job/schedules'],
     nats: 'queue.schedule',
@@ -43,7 +49,8 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     http: ['GET /v1/queues/:job/schedules'],
     nats: 'queue.schedules',
     query: {
-      key: param(runKey, 'only the schedule with this key'),
+      key: param(runKey, 'only the schedules with this key'),
+      type: OF_TYPE,
       prefix: param(runKey, 'only keys that start with this text'),
       limit: param(numberUpTo(SCHEDULES_MAX), 'page size, at most 1000; default: 100'),
       cursor: param(plain, 'the `next` of the previous page'),
@@ -52,11 +59,15 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     isRead: true,
   },
   'queue-unschedule': {
-    does: 'removes a schedule of a queue, with its outcomes; the runs that it has enqueued continue',
+    does: 'removes the schedules with a key, and their outcomes; the runs that they have enqueued continue',
     role: 'runner',
     http: ['DELETE /v1/queues/:job/schedules'],
     nats: 'queue.unschedule',
-    query: SCHEDULE_KEY,
+    query: {
+      ...SCHEDULE_KEY,
+      type: param(runType, 'only the schedule of this run type; default: those of all types'),
+      untyped: param(yesOrNo, '`true`: only the schedule without a type'),
+    },
     answer: REMOVED_SCHEDULE,
     changes: 'jobs',
   },
@@ -65,7 +76,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/queues/:job/schedules/fires'],
     nats: 'queue.schedule-fires',
-    query: { ...SCHEDULE_KEY, ...JOB_OPERATIONS.fires.query },
+    query: { ...ONE_SCHEDULE, ...JOB_OPERATIONS.fires.query },
     answer: pageOf(PAST_FIRE),
     isRead: true,
   },
@@ -74,7 +85,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/queues/:job/schedules/why'],
     nats: 'queue.schedule-why',
-    query: { ...SCHEDULE_KEY, ...JOB_OPERATIONS.why.query },
+    query: { ...ONE_SCHEDULE, ...JOB_OPERATIONS.why.query },
     answer: WHY,
     isRead: true,
   },
@@ -85,10 +96,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     nats: 'queue.schedule-missed',
     query: {
       ...MISSED_SELECTOR,
-      limit: param(
-        numberUpTo(SCHEDULES_MAX),
-        'a page ends with the schedule that reaches this many ranges; default: 100',
-      ),
+      limit: param(numberUpTo(SCHEDULES_MAX), 'a page ends with the key that reaches this many ranges; default: 100'),
     },
     answer: MISSED_SCHEDULES,
     isRead: true,

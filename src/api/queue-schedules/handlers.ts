@@ -1,18 +1,21 @@
 /** Handlers that list, remove and explain the schedules of a queue. */
 
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { isHoldingAt } from '../../jobs/pause.ts';
+import { NO_TYPE } from '../../jobs/placement/worker-types.ts';
 import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { readAskedTime, writeWhy } from '../jobs/explain-time.ts';
 import { writePast } from '../jobs/timeline.ts';
 import { quotedName } from '../problem.ts';
-import { readFields, readFiresQuery } from '../query.ts';
+import { invalidField, readFields, readFiresQuery } from '../query.ts';
 import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
   clusterNow,
+  hasFeatureLevel,
   indexHeader,
   pageHeaders,
   wallClockIn,
@@ -40,14 +43,12 @@ async function listSchedules(context: ApiContext, request: ApiRequest): Promise<
   const reads = await readsOf(context, request);
   const {
     key,
+    type,
     prefix = '',
     limit = 100,
     cursor = null,
   } = readFields(QUEUE_SCHEDULE_OPERATIONS['queue-schedules'].query, request.query);
-  const { items, next } =
-    key === undefined
-      ? await reads.list({ prefix, limit, cursor })
-      : { items: key.startsWith(prefix) ? [reads.find(key) ?? []].flat() : [], next: null };
+  const { items, next } = await reads.list({ key, type, prefix, limit, cursor });
   return {
     status: 200,
     headers: pageHeaders(reads),
@@ -57,8 +58,21 @@ async function listSchedules(context: ApiContext, request: ApiRequest): Promise<
 
 async function removeSchedule(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const key = readKey(request.query);
-  const intent = { type: 'remove-schedule', name: request.name, key } as const;
-  const { outcomes } = expectResult(await submit(context, request, intent, { body: key }), 'schedules');
+  const { type, untyped } = readFields(QUEUE_SCHEDULE_OPERATIONS['queue-unschedule'].query, request.query);
+  if (type !== undefined && untyped === 'true')
+    throw invalidField('untyped', untyped, 'false', 'cannot be used with type');
+  const runType = untyped === 'true' ? NO_TYPE : type;
+  const isTyped = runType !== undefined && (await hasFeatureLevel(context, levelOf('typed-keys')));
+  // Below that level a key has one schedule, and `apply` removes it whatever its type.
+  if (runType !== undefined && !isTyped) {
+    await context.backend.catchUp();
+    const row = (await readsOf(context, request)).find(key, type);
+    if (row !== undefined && row.terms?.type !== type)
+      return { status: 200, headers: {}, body: { key, removed: false } };
+  }
+  const intent = { type: 'remove-schedule', name: request.name, key, ...(isTyped && { runType }) } as const;
+  const body = runType === undefined ? key : JSON.stringify([key, runType]);
+  const { outcomes } = expectResult(await submit(context, request, intent, { body }), 'schedules');
   return { status: 200, headers: {}, body: { key, removed: outcomes[0] === 'removed' } };
 }
 

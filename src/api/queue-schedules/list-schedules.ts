@@ -1,6 +1,7 @@
 /** Reads a queue's schedules, and the history of one. */
 
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import type { ScheduleId } from '../../scheduler/state/model/key-parts.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
@@ -13,9 +14,11 @@ import type { FireHistory } from '../fires/fire-history.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
 export interface ScheduleQuery {
+  readonly key?: string | undefined;
+  readonly type?: string | undefined;
   readonly prefix: string;
   readonly limit: number;
-  /** The previous page's `next`, which is its last key. */
+  /** The previous page's `next`, which locates the last schedule that it has read. */
   readonly cursor: string | null;
 }
 
@@ -30,22 +33,51 @@ const ROWS_PER_READ = 100;
 /** A page ends early after this many bytes, so that it fits a NATS message. */
 const PAGE_BYTES_MAX = 512 * 1024;
 
+/** A page of one type ends after reading this many schedules or bytes, even if it is empty. */
+export const ROWS_PER_STEP = 5_000;
+export const BYTES_PER_STEP = 16 * 1024 * 1024;
+
 /** In the order of the percent-encoded keys. */
 export async function listSchedules(reader: DiskReader, uid: string, query: ScheduleQuery): Promise<SchedulePage> {
+  const { key, type, prefix, limit, cursor } = query;
   const total = scheduleSummary(reader, uid)?.count ?? 0;
-  const first = keys.schedule(uid, query.prefix);
-  const after = query.cursor === null ? first : `${keys.schedule(uid, query.cursor)}\0`;
+  if (key?.startsWith(prefix) === false) return { items: [], next: null, total };
+  const first = keys.schedule(uid, key ?? prefix);
+  const last = cursor === null ? undefined : readCursor(cursor);
+  const after = last === undefined ? first : `${keys.schedule(uid, last.key, last.variant)}\0`;
   const [, from = first] = [first, after].sort();
+  const to = key === undefined ? endOfPrefix(first) : endOfKey(uid, key);
   const items: ScheduleRow[] = [];
-  let bytes = 0;
-  for await (const rows of reader.pages(from, endOfPrefix(first), ROWS_PER_READ))
+  let [bytes, readRows, readBytes, next] = [0, 0, 0, ''];
+  for await (const rows of reader.pages(from, to, ROWS_PER_READ))
     for (const { value } of rows) {
-      if (items.length >= query.limit || bytes >= PAGE_BYTES_MAX)
-        return { items, next: items.at(-1)?.key ?? null, total };
-      items.push(decodeRow<ScheduleRow>(value));
+      if (items.length >= limit || bytes >= PAGE_BYTES_MAX || readRows >= ROWS_PER_STEP || readBytes >= BYTES_PER_STEP)
+        return { items, next, total };
+      const row = decodeRow<ScheduleRow>(value);
+      [readRows, readBytes, next] = [readRows + 1, readBytes + value.length, writeCursor(row)];
+      if (type !== undefined && row.terms?.type !== type) continue;
+      items.push(row);
       bytes += value.length;
     }
   return { items, next: null, total };
+}
+
+/** The row key that follows those of all schedules with this key. */
+export function endOfKey(uid: string, key: string): string {
+  return endOfPrefix(keys.schedule(uid, key, ''));
+}
+
+/** A cursor is the key itself, unless it needs a variant or could be mistaken for this form. */
+const MARKED_CURSOR = /^~~(?:=(\S*))? (.*)$/s;
+
+function writeCursor({ key, variant }: ScheduleId): string {
+  if (variant !== undefined) return `~~=${variant} ${key}`;
+  return MARKED_CURSOR.test(key) ? `~~ ${key}` : key;
+}
+
+function readCursor(cursor: string): ScheduleId {
+  const [, variant, key = cursor] = MARKED_CURSOR.exec(cursor) ?? [];
+  return { key, variant };
 }
 
 export function historyOfSchedule(

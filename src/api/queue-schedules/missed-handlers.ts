@@ -19,7 +19,7 @@ import { expectResult, submit } from '../submit.ts';
 import { MISSED_SELECTOR, QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
 import type { MissedSelector } from './missed-schedules.ts';
 import type { ScheduleReads } from './reads.ts';
-import { readsOf, requireSchedule } from './require-schedule.ts';
+import { readsOf, requireSchedules } from './require-schedule.ts';
 
 export async function listMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const reads = await readsOf(context, request);
@@ -27,8 +27,8 @@ export async function listMissedTimes(context: ApiContext, request: ApiRequest):
   const selector = readSelector(context, request, reads);
   const { items, next, others } = await reads.missed(selector, limit);
   const body = {
-    items: items.map(({ key, firstMs, lastMs, count, outcome, reason }) => {
-      return { key, first: writeInstant(firstMs), last: writeInstant(lastMs), count, outcome, reason };
+    items: items.map(({ key, type, firstMs, lastMs, count, outcome, reason }) => {
+      return { key, type, first: writeInstant(firstMs), last: writeInstant(lastMs), count, outcome, reason };
     }),
     next,
     from: writeInstant(selector.fromMs),
@@ -50,8 +50,12 @@ export async function backfillMissedTimes(context: ApiContext, request: ApiReque
   const selector = readSelector(context, request, reads);
   const plan = await reads.planBackfill(selector);
   const intent = { type: 'backfill-schedules', name: request.name, ...plan } as const;
-  // A repeated request must have the hash of its stored response, which has no entry for an unset `as_scheduled`.
-  const fields = Object.keys(MISSED_SELECTOR).filter((field) => field !== 'as_scheduled' || selector.isAsScheduled);
+  // A repeated request must have the hash of its stored response, which has no entry for an unset `as_scheduled` or `type`.
+  const isHashed: Readonly<Record<string, boolean>> = {
+    as_scheduled: selector.isAsScheduled === true,
+    type: selector.type !== undefined,
+  };
+  const fields = Object.keys(MISSED_SELECTOR).filter((field) => isHashed[field] ?? true);
   const body = JSON.stringify(fields.map((field) => request.query[field]));
   const { backfill } = expectResult(await submit(context, request, intent, { body }), 'schedules');
   const { enqueued, next, full } = backfill as BackfillProgress;
@@ -76,14 +80,15 @@ function readSelector(
   request: ApiRequest,
   reads: ScheduleReads,
 ): MissedSelector & { warnings(): readonly Warning[] } {
-  const { key, cursor, from, to, also = [], as_scheduled } = readFields(MISSED_SELECTOR, request.query);
-  const clock = wallClockIn(context, (key === undefined ? reads.queue : requireSchedule(reads, request)).zone);
+  const { key, type, cursor, from, to, also = [], as_scheduled } = readFields(MISSED_SELECTOR, request.query);
+  const clock = wallClockIn(context, (key === undefined ? reads.queue : requireSchedules(reads, request)[0])?.zone);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
   if (fromMs > toMs) throw invalidField('from', request.query['from'], "a time before 'to'", "is later than 'to'");
   const jobs = new Set<string>();
   return {
     key,
+    type,
     cursor,
     fromMs,
     toMs,

@@ -11,6 +11,7 @@ import { offsetAt } from '../../jobs/schedule/time/zone.ts';
 import type { Timeline } from '../../jobs/schedule/timeline.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { idOfSchedule } from '../../scheduler/state/model/schedule-lookup.ts';
 import type { BackfillSchedules, BackfillSlice } from '../../scheduler/state/model/schedule-misses.ts';
 import type { ScheduleFire, ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import { weightOf } from '../../scheduler/state/stores/schedule-store.ts';
@@ -18,9 +19,11 @@ import { endOfPrefix } from '../../store/storage.ts';
 import { allowedPeriods, countTimes } from '../fires/allowed-periods.ts';
 import { kindOf, type MissedRange } from '../fires/missed-times.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
+import { BYTES_PER_STEP, endOfKey, ROWS_PER_STEP } from './list-schedules.ts';
 
 export interface MissedSelector extends Omit<MissedRange, 'timesMax'> {
   readonly key: string | undefined;
+  readonly type?: string | undefined;
   /** The first key to read. */
   readonly cursor: string | undefined;
   /** Called if a selected time is one that `as_scheduled` would omit. */
@@ -35,24 +38,23 @@ export interface ScheduleSource {
 }
 
 export interface MissedPage {
-  readonly items: readonly (ScheduleFire & { readonly key: string })[];
+  readonly items: readonly (ScheduleFire & { readonly key: string; readonly type?: string })[];
   readonly next: string | null;
   readonly others: Readonly<Record<MissedKind | 'earlier' | 'dropped', number>>;
 }
 
 const ROWS_PER_READ = 100;
-const ROWS_PER_STEP = 5_000;
-const BYTES_PER_STEP = 16 * 1024 * 1024;
 /** In runs with small payloads. */
 const WORK_PER_ENTRY = 100;
 
-/** A page has all ranges of its last schedule, so it may exceed `limit`. */
+/** A page has all ranges of its last key, so it may exceed `limit`. */
 export async function listMissed(source: ScheduleSource, selector: MissedSelector, limit: number): Promise<MissedPage> {
   const { fromMs, toMs, also } = selector;
   const items: MissedPage['items'][number][] = [];
   const others = { paused: 0, restored: 0, skipped: 0, earlier: 0, dropped: 0 };
-  const next = await scan(source, selector, (row) => {
-    if (items.length >= limit) return false;
+  const next = await scan(source, selector, (row, isNewKey) => {
+    if (isNewKey && items.length >= limit) return false;
+    const type = row.terms?.type;
     if ((row.droppedUntilMs ?? 0) >= fromMs) others.dropped += row.droppedMisses ?? 0;
     for (const fire of row.fires.toReversed()) {
       const kind = kindOf(fire);
@@ -63,7 +65,7 @@ export async function listMissed(source: ScheduleSource, selector: MissedSelecto
       if (kind === 'missed' || also.includes(kind))
         items.push(
           ...selectedParts(source, row, part, selector)
-            .map((one) => ({ key: row.key, ...one }))
+            .map((one) => ({ key: row.key, ...(type && { type }), ...one }))
             .reverse(),
         );
       else others[kind] += part.count;
@@ -99,7 +101,7 @@ export async function planBackfill(
       }
       const head = partOf(source, row, fire, firstMs, part.firstMs - 1);
       const before = head && { lastMs: head.lastMs, count: head.count };
-      slices.push({ key: row.key, range: { generation, firstMs, lastMs, count }, before, times, nextMs });
+      slices.push({ ...idOfSchedule(row), range: { generation, firstMs, lastMs, count }, before, times, nextMs });
       // The entry splits the range, so its next part is planned afterwards.
       if (another !== undefined || (nextMs !== null && nextMs <= part.lastMs)) return false;
     }
@@ -108,19 +110,26 @@ export async function planBackfill(
   return { slices, next };
 }
 
-/** Returns the key of the first row that `visit` has not finished, or null at the end. */
+/** Returns the key of the first row that `visit` has not finished, or null at the end. A step starts with all of a key's types. */
 async function scan(
   { reader, uid }: ScheduleSource,
-  { key, cursor = '' }: MissedSelector,
-  visit: (row: ScheduleRow) => boolean,
+  { key, type, cursor = '' }: MissedSelector,
+  visit: (row: ScheduleRow, isNewKey: boolean) => boolean,
 ): Promise<string | null> {
   const from = keys.schedule(uid, key ?? cursor);
-  const to = key === undefined ? endOfPrefix(keys.schedule(uid, '')) : `${from}\0`;
+  const to = key === undefined ? endOfPrefix(keys.schedule(uid, '')) : endOfKey(uid, key);
   let [rows, bytes] = [0, 0];
+  let lastKey: string | undefined;
   for await (const page of reader.pages(from, to, ROWS_PER_READ))
     for (const { value } of page) {
       const row = decodeRow<ScheduleRow>(value);
-      if (rows >= ROWS_PER_STEP || bytes >= BYTES_PER_STEP || !visit(row)) return row.key;
+      const isNewKey = row.key !== lastKey;
+      if (isNewKey && (rows >= ROWS_PER_STEP || bytes >= BYTES_PER_STEP)) return row.key;
+      if (type === undefined || row.terms?.type === type) {
+        // With a type, each key has one selected row.
+        if (!visit(row, isNewKey || type !== undefined)) return row.key;
+      }
+      lastKey = row.key;
       rows += 1;
       bytes += value.length;
     }

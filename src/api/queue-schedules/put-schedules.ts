@@ -11,7 +11,7 @@ import {
 import { anchorOfNext } from '../jobs/keep-next.ts';
 import { parseJson, shorten } from '../json.ts';
 import { afterWrite } from '../partial-write.ts';
-import { invalid, quotedName } from '../problem.ts';
+import { invalid, quotedName, unknownJob } from '../problem.ts';
 import { invalidField } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { requireJob } from '../require-job.ts';
@@ -32,7 +32,8 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
   await context.backend.catchUp();
   const { job: queue } = await requireJob(context, name);
   const reads = await context.backend.queueSchedules.of(name);
-  const saving = { find: (key: string) => reads?.find(key), keepsCycles: sent['keep_next'] === true };
+  if (reads === undefined) throw unknownJob(name);
+  const saving = { ...reads, keepsCycles: sent['keep_next'] === true };
   const { schedules, warnings } = readSchedules(context, request, queue, sent['schedules'], saving);
   await requireCalendars(context, schedules);
   const anchored = withAnchors(schedules, sent, context.clock.now());

@@ -16,12 +16,7 @@ import { toExpression, wordsNotes } from '../../jobs/schedule/schedule-words.ts'
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { maskedSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
-import {
-  type QueueSchedule,
-  type ScheduleRow,
-  TIMING_FIELDS,
-  type Timing,
-} from '../../scheduler/state/model/schedule-rows.ts';
+import { type QueueSchedule, TIMING_FIELDS, type Timing } from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { hasLocalTimes } from '../jobs/document-times.ts';
 import { writeDocument } from '../jobs/job-diff.ts';
@@ -35,6 +30,7 @@ import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from '../runs/o
 import { overridesField } from '../runs/prepare-run.ts';
 import { inlinePayload } from '../runs/store-payload.ts';
 import { SCHEDULE_KEY } from './definitions.ts';
+import type { ScheduleReads } from './reads.ts';
 import { SCHEDULE_FIELDS, SCHEDULES_MAX, TIMING } from './schemas.ts';
 
 const FIELD_NAMES = Object.keys(SCHEDULE_FIELDS);
@@ -51,7 +47,7 @@ export function readSchedules(
   request: ApiRequest,
   queue: JobView,
   items: Json | undefined,
-  { find, keepsCycles }: { readonly find: (key: string) => ScheduleRow | undefined; readonly keepsCycles: boolean },
+  { find, hasTypedKeys, keepsCycles }: Pick<ScheduleReads, 'find' | 'hasTypedKeys'> & { readonly keepsCycles: boolean },
 ): RequestedSchedules {
   if (!Array.isArray(items) || items.length === 0 || items.length > SCHEDULES_MAX) {
     throw invalidField('schedules', null, `a list of 1 to ${SCHEDULES_MAX} schedules`, listProblem(items));
@@ -62,8 +58,8 @@ export function readSchedules(
   const warnings: string[] = [];
   /** Most schedules share a few timings, each of which is validated once. */
   const timings = new Map<string, Timing>();
-  const timingOf = (key: string, fields: JsonMap): Timing => {
-    const row = hasLocalTimes(fields) ? find(key) : undefined;
+  const timingOf = (key: string, type: string | undefined, fields: JsonMap): Timing => {
+    const row = hasLocalTimes(fields) ? find(key, type) : undefined;
     const stored = row && { startsAtMs: null, expiresAtMs: null, ...row.timing };
     const id = JSON.stringify([fields, stored]);
     const known = timings.get(id);
@@ -85,9 +81,11 @@ export function readSchedules(
       const mistakes = item['next'] === undefined ? scheduleMistakes(item['schedule']) : [];
       if (mistakes.length > 0) throw invalid('', mistakes);
       const key = readKey(item);
-      if (keys.has(key)) throw invalidField('key', key, 'each key once in a request', 'occurs twice');
-      keys.add(key);
-      const timing = timingOf(key, pick(withInherit(queue, item), [...Object.keys(TIMING), 'inherit']));
+      const type = (typeof item['type'] === 'string' && item['type']) || undefined;
+      const id = JSON.stringify([key, hasTypedKeys ? type : undefined]);
+      if (keys.has(id)) throw invalidField('key', key, 'each key once in a request', 'occurs twice');
+      keys.add(id);
+      const timing = timingOf(key, type, pick(withInherit(queue, item), [...Object.keys(TIMING), 'inherit']));
       const overrides = readPayload(queue.job, item, texts[at] ?? '{}');
       const options = readEnqueueOptions(
         rawEnqueueOptions(pick(item, Object.keys(INHERITED_OPTIONS))),

@@ -4,8 +4,14 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import { findSchedule, scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
+import {
+  findSchedule,
+  scheduleAt,
+  scheduleSummary,
+  schedulesWithKey,
+} from '../../scheduler/state/model/schedule-lookup.ts';
 import type { ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
+import { hasTypedKeys } from '../../scheduler/state/model/typed-keys.ts';
 import { type FireRange, readFires } from '../fires/read-fires.ts';
 import { readScheduledTime } from '../fires/scheduled-time.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -31,7 +37,10 @@ function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) 
     isAllInheriting: summary !== undefined && summary.inheriting === summary.count,
     restoredMs: (): number => reader.get(keys.meta)?.restored?.untilMs ?? 0,
     fullSinceMs: summary?.fullSinceMs,
-    find: (key: string) => findSchedule(reader, queue.uid, key),
+    hasTypedKeys: hasTypedKeys(reader),
+    find: (key: string, type: string | undefined) => findSchedule(reader, queue.uid, key, type),
+    withKey: (key: string) =>
+      schedulesWithKey(reader, queue.uid, key).flatMap((id) => scheduleAt(reader, queue.uid, id) ?? []),
     list: (page: Parameters<typeof listSchedules>[2]) => listSchedules(reader, queue.uid, page),
     fires: (row: ScheduleRow, range: FireRange) =>
       readFires(reader, schedules, queue, range, historyOfSchedule(reader, schedules, queue, row)),

@@ -39,7 +39,7 @@ export const TIMING = {
 const INHERIT_MEANING =
   "follow the queue's time zone, calendars, DST rule, jitter and catch-up policy, except for those set here; if the queue's concurrency is forbid, skip a time while this schedule's previous run is active. On by default";
 
-const KEY = text('identifies the schedule within its queue: any text of up to 255 bytes');
+const KEY = text('identifies the schedule among those of its queue and type: any text of up to 255 bytes');
 
 export const SCHEDULE_FIELDS = {
   key: KEY,
@@ -54,7 +54,7 @@ export type ScheduleDocument = ValueOf<typeof SCHEDULE_DOCUMENT>;
 
 export const SCHEDULE_LIST = object({
   name: optional(text('over NATS, the name of the queue')),
-  schedules: listOf(SCHEDULE_DOCUMENT, `1 to ${SCHEDULES_MAX} schedules with different keys`),
+  schedules: listOf(SCHEDULE_DOCUMENT, `1 to ${SCHEDULES_MAX} schedules that differ in key or type`),
   keep_next: optional(
     bool(
       'align each `@every` interval with the time in its `next`, as a listed schedule has it, and keep the days of each cycle',
@@ -102,6 +102,7 @@ export const MISSED_SCHEDULES = object(
     items: listOf(
       object({
         key: KEY,
+        type: optional(text('the run type of the schedule')),
         first: time('the first scheduled time of the range'),
         last: time('its last scheduled time'),
         count: integer('the number of times'),

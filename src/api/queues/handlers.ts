@@ -1,7 +1,7 @@
 /** Handlers that create queues and report their depth, throughput and workers. */
 
 import { byImpact } from '../../jobs/attention.ts';
-import { hasPauseEnded, isHoldingAt } from '../../jobs/pause.ts';
+import { activeTypePauses, hasPauseEnded, isHoldingAt } from '../../jobs/pause.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
@@ -81,7 +81,7 @@ async function getQueue(context: ApiContext, { name, query }: ApiRequest): Promi
 }
 
 async function writeQueue(
-  { job: { job, paused, hold }, figures, status, oldest, flow, workers, untakenTypes }: QueueView,
+  { job: { job, paused, hold }, figures, status, oldest, flow, workers, untakenTypes, pausedRuns = 0 }: QueueView,
   explainer: RunExplainer,
   nowMs: number,
 ): Promise<Readonly<Record<string, JsonOut>>> {
@@ -92,6 +92,7 @@ async function writeQueue(
     blocked_by: blocker,
   } = oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) }, { omitsHolders: true });
   const pause = paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null;
+  const typePauses = activeTypePauses(status, nowMs);
   // Without a hold, manual runs pass a pause and need workers.
   const isHeld =
     isHeldBy(blocker) || isHoldingAt(hold, nowMs) || (job.onPause === 'hold' && (pause !== null || job.disabled));
@@ -99,7 +100,7 @@ async function writeQueue(
     ...{ name: job.name, displayname: job.displayName, executor: job.executor },
     ...{ waiting, delayed, retrying, running, failed },
     ...(status.expiredRuns > 0 && { expired: status.expiredRuns }),
-    demand: isHeld ? 0 : waiting,
+    demand: isHeld ? 0 : Math.max(0, waiting - pausedRuns),
     max_backlog: job.maxBacklog ?? null,
     waiting_since: writeInstantOrNull(oldest?.waitingSinceMs ?? null),
     in_per_minute: flow && rounded(flow.inPerMinute),
@@ -112,6 +113,9 @@ async function writeQueue(
     ...(phrase !== undefined && { wait_phrase: phrase }),
     ...(blocker !== undefined && { blocked_by: blocker }),
     paused: pause,
+    ...(typePauses.length > 0 && {
+      paused_types: typePauses.map((one) => ({ type: one.runType, pause: writePause(one) })),
+    }),
     disabled: job.disabled,
   };
 }

@@ -52,6 +52,8 @@ export interface QueueView {
   readonly workers: readonly NodeView[];
   /** The types of waiting runs that none of these workers takes, the longest wait first. */
   readonly untakenTypes: readonly string[];
+  /** The waiting runs of paused types. */
+  readonly pausedRuns?: number;
 }
 
 export interface WholeQueueView extends QueueView {
@@ -188,7 +190,7 @@ export class QueueReader {
   /** Undefined if the job has been deleted meanwhile. */
   async #view(uid: string, workers: ReadonlyMap<string, readonly NodeView[]>): Promise<QueueView | undefined> {
     const reader = this.#reader;
-    const { oldest, types } = await readWaiting(reader, uid);
+    const { oldest, types, paused } = await readWaiting(reader, uid);
     const [row, status] = [reader.get(keys.job(uid)), reader.get(keys.status(uid))];
     if (row === undefined || status === undefined) return undefined;
     const figures = figuresOf(status);
@@ -199,7 +201,16 @@ export class QueueReader {
     // However fast the backlog has shrunk, the runs that no worker takes will remain.
     const isUntaken = row.job.executor === 'worker' && (own.length === 0 || untakenTypes.length > 0);
     const flow = measured && isUntaken ? { ...measured, drainMs: null } : measured;
-    return { job: jobView(reader, row), status, figures, oldest, flow, workers: own, untakenTypes };
+    return {
+      job: jobView(reader, row),
+      status,
+      figures,
+      oldest,
+      flow,
+      workers: own,
+      untakenTypes,
+      ...(paused && { pausedRuns: paused.count }),
+    };
   }
 
   /** With many nodes, requests share a reading for a few seconds. */

@@ -12,14 +12,17 @@ import {
 } from '../../base/json/shape.ts';
 import { PURGED_KINDS } from '../../jobs/runs/queue-purge.ts';
 import { type OperationDefinition, PREVIEW, param } from '../operation-definition.ts';
-import { oneOf, yesOrNo } from '../query-parsers.ts';
+import { oneOf, runType, yesOrNo } from '../query-parsers.ts';
 import { LISTED_RUN } from '../runs/schemas.ts';
 
 const PURGE = object(
   {
     name: text('the name of the job'),
     only: orNull(word(PURGED_KINDS, 'the kind of runs that it cancels; null for all kinds')),
-    runs: integer('how many runs it selected. None of them starts another attempt'),
+    type: optional(text('the run type that it is limited to')),
+    runs: integer(
+      'how many runs it selected; with `type`, an estimate until it is done. None of them starts another attempt',
+    ),
     remaining: integer('how many of them are not yet recorded as cancelled'),
     done: bool('whether all are recorded as cancelled'),
     started_at: time('when the purge was accepted'),
@@ -35,6 +38,7 @@ const PURGE_PREVIEW = object(
   {
     name: text('the name of the job'),
     runs: integer('how many runs a purge would select'),
+    at_least: optional(bool('true if there were too many runs to count all those of the type')),
     sample: listOf(LISTED_RUN, 'up to 10 of them'),
   },
   'PurgePreview',
@@ -49,6 +53,7 @@ export const PURGE_OPERATIONS = {
     nats: 'queue.purge',
     query: {
       only: param(oneOf(...PURGED_KINDS), 'cancel only the runs of this kind'),
+      type: param(runType, 'cancel only the runs of this type'),
       delete_payloads: param(
         yesOrNo,
         '`true`: also delete their payloads and, without `only`, the large ones of earlier purges, to free disk space',

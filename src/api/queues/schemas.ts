@@ -31,7 +31,9 @@ const QUEUE_FIELDS = {
   ...COUNTS,
   expired: optional(integer('runs that expired by their own `start_within` or `expires_in`, in total; absent if none')),
   demand: optional(
-    integer('for autoscalers: `waiting`, or 0 while the job is paused, disabled, in a blackout or quarantined'),
+    integer(
+      'for autoscalers: `waiting` without the runs of paused types, or 0 while the job is paused, disabled, in a blackout or quarantined',
+    ),
   ),
   max_backlog: orNull(integer('the `max_backlog` of the job, if set')),
   waiting_since: orNull(time('when the oldest waiting run started waiting')),
@@ -50,6 +52,12 @@ const QUEUE_FIELDS = {
   why: optional(text('the same in words')),
   wait_phrase: optional(text('the same as a phrase to follow "waiting", without the runs that hold a limit')),
   paused: orNull(PAUSE, 'the pause that applies to the job, if any'),
+  paused_types: optional(
+    listOf(
+      object({ type: text('a run type'), pause: PAUSE }),
+      'the types that are paused individually; absent if none',
+    ),
+  ),
   disabled: bool('whether the job is disabled'),
 };
 

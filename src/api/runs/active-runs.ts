@@ -16,7 +16,7 @@ import { hasEnded, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { newestEntries } from '../state/merged-indexes.ts';
-import { type FoundRunId, hashesOf, runsWithKey } from './delayed-runs.ts';
+import { type FoundRunId, runsWithKey } from './delayed-runs.ts';
 import { cursorAtEntry, entryOfCursor, type RunCursor } from './run-cursor.ts';
 
 export interface ActiveFilter {
@@ -70,9 +70,12 @@ export class ActiveRuns {
     const uids = [...backlogged.keys()].filter((uid) => uid <= afterUid);
     for (const uid of uids.sort().reverse()) {
       if (key !== undefined) {
-        for (const run of uid === afterUid ? [] : runsWithKey(this.#reader, uid, hashesOf(key)))
-          if (!sinceMs.has(run.id) && !hasEnded(run) && stateOf(run) !== 'delayed')
-            yield { place: { list: 'backlog', at: NO_TIME, run: run.id } };
+        const runs: string[] = [];
+        for await (const run of runsWithKey(this.#reader, uid, key))
+          if (!sinceMs.has(run.id) && !hasEnded(run) && stateOf(run) !== 'delayed') runs.push(run.id);
+        for (const run of runs.sort().reverse())
+          if (after === null || uid !== afterUid || run < after.run)
+            yield { place: { list: 'backlog', at: NO_TIME, run } };
         continue;
       }
       const to = (after !== null && uid === afterUid ? entryOfCursor(after) : undefined) ?? LAST;

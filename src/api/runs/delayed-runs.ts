@@ -4,6 +4,8 @@ import { hashKey, parseRunId, uidKey } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
+import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { NEVER_MS } from '../../scheduler/state/model/rows.ts';
 import {
@@ -15,12 +17,15 @@ import {
 } from '../../scheduler/state/model/run-index.ts';
 import { type RunRow, stateOf, waitsOn } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
+import { endOfPrefix } from '../../store/storage.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { timersInOrder } from '../state/merged-indexes.ts';
 import { cursorAtEntry, entryOfCursor, type RunCursor } from './run-cursor.ts';
 
 /** The cursor time of runs behind a key, which is later than that of any timer. */
 const BEHIND_AT = padded(NEVER_MS + 1, 15);
+
+const KEYS_PER_READ = 200;
 
 export interface FoundRunId {
   readonly place: RunCursor;
@@ -73,7 +78,7 @@ async function* runsBehindKeys(
   }
 }
 
-/** Uses the deduplication key index, so it finds at most one run per job. */
+/** Uses the deduplication key index, so it finds at most one run per job and type. */
 export async function* delayedRunsWithKey(
   reader: DiskReader,
   uid: string | null,
@@ -81,25 +86,22 @@ export async function* delayedRunsWithKey(
   after: RunCursor | null,
 ): AsyncIterable<FoundRunId> {
   const cursors: RunCursor[] = [];
-  const hashes = hashesOf(key);
-  const lookUp = (own: string) => {
-    for (const run of runsWithKey(reader, own, hashes)) if (stateOf(run) === 'delayed') cursors.push(cursorOf(run));
-  };
-  if (uid === null) await reader.each('name', (row) => lookUp(row.uid));
-  else lookUp(uid);
+  const uids = uid === null ? [] : [uid];
+  if (uid === null) await reader.each('name', (row) => uids.push(row.uid));
+  for (const own of uids) {
+    if (!findStatus(reader, own)?.delayedRuns) continue;
+    for await (const run of runsWithKey(reader, own, key)) if (stateOf(run) === 'delayed') cursors.push(cursorOf(run));
+  }
   yield* inOrder(cursors, after);
 }
 
-/** A key may be stored escaped or as it is. */
-export function hashesOf(key: string): readonly string[] {
-  return [...new Set([key, storedKey(key)])].map(hashKey);
-}
-
-export function runsWithKey(reader: DiskReader, uid: string, hashes: readonly string[]): readonly RunRow[] {
-  return hashes.flatMap((hash) => {
-    const row = reader.get(keys.key(uid, hash));
-    return (row && reader.get(keys.run(uid, row.run))) ?? [];
-  });
+/** Yields the run of each type that holds the key. A key may be stored escaped or as it is. */
+export async function* runsWithKey(reader: DiskReader, uid: string, key: string): AsyncIterable<RunRow> {
+  for (const stored of new Set([key, storedKey(key)])) {
+    const prefix = keys.key(uid, hashKey(stored));
+    for await (const rows of reader.pages(prefix, endOfPrefix(prefix), KEYS_PER_READ))
+      yield* rows.flatMap(({ value }) => reader.get(keys.run(uid, decodeRow<RunKeyRow>(value).run)) ?? []);
+  }
 }
 
 function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Iterable<FoundRunId> {

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { activeTypePauses } from '../../jobs/pause.ts';
 import type { Units } from '../../jobs/placement/concurrency-limit.ts';
 import { shortageAmong } from '../../jobs/placement/live-shortage.ts';
 import { rateAllows, writeRate } from '../../jobs/placement/rate-limit.ts';
@@ -119,6 +120,9 @@ export class RunExplainer {
       limits: job.limits === null ? [] : await this.#blockingLimits(run, blocker, job.limits),
       parents: blocker === 'parents' || state !== 'pending' ? awaitedParents(run, view) : [],
       ...(blocker === null ? {} : { blocker }),
+      ...(blocker === 'paused' && {
+        typePause: activeTypePauses(view, this.#clock.now()).find(({ runType }) => runType === run.options?.type),
+      }),
     };
   }
 

@@ -3,6 +3,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { pause } from '../../base/system-clock.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
+import { activeTypePauses } from '../../jobs/pause.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
@@ -11,11 +12,12 @@ import { headsOf, idsIn, SECTION } from '../../scheduler/state/model/run-index.t
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { Wait } from '../../scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import { typeOfLane } from '../../scheduler/state/queue/lanes.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { laneHeads } from '../state/merged-indexes.ts';
 import { nextTryMs } from './job-runs.ts';
-import { type WaitingType, waitingTypes } from './waiting-types.ts';
+import { COUNTED_RUNS_MAX, countRuns, type WaitingType, waitingTypes } from './waiting-types.ts';
 
 /**
  * One response may cover many jobs, so the oldest waiting time of each job is cached until a log entry is applied. The
@@ -70,13 +72,29 @@ export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise
   return (await readWaiting(reader, uid)).oldest;
 }
 
-/** The same, and the types of the runs that wait for a slot. */
-export async function readWaiting(
-  reader: DiskReader,
-  uid: string,
-): Promise<{ readonly oldest: RunView | null; readonly types: readonly WaitingType[] }> {
+export interface WaitingRunsOfJob {
+  /** A run of a paused type only if no other run is waiting, so that a pause hides no problem of other types. */
+  readonly oldest: RunView | null;
+  /** The types of the runs that wait for a slot, except for paused ones. */
+  readonly types: readonly WaitingType[];
+  /** The waiting runs of paused types. The count is too high if both they and the others exceed `COUNTED_RUNS_MAX`. */
+  readonly paused?: { readonly types: readonly WaitingType[]; readonly count: number };
+}
+
+export async function readWaiting(reader: DiskReader, uid: string): Promise<WaitingRunsOfJob> {
   const lanes = await Array.fromAsync(laneHeads(reader, uid));
-  return { oldest: oldestAmong(reader, uid, [...lanes]), types: waitingTypes(lanes) };
+  const status = findStatus(reader, uid);
+  const pauses = status?.typePauses ? activeTypePauses(status, reader.get(keys.meta)?.loggedMs ?? 0) : [];
+  const { held = [], free = [] } = Object.groupBy(lanes, ({ queue }) =>
+    pauses.some(({ runType }) => runType === typeOfLane(queue)) ? 'held' : 'free',
+  );
+  const found = { oldest: oldestAmong(reader, uid, [...(free.length > 0 ? free : held)]), types: waitingTypes(free) };
+  if (status === undefined || held.length === 0) return found;
+  const types = waitingTypes(held);
+  const counted = countRuns(reader, uid, types);
+  const count =
+    counted < COUNTED_RUNS_MAX ? counted : Math.max(counted, status.waitingRuns - countRuns(reader, uid, found.types));
+  return { ...found, paused: { types, count } };
 }
 
 function oldestAmong(reader: DiskReader, uid: string, heads: Head[]): RunView | null {

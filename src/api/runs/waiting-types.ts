@@ -5,7 +5,7 @@ import { declaredTypes, type HasTypes } from '../../jobs/placement/worker-types.
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { lanePrefix, type QueueHead } from '../../scheduler/state/model/run-index.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
-import { isMixedLane, typeOfLane } from '../../scheduler/state/queue/lanes.ts';
+import { isMixedLane, typeOfLane, WAITING_TYPES_MAX } from '../../scheduler/state/queue/lanes.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
 export interface WaitingType {
@@ -17,18 +17,15 @@ export interface WaitingType {
   readonly lanes: readonly string[];
 }
 
-/** Further lanes are omitted. */
-const LANES_MAX = 5_000;
 export const COUNTED_RUNS_MAX = 10_000;
 
-/** Returns the types in these lanes, the one with the longest wait first. */
+/** Returns the types in these lanes, the one with the longest wait first. Types beyond a job's limit are omitted. */
 export function waitingTypes(heads: readonly QueueHead[]): readonly WaitingType[] {
   const types = new Map<string, WaitingType & { readonly lanes: string[] }>();
-  for (const { queue, run, fromMs } of heads
-    .toSorted((left, right) => left.fromMs - right.fromMs)
-    .slice(0, LANES_MAX)) {
+  for (const { queue, run, fromMs } of heads.toSorted((left, right) => left.fromMs - right.fromMs)) {
     if (isMixedLane(queue)) continue;
     const type = typeOfLane(queue);
+    if (types.size === WAITING_TYPES_MAX && !types.has(type)) continue;
     types.getOrInsert(type, { type, run, sinceMs: fromMs, lanes: [] }).lanes.push(queue);
   }
   return [...types.values()];
@@ -47,7 +44,7 @@ export function typesWithoutWorker(
 }
 
 /** Counts the waiting runs of these types, up to `COUNTED_RUNS_MAX`. */
-export function countRuns(reader: DiskReader, uid: string, types: readonly WaitingType[]): number {
+export function countRuns(reader: DiskReader, uid: string, types: readonly Pick<WaitingType, 'lanes'>[]): number {
   let count = 0;
   for (const lane of types.flatMap(({ lanes }) => lanes))
     for (const _entry of entriesOf(reader, keys.runs(uid), { prefix: lanePrefix(lane) }))

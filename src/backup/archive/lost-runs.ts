@@ -47,7 +47,7 @@ export interface Loss {
   readonly file: string;
   /** The next entry deletes or purges the job. */
   readonly reachesDeletion: boolean;
-  readonly purge?: Pick<QueuePurge, 'index' | 'only'>;
+  readonly purge?: Pick<QueuePurge, 'index' | 'only' | 'runType'>;
   readonly nextPurgeIndex?: number;
   /** As in `RestoreRuns`. */
   readonly knownRetries?: number | undefined;
@@ -125,7 +125,10 @@ class LossWatch {
     this.after = (events) => {
       const purge = isPurge ? findStatus(state, row.uid)?.purge : undefined;
       if (!isLive) this.loss ??= { file, fates, reachesDeletion: events.some(deletes) };
-      else if (purge?.index === idIndex(state.meta) && purge.runs > 0)
+      else if (
+        purge?.index === idIndex(state.meta) &&
+        (purge.runs + purge.cancelled > 0 || (purge.runType && purge.cursor))
+      )
         this.loss = this.loss
           ? { nextPurgeIndex: entry.index, ...this.loss }
           : { file, fates, purge, reachesDeletion: true };

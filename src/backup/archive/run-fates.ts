@@ -6,7 +6,8 @@
  *
  * A run that returns has its latest payload and options.
  */
-import { hashKey, partsOfRun } from '../../jobs/ids.ts';
+
+import { partsOfRun } from '../../jobs/ids.ts';
 import type { Entry } from '../../raft/model/raft-protocol.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import { payloadParts } from '../../scheduler/state/events/payload-store.ts';
@@ -15,10 +16,10 @@ import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import type { Result } from '../../scheduler/state/model/intent.ts';
 import { type RestoreRuns, restoreSourceOf } from '../../scheduler/state/model/job-restore.ts';
 import { workOfRun } from '../../scheduler/state/model/owed-work.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findAttempt, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import { keyRowOf } from '../../scheduler/state/queue/run-keys.ts';
 
 type Fate = 'settled' | 'uncertain';
 
@@ -135,5 +136,5 @@ function isReplaced(state: State, id: string): boolean {
   const run = findRun(state, id);
   if (run?.phase !== 'cancelled' || run.key === undefined || run.stoppedBy !== undefined) return false;
   const [uid, own] = partsOfRun(id);
-  return (state.get(keys.key(uid, hashKey(run.key)))?.run ?? own) !== own;
+  return (keyRowOf(state, uid, run.key, run.options?.type)?.run ?? own) !== own;
 }

@@ -178,7 +178,7 @@ export const START_FIELDS = {
     kind: textUpTo(RUN_KEY_BYTES_MAX),
     standard: '',
     standardText: 'none',
-    meaning: `default deduplication key for manual and enqueued runs: only one run per key is active at a time. ${CAN_OVERRIDE}`,
+    meaning: `default deduplication key for manual and enqueued runs: only one run per key and type is active at a time. ${CAN_OVERRIDE}`,
   }),
   priority: field({
     json: 'priority',

@@ -1,6 +1,7 @@
 /** Explains why a run is waiting or was missed: which nodes were unavailable, or which limits were exhausted. */
 
 import type { LiveNode } from '../job-check.ts';
+import { type Pause, reasonSuffix } from '../pause.ts';
 import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
 import { describeTypes } from '../placement/worker-types.ts';
 import type { NodeShortage } from '../run.ts';
@@ -22,6 +23,8 @@ export interface WaitContext {
   readonly limits?: readonly ExhaustedLimit[];
   /** What blocks the run now. Absent if it has ended, or if only its recorded reason is known. */
   readonly blocker?: Blocker;
+  /** The pause of the run's type, if that holds it. */
+  readonly typePause?: Pause | undefined;
   /** Parent jobs that have not yet finished with the required outcome. */
   readonly parents?: readonly string[];
 }
@@ -38,7 +41,9 @@ export interface ExhaustedLimit {
 
 /** Returns what a pending run is waiting for, as a phrase to follow "waits". */
 export function describeWait(reason: string, context: WaitContext): string {
-  const { limits = [], blocker, parents = [], node, lack } = context;
+  const { limits = [], blocker, parents = [], node, lack, typePause } = context;
+  if (typePause !== undefined)
+    return `for the type ${typePause.runType} to be resumed${reasonSuffix(typePause.reason)}`;
   if (isHeldBy(blocker) || blocker === 'overlap') return WAIT_DESCRIPTIONS[blocker];
   if (blocker === 'concurrency_key') return 'for its turn among the runs with its concurrency key';
   if (blocker === 'purged') return 'to be cancelled, because its queue is being purged';

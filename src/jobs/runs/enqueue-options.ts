@@ -63,7 +63,7 @@ export const ENQUEUE_OPTIONS = {
   key: {
     json: 'key',
     kind: { type: 'key' },
-    meaning: 'deduplication key: a job has at most one active run per key. Default: the `key` of the job',
+    meaning: 'deduplication key: a job has at most one active run per key and type. Default: the `key` of the job',
   },
   concurrencyKey: {
     json: 'concurrency_key',

@@ -80,5 +80,5 @@ function undoCommand({ operation, about, index, atMs }: AuditRow, { reader, arch
   const purge = uid === undefined ? undefined : findStatus(reader, uid)?.purge;
   if (purge?.index !== index || purge.evictsPayloads || purge.endedMs === undefined)
     return restore && `${restore} --as-of ${writeInstant(atMs - 1)}`;
-  return undoPurgeCommand(about, writeInstant(atMs), writeInstant(purge.endedMs));
+  return undoPurgeCommand(about, writeInstant(atMs), writeInstant(purge.endedMs), purge.runType);
 }

@@ -45,6 +45,7 @@ const COLUMNS: Partial<Record<KindName, Column>> = {
   fire: 'schedule_bytes',
   schedule: 'schedule_bytes',
   schedulesDue: 'schedule_bytes',
+  scheduleVariants: 'schedule_bytes',
 };
 
 /** Largest first. `keptOutputs` has the size of each attempt's output files. */

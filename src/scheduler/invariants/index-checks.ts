@@ -19,6 +19,7 @@ export const INDEX_CHECKS = {
   joins: checkPage,
   pinnedPayloads: checkPage,
   schedulesDue: checkPage,
+  scheduleVariants: checkPage,
   timers: checkTimers,
   later: owned,
   page: checkPage,

@@ -1,4 +1,6 @@
 /** Invariants of queue schedules: their due index, summary and timer. */
+import { NO_TYPE } from '../../jobs/placement/worker-types.ts';
+import { scheduleName } from '../state/model/key-parts.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { NEVER_MS } from '../state/model/rows.ts';
 import { partsOfTimer } from '../state/model/run-index.ts';
@@ -16,6 +18,15 @@ function checkSchedule(inspection: Inspection, row: ScheduleRow, uid: string): v
   const isOrdered = fires.every(({ lastMs }, index) => lastMs < (fires[index + 1]?.firstMs ?? cursorMs + 1));
   inspection.expect(isOrdered && cursorMs < dueTimeOf(row), 'has times that are out of order');
   inspection.expectEntry(keys.schedulesDue(uid), dueEntry(row));
+  if (row.variant !== undefined) {
+    inspection.expectEntry(keys.scheduleVariants(uid), scheduleName(row));
+    const plain = inspection.get(keys.schedule(uid, row.key));
+    const isOnlyOne = plain === undefined || plain.terms?.type !== row.terms?.type;
+    inspection.expect(
+      isOnlyOne && row.variant === (row.terms?.type ?? NO_TYPE),
+      'is not the one schedule of its key and type',
+    );
+  }
   if (!inspection.hasJob(uid)) return;
   inspection.count(keys.schedules(uid), 'schedules');
   if (timing.inherit) inspection.count(keys.schedules(uid), 'inheriting schedules');

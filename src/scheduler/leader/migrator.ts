@@ -15,7 +15,7 @@ import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { COMMAND_ITEMS_MAX, type Command, type JobMigration, type TimingMigration } from '../state/model/command.ts';
 import { keys, rangeOf } from '../state/model/row-keys.ts';
-import { findSchedule, scheduleSummary } from '../state/model/schedule-lookup.ts';
+import { idOfSchedule, scheduleAt, scheduleSummary } from '../state/model/schedule-lookup.ts';
 import type { ScheduleRow, SchedulesRow } from '../state/model/schedule-rows.ts';
 import type { StateRow } from '../state/model/state-row.ts';
 import { afterRead } from './leader.ts';
@@ -158,7 +158,7 @@ export class Migrator {
     let [work, hasWork] = [0, false];
     for (const found of page) {
       if (work >= MIGRATED_ROWS_MAX) return { puts, hasWork, restFrom: found.key };
-      const row = findSchedule(state, uid, (found.row as ScheduleRow).key);
+      const row = scheduleAt(state, uid, found.row as ScheduleRow);
       const timing = row && migratedTiming(row, queue, startsInheriting);
       if (row === undefined || timing === undefined || timing === row.timing) continue;
       hasWork = true;
@@ -166,7 +166,7 @@ export class Migrator {
       if (row.nextMs !== null && row.nextMs <= nowMs) continue;
       const step = planTiming({ state, schedules, queue, nowMs }, { key: row.key, timing }, row);
       if (step === undefined) continue;
-      puts.push({ key: row.key, timing, step });
+      puts.push({ ...idOfSchedule(row), timing, step });
       work += workOf(row, step.links);
     }
     return { puts, hasWork };

@@ -47,8 +47,9 @@ const partOfRun = rewrite<StateRow>({
 export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> | null } = {
   job: (row, at) => rewindJob(at, row),
   status: rewrite({
-    change: ({ paused, taken, takenProblems, told }, { future }) => ({
+    change: ({ paused, typePauses, taken, takenProblems, told }, { future }) => ({
       paused: paused && future.period(paused),
+      typePauses: typePauses?.map((one) => future.period(one)) ?? null,
       taken: taken && future.period(taken),
       takenProblems: takenProblems?.map((one) => future.period(one)) ?? null,
       told: told && { ...future.rewound(told), untilMs: future.deadline(told.untilMs) },
@@ -60,7 +61,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
     if ((missed?.lastMs ?? 0) > at.future.nowMs) at.state.put(at.key, row);
     armSchedules({ ...at, loggedMs: at.future.nowMs }, at.uid, {});
   },
-  ...none('name', 'orphans', 'generation', 'due', 'fire', 'check', 'purge', 'schedulesDue'),
+  ...none('name', 'orphans', 'generation', 'due', 'fire', 'check', 'purge', 'schedulesDue', 'scheduleVariants'),
 
   run: (row, at) => rewindRun(at, at.future, row),
   execution: partOfRun,

@@ -189,7 +189,7 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
     case 'put-schedules':
       return putSchedules(applying, command);
     case 'remove-schedule':
-      return removeSchedule(applying, command.name, command.key);
+      return removeSchedule(applying, command);
     case 'backfill-schedules':
       return backfillSchedules(applying, command);
     case 'drain-node':

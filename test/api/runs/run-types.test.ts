@@ -1,7 +1,9 @@
 /** A run gets its type from whatever enqueues it, and every copy of the run keeps it. */
+
 import assert from 'node:assert/strict';
 import type { KeptFailures } from '../../../src/api/failures/schemas.ts';
 import type { ListedRun } from '../../../src/api/runs/schemas.ts';
+import { ON_SAME_KEY } from '../../../src/jobs/runs/enqueue-options.ts';
 import { GROUPS_MAX, groupIdOf, OTHER_ERRORS } from '../../../src/scheduler/state/failures/error-groups.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
@@ -107,34 +109,22 @@ test('a run of one type for a scheduled time does not repair the failure of anot
   assert.equal(await queue.get(`/v1/runs/${failed}`, 'repair.state'), 'owed');
 });
 
-for (const [own, request, status, type, payload] of [
-  ['a', { on_same_key: 'update', type: 'a', payload: 'new' }, 202, 'a', 'new'],
-  ['a', { on_same_key: 'update', type: 'b', payload: 'new' }, 409, 'a', 'old'],
-  ['a', { on_same_key: 'postpone', type: 'b' }, 409, 'a', 'old'],
-  ['a', { on_same_key: 'update', payload: 'new' }, 409, 'a', 'old'],
-  [undefined, { on_same_key: 'update', type: 'b' }, 409, undefined, 'old'],
-  ['a', { on_same_key: 'postpone' }, 202, 'a', 'old'],
-  ['a', { on_same_key: 'keep', type: 'b', payload: 'new' }, 202, 'a', 'old'],
-  ['a', { on_same_key: 'replace', type: 'b', payload: 'new' }, 202, 'b', 'new'],
-] as const)
-  test(
-    `${JSON.stringify(request)} for the key of a run of type ${own} keeps payload and type together`,
-    SLOW,
-    async () => {
-      const { post, get } = await setup();
-      await post(RUN_URL, { key: 'k', delay: '1h', type: own, payload: 'old' });
+for (const mode of ON_SAME_KEY)
+  test(`on_same_key ${mode} affects only the run of the same type`, SLOW, async () => {
+    const { post, get } = await setup();
+    const enqueue = (type: string | undefined, payload: string) =>
+      post(RUN_URL, { key: 'k', delay: '1h', on_same_key: mode, type, payload });
+    for (const type of ['a', undefined, 'b']) await enqueue(type, 'old');
 
-      const reply = await post(RUN_URL, { key: 'k', delay: '2h', ...request });
+    await enqueue('a', 'new');
 
-      const runs = (await get('/v1/runs/find?phase=delayed', 'items')) as ListedRun[];
-      assert.deepEqual(
-        [reply.status, runs.map((run) => [run.type, run.payload_preview])],
-        [status, [[type, `"${payload}"`]]],
-        reply.text,
-      );
-      if (status === 409) assert.match(reply.text, /it has .*type.*, but the request has .*use on_same_key replace/);
-    },
-  );
+    const runs = (await get('/v1/runs/find?phase=delayed', 'items')) as ListedRun[];
+    assert.deepEqual(runs.map((run) => `${run.type} ${run.payload_preview}`).sort(), [
+      mode === 'keep' ? 'a "old"' : 'a "new"',
+      'b "old"',
+      'undefined "old"',
+    ]);
+  });
 
 test(
   'the same error makes a failure group for each type, and the group without a type keeps its ID',

@@ -1,10 +1,12 @@
 /** Rounds of typed runs with their own policies, for workers that come and go. */
+
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { KeptFailures } from '../../../src/api/failures/schemas.ts';
 import type { ListedRun, WholeRun } from '../../../src/api/runs/schemas.ts';
+import { levelOf } from '../../../src/base/features.ts';
 import type * as Library from '../../../src/client/connect.ts';
 import type { Connection } from '../../../src/client/connection.ts';
 import {
@@ -31,6 +33,8 @@ interface Order extends Pick<TypedPayload, 'failure'> {
   readonly type?: string | undefined;
   readonly retries?: number;
   readonly retry?: object;
+  readonly key?: string;
+  readonly on_same_key?: string;
   readonly start_within?: string;
   readonly expires_in?: string;
 }
@@ -114,6 +118,7 @@ export class TypedLoad {
     await this.#enqueue([0, 1, 2].map(() => ({ ...OWN_RETRY, failure: 'backoff' })));
     await this.#enqueue([{ type: RESIZE }, { type: ENCODE, failure: 'backoff' }], true);
     await this.#enqueue([{}, { failure: 'backoff', retries: 0 }], true);
+    if (await this.#hasTypedKeys()) await this.#shareKeys();
     const [unserved] = await this.#enqueue([EXPIRY]);
     if (unserved?.run !== undefined) {
       const path = `/v1/runs/${unserved.run}`;
@@ -138,6 +143,25 @@ export class TypedLoad {
     await this.#drain();
     await Promise.all(successors.map((worker) => worker.close()));
     await this.#readOutcomes();
+  }
+
+  async #hasTypedKeys(): Promise<boolean> {
+    return (await this.#api.read<{ feature_level: number }>('/v1/cluster')).feature_level >= levelOf('typed-keys');
+  }
+
+  /** Each type's run must do its work, although the runs share a key and one type is paused and another purged. */
+  async #shareKeys(): Promise<void> {
+    const [job, key] = [`/v1/jobs/${TYPED_JOB}`, `customer-${this.#history.items.length}`];
+    await this.#api.send(`POST ${job}/pause?type=${ENCODE}`);
+    for (const [type, mode] of [
+      [ENCODE, 'keep'],
+      [undefined, 'replace'],
+      [RESIZE, 'update'],
+    ] as const)
+      await this.#enqueue([{ type, key, on_same_key: mode }]);
+    await this.#api.send(`POST /v1/queues/${TYPED_JOB}/purge?type=unused`);
+    await this.#api.require(`POST ${job}/resume?type=${ENCODE}`);
+    this.#world.coverage.add('typed', 'shared-keys');
   }
 
   async #enqueue(orders: readonly Order[], hasFollowUp = false): Promise<readonly TypedItem[]> {

@@ -1,6 +1,8 @@
 /** How the leader assigns runs of many types, by slot offers and by placement. */
+
 import assert from 'node:assert/strict';
 import type { Job } from '../../../src/jobs/job-fields.ts';
+import { TYPE_PAUSES_MAX } from '../../../src/jobs/pause.ts';
 import { workerExecutorName } from '../../../src/jobs/placement/node-executors.ts';
 import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
@@ -221,4 +223,59 @@ test("a flood of types does not use up the cluster's lanes, and drains in FIFO o
     drain('w').map(({ type }) => type),
     types,
   );
+});
+
+test('a type counts once towards the limit, however many priorities its runs have', { slow: true }, () => {
+  const { server, connect, enqueue } = setup();
+  connect('w', 1, ['a']);
+  for (let priority = 0; priority < 10; priority += 1) enqueue(numbered(WAITING_TYPES_MAX / 10), { priority });
+
+  const [answer] = server.submit({ type: 'run-job', name: 'mail', terms: { type: 'one-more' } });
+
+  assert.equal(answer?.type === 'done' && answer.result.type, 'run');
+});
+
+for (const [path, jobs] of Object.entries(PATHS))
+  test(`other types pass the runs of a paused type, which start in order when the pause ends (${path})`, () => {
+    const { server, connect, enqueue, drain } = setup();
+    const pause = { untilMs: server.machine.nowMs + 5_000, reason: '' };
+    server.submit({ type: 'set-pause', of: { type: 'job', name: 'mail', runType: 'a' }, pause });
+    connect('w', 1, undefined, jobs);
+    const numbers = () => drain('w').map(({ number }) => number);
+
+    enqueue(['a', 'a']);
+    server.advance(1_000, ['w']);
+    enqueue(['b', 'a', 'b']);
+    server.advance(20, ['w']);
+
+    assert.deepEqual(numbers(), [2, 4]);
+    server.advance(5_000, ['w']);
+    assert.deepEqual(numbers(), [2, 4, 0, 1, 3]);
+  });
+
+test('other types start while a type is being purged, and so do its new runs', { slow: true }, () => {
+  const { server, connect, enqueue, drain } = setup();
+  enqueue([...Array.from({ length: 200 }, () => 'a'), 'b']);
+  server.refuse = ({ type }) => (type === 'continue-purge' ? 'overloaded' : null);
+
+  server.submit({ type: 'purge-queue', name: 'mail', only: null, ofType: { runType: 'a', runs: 200 } });
+  enqueue(['a']);
+  connect('w', 1);
+
+  assert.notEqual(server.machine.state.meta.purging, undefined);
+  assert.deepEqual(
+    drain('w').map(({ number }) => number),
+    [200, 201],
+  );
+});
+
+test('a queue has a bounded number of paused types, and resuming one makes room', () => {
+  const { server } = setup();
+  const setPause = (runType: string, pause: { untilMs: null; reason: string } | null = { untilMs: null, reason: '' }) =>
+    JSON.stringify(server.submit({ type: 'set-pause', of: { type: 'job', name: 'mail', runType }, pause }));
+  for (const type of numbered(TYPE_PAUSES_MAX)) setPause(type);
+
+  assert.match(setPause('one-more'), /50 paused types already: resume one/);
+  setPause('id-0', null);
+  assert.doesNotMatch(setPause('one-more'), /refused/);
 });

@@ -17,7 +17,7 @@ import { check } from './violation.ts';
 const LATE_MS = 20_000;
 
 export class DelayChecks {
-  /** By job and key. */
+  /** By job, type and key. */
   readonly #delayed = new Map<string, string>();
 
   /** Gathering runs that lost their key to a newer run after an edit of `gather_payloads`. They keep their events. */
@@ -33,7 +33,7 @@ export class DelayChecks {
     if (event.type !== 'later' || parseRunId(event.id) === undefined) return;
     const run = state.get(keys.run(...partsOfRun(event.id)));
     if (run?.key === undefined || this.#superseded.has(event.id)) return;
-    const key = `${partsOfRun(event.id)[0]} ${run.key}`;
+    const key = `${partsOfRun(event.id)[0]} ${run.options?.type ?? ''} ${run.key}`;
     const other = this.#delayed.get(key);
     if (event.atMs === null) {
       // A moved timer is added before the old one is removed.

@@ -2,6 +2,7 @@
  * The invariants, checked as the log is applied: consensus (one leader per term, immutable committed entries, equal
  * states), the ledger of scheduled times, and that attempts start only as assigned. A scope is an idempotency key.
  */
+
 import { crc32Of } from '../../../src/base/hash.ts';
 import type { AttemptSpec } from '../../../src/executors/executor.ts';
 import type { AttemptOutcome } from '../../../src/jobs/execution.ts';
@@ -48,6 +49,7 @@ import { RunChecks } from './run-checks.ts';
 import { ScheduleChecks } from './schedule-checks.ts';
 import { hashOfState } from './state-hash.ts';
 import { StatisticsChecks } from './statistics-checks.ts';
+import { TypedKeyChecks } from './typed-key-checks.ts';
 import { check } from './violation.ts';
 import { Voters } from './voters.ts';
 import { WorkflowChecks } from './workflow-checks.ts';
@@ -123,6 +125,7 @@ export class Invariants {
   readonly #after: AfterChecks;
   readonly #schedules = new ScheduleChecks();
   readonly #enqueueOptions = new EnqueueOptionChecks();
+  readonly #typedKeys = new TypedKeyChecks();
   readonly #leaders = new Map<number, string>();
   readonly #assigned = new Map<string, { readonly node: string; readonly index: number }>();
   readonly #endedRuns = new Set<string>();
@@ -351,8 +354,14 @@ export class Invariants {
     if ((command.type !== 'run-job' && command.type !== 'run-jobs') || response?.isStale !== false) return;
     const requestedRuns = command.type === 'run-job' ? [command] : command.runs;
     const { result } = response;
+    this.#typedKeys.applied(
+      state,
+      requestedRuns.map(({ terms }) => terms),
+      events,
+    );
     for (const [position, outcome] of (result.type === 'runs' ? result.runs : [result]).entries()) {
       if (outcome.type !== 'run') continue;
+      this.#typedKeys.answered(state, outcome.run, requestedRuns[position]?.terms);
       if (outcome.isRepeated !== true) this.#enqueueOptions.record(state, outcome.run, requestedRuns[position]?.terms);
       const event = command.type === 'run-jobs' ? command.events?.[position] : undefined;
       this.events.record(outcome.run, state.meta.loggedMs, (event ?? requestedRuns[position])?.change);

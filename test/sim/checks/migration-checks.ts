@@ -73,7 +73,9 @@ export class MigrationChecks {
     const puts = command.type === 'put-job' ? [command] : command.type === 'put-jobs' ? command.puts : [];
     for (const { job } of puts) if (job.defaults !== CURRENT_DEFAULTS) this.#lateJobs.add(job.name);
     if (command.type === 'put-schedules')
-      for (const { key } of command.puts) this.#heirs.delete(keys.schedule(command.uid, key));
+      for (const { key, terms } of command.puts)
+        for (const variant of [undefined, terms?.type ?? ''])
+          this.#heirs.delete(keys.schedule(command.uid, key, variant));
   }
 
   #jobWritten(key: string, row: JobRow, isMigration: boolean): void {

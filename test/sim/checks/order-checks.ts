@@ -4,6 +4,7 @@
  */
 
 import { causeOfRun, parseAttemptId, partsOfRun } from '../../../src/jobs/ids.ts';
+import { activeTypePauses } from '../../../src/jobs/pause.ts';
 import { takesType } from '../../../src/jobs/placement/worker-types.ts';
 import { priorityOfCause } from '../../../src/scheduler/leader/cache/priorities.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
@@ -23,6 +24,9 @@ const PROPAGATION_MS = 10_000;
 interface WaitingRun extends Wait {
   readonly priority: number | undefined;
   readonly queuedMs: number;
+  readonly runType: string | undefined;
+  /** As of the previous entry, its type was paused or being purged. */
+  readonly isTypeHeld?: boolean;
 }
 
 export class OrderChecks {
@@ -41,6 +45,7 @@ export class OrderChecks {
         this.#waits.set(event.wait.run, {
           ...event.wait,
           priority: findRun(state, event.wait.run)?.priority,
+          runType: findRun(state, event.wait.run)?.options?.type,
           queuedMs: loggedMs,
         });
       const run = event.type === 'assigned' ? (parseAttemptId(event.execution)?.run ?? '') : undefined;
@@ -49,7 +54,20 @@ export class OrderChecks {
     }
     for (const event of events)
       if (event.type === 'wait-ended' && event.ordinal === null) this.#waits.delete(event.run);
+    this.#noteHeldTypes(state);
     for (const [wait, node] of started) this.#checkPriorityOrder(state, wait, node, isHeld);
+  }
+
+  /** A held run competes again only once the leader can know of its release. */
+  #noteHeldTypes(state: State): void {
+    const { loggedMs } = state.meta;
+    for (const [id, wait] of this.#waits) {
+      const status = wait.runType === undefined ? undefined : state.get(keys.status(partsOfRun(id)[0]));
+      if (status === undefined) continue;
+      const holds = [...activeTypePauses(status, loggedMs), ...(status.purge?.cursor ? [status.purge] : [])];
+      const isTypeHeld = holds.some(({ runType }) => runType === wait.runType);
+      if (isTypeHeld || wait.isTypeHeld) this.#waits.set(id, { ...wait, isTypeHeld, queuedMs: loggedMs });
+    }
   }
 
   #checkPriorityOrder(state: State, wait: WaitingRun, node: string, isHeld: (row: JobRow) => boolean): void {

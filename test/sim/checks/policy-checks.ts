@@ -97,8 +97,13 @@ export class PolicyChecks {
   }
 
   /** During a pause, only manual runs and backfills created since it began may start. */
-  #checkStartDuringPause(state: State, row: JobRow, { id, createdMs }: RunRow, execution: string): void {
+  #checkStartDuringPause(state: State, row: JobRow, { id, createdMs, options }: RunRow, execution: string): void {
     const { loggedMs } = state.meta;
+    for (const { runType, sinceMs, untilMs } of state.get(keys.status(row.uid))?.typePauses ?? [])
+      check(
+        runType !== options?.type || sinceMs >= loggedMs || (untilMs !== null && untilMs <= loggedMs),
+        () => `${execution} was assigned, but its type ${runType} has been paused since ${sinceMs}`,
+      );
     const disabled = row.job.disabled ? [{ sinceMs: row.openedMs, untilMs: null }] : [];
     for (const { sinceMs, untilMs } of [...pausesOn(state, row), ...disabled]) {
       const isActive = sinceMs < loggedMs && (untilMs === null || untilMs > loggedMs);

@@ -29,7 +29,7 @@ export class ScheduleChecks {
 
   #fired(event: Extract<StateEvent, { type: 'schedule-fired' }>, writes: readonly Write[], loggedMs: number): void {
     const { firstMs, lastMs, count, outcome, run } = event;
-    const key = keys.schedule(event.uid, event.key);
+    const key = keys.schedule(event.uid, event.key, event.variant);
     check(firstMs > (this.#decidedMs.get(key) ?? 0), () => `${key} has a second outcome for ${firstMs}`);
     check(lastMs <= loggedMs, () => `${key} has an outcome for ${lastMs} at ${loggedMs}`);
     // A recovered cluster has not seen the row being written.
@@ -41,6 +41,15 @@ export class ScheduleChecks {
         () => `${key} is due at ${nextMs}, and records ${count} times from ${firstMs} to ${lastMs}`,
       );
     const isEnqueued = writes.some(({ row }) => row.type === 'run' && row.id === run && row.scheduledAtMs === firstMs);
+    const types = writes.flatMap(({ key: at, row }) =>
+      row.type === 'schedule' && at === key ? [row.terms?.type] : [],
+    );
+    const own = writes.find(({ row }) => row.type === 'run' && row.id === run)?.row;
+    if (own?.type === 'run' && before !== undefined)
+      check(
+        [before.terms?.type, ...types].includes(own.options?.type),
+        () => `${key} enqueues ${run} with another type`,
+      );
     check(isEnqueued === (outcome === 'ran'), () => `${key} records ${firstMs} as ${outcome}, with the run ${run}`);
     this.#decidedMs.set(key, lastMs);
   }

@@ -149,7 +149,9 @@ export class StartChecks {
     const nowMs = this.#world.clock.now();
     if (isDelayed(run, nowMs)) yield 'time';
     if (this.#isInBackoff(run.id)) yield 'backoff';
-    const { paused } = statusRow(state, uid);
+    const { paused, typePauses } = statusRow(state, uid);
+    if (typePauses?.some(({ runType, untilMs }) => runType === run.options?.type && (untilMs ?? NEVER_MS) > nowMs))
+      yield 'paused';
     const isBlockedSince = (sinceMs: number): boolean =>
       job.onPause === 'hold' || run.createdMs < sinceMs || run.afterBatch !== undefined;
     if (paused !== null && (paused.untilMs ?? NEVER_MS) > nowMs && (paused.isHolding || isBlockedSince(paused.sinceMs)))

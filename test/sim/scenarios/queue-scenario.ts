@@ -7,7 +7,7 @@ import { RunExplainer } from '../../../src/api/runs/run-explainer.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
+import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
@@ -35,6 +35,7 @@ import {
   FAR_ZONE,
   LONG_MS,
   QUEUES,
+  RUN_TYPES,
   withQueueFields,
 } from '../workload/queue-draws.ts';
 import { injectWorkerFault } from '../workload/worker-supervisor.ts';
@@ -170,8 +171,13 @@ class QueueScenario {
     const untilMs = chance(random, 0.5) ? null : this.#world.clock.now() + pick(random, [5_000, LONG_MS]);
     const action = pick(random, ['pause', 'resume', 'toggle', 'blackout', 'limit', 'cancel'] as const);
     const { waitingRuns } = this.#starts;
+    const isOfType = hasFeature(stateOf(this.#world.steadyLeader), 'type-controls') && chance(random, 0.5);
     if (action === 'pause' || action === 'resume')
-      await this.#pause(name, action === 'pause' ? { untilMs, reason: '' } : null);
+      await this.#pause(
+        name,
+        action === 'pause' ? { untilMs, reason: '' } : null,
+        isOfType ? pick(random, RUN_TYPES) : undefined,
+      );
     else if (action === 'toggle') await this.#submit({ type: 'toggle-job', name, disabled: chance(random, 0.5) });
     else if (action === 'blackout') await this.#setBlackout(pick(random, [0, LONG_MS]));
     else if (action === 'limit') await this.#submit(drawLimit(random));
@@ -194,8 +200,12 @@ class QueueScenario {
     this.#starts.blackoutUntilMs = untilMs;
   }
 
-  #pause(name: string, pause: Extract<Intent, { readonly type: 'set-pause' }>['pause']): Promise<void> {
-    return this.#submit({ type: 'set-pause', of: { type: 'job', name }, pause });
+  #pause(
+    name: string,
+    pause: Extract<Intent, { readonly type: 'set-pause' }>['pause'],
+    runType?: string,
+  ): Promise<void> {
+    return this.#submit({ type: 'set-pause', of: { type: 'job', name, ...(runType && { runType }) }, pause });
   }
 
   #put(job: Job): Promise<void> {
@@ -272,6 +282,10 @@ class QueueScenario {
     await this.#setBlackout(0);
     for (const name of QUEUES) {
       await this.#pause(name, null);
+      const state = stateOf(this.#world.steadyLeader);
+      const row = jobNamed(state, name);
+      for (const { runType } of (row && statusRow(state, row.uid).typePauses) ?? [])
+        await this.#pause(name, null, runType);
       await this.#submit({ type: 'toggle-job', name, disabled: false });
       this.#startWorker(name, 8, FAR_ZONE);
     }

@@ -36,6 +36,7 @@ import { RUN_KEYS } from './job-field-draws.ts';
 import { NOTIFICATION_DRAWS } from './notification-draws.ts';
 import { drawPause } from './pause-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
+import { RUN_TYPES } from './queue-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
 import { drawRecord } from './record-draws.ts';
@@ -240,8 +241,10 @@ const INTENTS: IntentDraws = {
   'unquarantine-job': { weight: 1, draw: ({ random }) => ({ type: 'unquarantine-job', name: drawName(random) }) },
   'purge-queue': {
     weight: 1,
-    draw: ({ random }) => ({
+    draw: ({ random, state }) => ({
       type: 'purge-queue',
+      ...(hasFeature(state, 'type-controls') &&
+        chance(random, 0.4) && { ofType: { runType: pick(random, RUN_TYPES), runs: 1 } }),
       name: drawName(random),
       only: pick(random, [null, ...PURGED_KINDS]),
       ...(chance(random, 0.3) && { evictsPayloads: true }),

@@ -31,6 +31,11 @@ export async function unblockAll(world: World, workload: Workload, names: readon
   });
   const pauseTargets: PauseChange['of'][] = [
     ...paused.map((name) => ({ type: 'job', name }) as const),
+    ...names.flatMap((name) => {
+      const uid = rowOf(world, name)?.uid;
+      const pauses = uid === undefined ? [] : (statusRow(state, uid).typePauses ?? []);
+      return pauses.filter(isActive).map(({ runType = '' }) => ({ type: 'job', name, runType }) as const);
+    }),
     ...state.pauses
       .filter(isActive)
       .map(({ label }) => (label === null ? ({ type: 'all' } as const) : ({ type: 'label', label } as const))),

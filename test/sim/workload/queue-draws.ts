@@ -7,7 +7,7 @@ import type { Intent, ManyRuns } from '../../../src/scheduler/state/model/intent
 import { chance, pick } from '../draw.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 
-const RUN_TYPES = ['resize', 'mail:send', 'mail/send'];
+export const RUN_TYPES = ['resize', 'mail:send', 'mail/send'];
 export const QUEUES = ['mail', 'images'] as const;
 export const LIMIT = 'provider';
 export const CALENDAR = 'maintenance';

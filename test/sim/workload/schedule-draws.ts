@@ -6,7 +6,7 @@ import { randomInteger } from '../../../src/base/random.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
-import { findSchedule } from '../../../src/scheduler/state/model/schedule-lookup.ts';
+import { findSchedule, scheduleAt, schedulesWithKey } from '../../../src/scheduler/state/model/schedule-lookup.ts';
 import type { QueueSchedule, Timing } from '../../../src/scheduler/state/model/schedule-rows.ts';
 import { chance, pick } from '../draw.ts';
 import type { JobDrawContext } from './job-draw-types.ts';
@@ -47,6 +47,7 @@ export function drawSchedules(context: JobDrawContext): Extract<Intent, { type: 
       { retries: 1, retry: { jitter: 1 }, startWithinMs: 3_000 },
       { retries: 2, ...(hasFeature(state, 'run-expiry') && { expiresInMs: 2_000 }) },
       { type: 'resize' },
+      { type: 'mail/send' },
     ]);
     return {
       key,
@@ -58,8 +59,9 @@ export function drawSchedules(context: JobDrawContext): Extract<Intent, { type: 
   return { type: 'put-schedules', name, schedules };
 }
 
-export function drawUnschedule({ random }: JobDrawContext): Extract<Intent, { type: 'remove-schedule' }> {
-  return { type: 'remove-schedule', name: drawName(random), key: pick(random, KEYS) };
+export function drawUnschedule({ random, state }: JobDrawContext): Extract<Intent, { type: 'remove-schedule' }> {
+  const ofType = hasFeature(state, 'typed-keys') && chance(random, 0.5) && { runType: pick(random, ['', 'resize']) };
+  return { type: 'remove-schedule', name: drawName(random), key: pick(random, KEYS), ...ofType };
 }
 
 /** Takes the first, the last or no time of each range, since those need no schedule engine. */
@@ -69,14 +71,15 @@ export function drawScheduleBackfill({
 }: JobDrawContext): Extract<Intent, { type: 'backfill-schedules' }> {
   const name = drawName(random);
   const uid = jobNamed(state, name)?.uid;
-  const slices = KEYS.flatMap((key) =>
-    ((uid === undefined ? undefined : findSchedule(state, uid, key))?.fires ?? [])
+  const ids = uid === undefined ? [] : KEYS.flatMap((key) => schedulesWithKey(state, uid, key));
+  const slices = ids.flatMap((id) =>
+    (scheduleAt(state, uid as string, id)?.fires ?? [])
       .filter(({ outcome, isMadeUp }) => chance(random, outcome === 'ran' || isMadeUp ? 0.05 : 0.8))
       .map(({ generation, firstMs, lastMs, count }) => {
         const stepMs = Math.floor((lastMs - firstMs) / (count - 1));
         const isLast = count > 1 && chance(random, 0.5);
         return {
-          key,
+          ...id,
           range: { generation, firstMs, lastMs, count },
           ...(isLast && { before: { lastMs: lastMs - stepMs, count: count - 1 } }),
           times: [[isLast ? lastMs : firstMs, pick(random, [0, 3_600_000])] as const],

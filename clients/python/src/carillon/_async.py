@@ -21,7 +21,7 @@ from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedu
 from ._selection import AsyncSelection, FailureQuery, Selector, format_filter
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
-from ._type_handle import BaseType, decorate
+from ._type_handle import BaseType, counts_by_phase, decorate
 
 
 async def _wait_all(ends: Iterable[Future[None]]) -> None:
@@ -195,19 +195,19 @@ class AsyncQueue[P, R](BaseQueue[P, R]):
         return [saved["outcome"] for response in responses if response for saved in response["schedules"]]
 
     async def schedules(
-        self, *, prefix: str = "", request_timeout: Duration | None = None
+        self, *, prefix: str = "", type: str | None = None, request_timeout: Duration | None = None
     ) -> AsyncIterator[StoredSchedule[P]]:
         """Iterates over the schedules in key order. `request_timeout` applies to each page."""
         cursor: str | None = ""
         while cursor is not None:
-            page = await wrap_future(self._list_schedules(prefix, cursor, request_timeout))
+            page = await wrap_future(self._list_schedules(prefix, type, cursor, request_timeout))
             for item in page["items"]:
                 yield StoredSchedule(item, self._payload_type)
             cursor = page["next"]
 
-    async def unschedule(self, key: str, *, request_timeout: Duration | None = None) -> bool:
-        """Removes a schedule, and returns whether it existed."""
-        response = await wrap_future(self._unschedule(key, request_timeout))
+    async def unschedule(self, key: str, *, type: str | None = None, request_timeout: Duration | None = None) -> bool:
+        """Removes the key's schedule of `type`, or else of all types, and returns whether one existed."""
+        response = await wrap_future(self._unschedule(key, type, request_timeout))
         return bool(response["removed"])
 
     async def batch_results(
@@ -242,26 +242,29 @@ class AsyncQueue[P, R](BaseQueue[P, R]):
         self,
         *,
         only: Literal["waiting", "delayed", "retrying"] | None = None,
+        type: str | None = None,
         delete_payloads: bool = False,
         request_timeout: Duration | None = None,
     ) -> int:
         """Cancels the waiting, delayed and retrying runs, and returns their number. None of them starts afterwards."""
-        query = {"only": only, "delete_payloads": "true" if delete_payloads else None}
+        query = {"only": only, "type": type, "delete_payloads": "true" if delete_payloads else None}
         purge = await wrap_future(self._call("POST", "queues/{}/purge", query, request_timeout))
         return int(purge["runs"])
 
     async def pause(
         self,
         *,
+        type: str | None = None,
         reason: str | None = None,
         until: datetime | timedelta | str | None = None,
         request_timeout: Duration | None = None,
     ) -> None:
         """Running attempts finish. New runs are accepted, and wait until `resume` or `until`."""
-        await wrap_future(self._call("POST", "jobs/{}/pause", {"reason": reason, "until": until}, request_timeout))
+        await wrap_future(self._call("POST", "jobs/{}/pause", {"type": type, "reason": reason, "until": until}, request_timeout))
 
-    async def resume(self, *, request_timeout: Duration | None = None) -> None:
-        await wrap_future(self._call("POST", "jobs/{}/resume", {}, request_timeout))
+    async def resume(self, *, type: str | None = None, request_timeout: Duration | None = None) -> None:
+        """Ends the pause of the queue, or that of one type. They are independent."""
+        await wrap_future(self._call("POST", "jobs/{}/resume", {"type": type}, request_timeout))
 
     def get_run(self, run_id: str) -> AsyncRun[R]:
         """Returns a handle for a run, without sending a request."""
@@ -395,10 +398,43 @@ class _AsyncType[**C, P, R](BaseType):
         request_timeout: Duration | None = None,
         **options: Unpack[TypeScheduleOptions],
     ) -> ScheduleOutcome:
-        """Like `AsyncQueue.schedule`. The key is unique among all schedules of the queue."""
+        """Like `AsyncQueue.schedule`. The key is unique among the schedules of this type."""
         given = self._merge({"request_timeout": request_timeout, **options})
         outcome: ScheduleOutcome = await self._queue.schedule(key, schedule, payload=self._payload(payload), **given)
         return outcome
+
+    async def unschedule(self, key: str, *, request_timeout: Duration | None = None) -> bool:
+        """Removes this type's schedule with the key, and returns whether it existed."""
+        return bool(await self._queue.unschedule(key, type=self.name, request_timeout=request_timeout))
+
+    async def pause(
+        self,
+        *,
+        reason: str | None = None,
+        until: datetime | timedelta | str | None = None,
+        request_timeout: Duration | None = None,
+    ) -> None:
+        """Holds the runs of this type, including new ones, until `resume` or `until`. Other types continue."""
+        await self._queue.pause(type=self.name, reason=reason, until=until, request_timeout=request_timeout)
+
+    async def resume(self, *, request_timeout: Duration | None = None) -> None:
+        await self._queue.resume(type=self.name, request_timeout=request_timeout)
+
+    async def purge(
+        self,
+        *,
+        only: Literal["waiting", "delayed", "retrying"] | None = None,
+        delete_payloads: bool = False,
+        request_timeout: Duration | None = None,
+    ) -> int:
+        """Like `Queue.purge`, for the runs of this type."""
+        options = {"only": only, "delete_payloads": delete_payloads, "request_timeout": request_timeout}
+        return int(await self._queue.purge(type=self.name, **options))
+
+    async def counts(self, *, request_timeout: Duration | None = None) -> dict[str, int]:
+        """The numbers of this type's `waiting`, `delayed`, `retrying` and `running` runs."""
+        active = self._queue.runs(type=self.name, phase="active", request_timeout=request_timeout)
+        return counts_by_phase(await active.count("phase"))
 
     def get_run(self, run_id: str) -> AsyncRun[R]:
         """Returns a handle for a run, without sending a request."""

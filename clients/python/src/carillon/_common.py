@@ -198,13 +198,14 @@ class BaseQueue[P, R]:
         for part in split(formatted):
             yield self._backend.schedules("PUT", self.name, {"schedules": list(map(loads, part))}, deadline)
 
-    def _list_schedules(self, prefix: str, cursor: str, timeout: Duration | None) -> Future[Any]:
-        query = {"prefix": prefix, "cursor": cursor, "limit": _SCHEDULES_PER_PAGE, "consistent": "true"}
+    def _list_schedules(self, prefix: str, type: str | None, cursor: str, timeout: Duration | None) -> Future[Any]:
+        query = {"prefix": prefix, "type": type, "cursor": cursor, "limit": _SCHEDULES_PER_PAGE, "consistent": "true"}
         given = {name: value for name, value in query.items() if value}
         return self._backend.schedules("GET", self.name, given, self._deadline(timeout))
 
-    def _unschedule(self, key: str, timeout: Duration | None) -> Future[Any]:
-        return self._backend.schedules("DELETE", self.name, {"key": key}, self._deadline(timeout))
+    def _unschedule(self, key: str, type: str | None, timeout: Duration | None) -> Future[Any]:
+        query = {"key": key} if type is None else {"key": key, "type": type}
+        return self._backend.schedules("DELETE", self.name, query, self._deadline(timeout))
 
     def _submission(self, request: EnqueueRequest) -> Submission:
         payload, options = request.payload, request.options

@@ -117,7 +117,9 @@ class FakeBackend:
         self.jobs: dict[str, dict[str, Any]] = {}
         self.runs: dict[str, EnqueuedRun] = {}
         self.requests: dict[str, list[Accepted]] = {}
-        self.scheduled: dict[str, dict[str, Any]] = {}
+        self.scheduled: dict[str, dict[tuple[str, str], Any]] = {}
+        self.paused: set[tuple[str, str | None]] = set()
+        """Queues, or their types. A fake has no timers, so each pause lasts until it is resumed."""
         self.batches: dict[str, _Batch] = {}
         self.is_eager = self.propagates = False
         self.clients: list[BaseClient] = []
@@ -167,8 +169,8 @@ class FakeBackend:
         self._check("run", queue, fields)
         payload, key = fields.pop("payload"), submission.options.get("key")
         for run in self.runs.values() if key else ():
-            if (run.queue, run.options.get("key")) == (queue, key) and run.state in ACTIVE_STATES:
-                _check_update(run, fields)
+            is_same = (run.queue, run.type, run.options.get("key")) == (queue, fields.get("type"), key)
+            if is_same and run.state in ACTIVE_STATES:
                 return Accepted(run.id, True)
         return Accepted(self.store(queue, payload, submission.options).id, False)
 
@@ -196,7 +198,24 @@ class FakeBackend:
             raise CarillonError(f"there is no run '{run_id}'", "not-found", 404)
         return self.runs[run_id]
 
+    def _is_paused(self, run: EnqueuedRun) -> bool:
+        return (run.queue, None) in self.paused or (run.queue, run.type) in self.paused
+
+    def _control(self, queue: str, action: str, query: Mapping[str, str]) -> dict[str, Any]:
+        """Pauses, resumes or purges a queue, or one of its types."""
+        if action == "purge":
+            selector = {"job": queue, "phase": query.get("only", "waiting,delayed,retrying")}
+            selector |= {"type": query["type"]} if "type" in query else {}
+            return {"runs": FakeSelection(self, selector).respond("cancel")["changed"]}
+        held = [run for run in self.runs.values() if self._is_paused(run)]
+        (self.paused.add if action == "pause" else self.paused.discard)((queue, query.get("type")))
+        for run in held:
+            self._offer(run)
+        return {}
+
     def taker(self, run: EnqueuedRun) -> Taker | None:
+        if self._is_paused(run):
+            return None
         for worker in self.workers():
             if worker.takes(run):
                 return Taker(worker.spec.handlers[run.queue], worker.spec.loop is not None, worker.spec.loop)
@@ -295,16 +314,19 @@ class FakeBackend:
 
     def schedules(self, method: str, queue: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
         stored = self.scheduled.setdefault(queue, {})
+        selected = sorted(one for one in stored if fields.get("type") in (None, one[1]))
         if method == "DELETE":
-            return completed({"removed": stored.pop(fields["key"], None) is not None})
+            removed = [stored.pop(one) for one in selected if one[0] == fields["key"]]
+            return completed({"removed": bool(removed)})
         if method == "GET":
-            keys = sorted(key for key in stored if key.startswith(fields.get("prefix", "")))
-            return completed({"items": [stored[key] for key in keys], "next": None})
+            items = [stored[one] for one in selected if one[0].startswith(fields.get("prefix", ""))]
+            return completed({"items": items, "next": None})
         for new in fields["schedules"]:
             self._check("schedule", queue, new)
         outcomes = []
         for new in fields["schedules"]:
-            old, stored[new["key"]] = stored.get(new["key"]), new
+            identity = (new["key"], new.get("type") or "")
+            old, stored[identity] = stored.get(identity), new
             outcomes.append({"outcome": "created" if old is None else "unchanged" if old == new else "updated"})
         return completed({"schedules": outcomes})
 
@@ -314,6 +336,10 @@ class FakeBackend:
             return completed(self._add_batch(unquote(found[1]), body["runs"], loads(dumps(body["then"]))))
         if (found := re.match(r"GET /v1/batches/([^/]+)/results", line)) and found[1] in self.batches:
             return completed({"items": list(map(_batch_result, self.batches[found[1]].runs)), "next": None})
+        if found := re.fullmatch(r"POST /v1/(?:jobs|queues)/([^/]+)/(pause|resume|purge)(?:\?(.*))?", line):
+            query = dict(parse_qsl(found[3] or "", keep_blank_values=True))
+            with self._lock:
+                return completed(self._control(unquote(found[1]), found[2], query))
         if found := re.fullmatch(_SELECTOR_REQUEST, line):
             query = dict(parse_qsl(found[3] or "", keep_blank_values=True))
             with self._lock:
@@ -368,15 +394,6 @@ def _submission(fields: Mapping[str, Any]) -> Submission:
     return Submission(dumps(fields), {name: value for name, value in fields.items() if name != "payload"})
 
 
-def _check_update(run: EnqueuedRun, fields: Mapping[str, Any]) -> None:
-    """An update must not give a payload to the handler of another type. A run that has started is never updated."""
-    is_updated = fields.get("on_same_key") in ("update", "postpone") and run.state == "pending" and run.outcome is None
-    own, wanted = (f"the type {name}" if name else "no type" for name in (run.type, fields.get("type")))
-    if is_updated and own != wanted:
-        why = f"it has {own}, but the request has {wanted}"
-        raise CarillonError(f"run {run.id} cannot be updated: {why}; use on_same_key replace instead", "conflict", 409)
-
-
 def _is_final(run: EnqueuedRun) -> bool:
     """Whether the run has failed, and its own policy retries only other outcomes."""
     outcomes = (run.options.get("retry") or {}).get("on")
@@ -408,7 +425,7 @@ def _result(run: EnqueuedRun) -> Any:
     if run.state == "cancelled":
         raise run_failed(run.id, run.state, "")
     if run.outcome is None or run.state in ("pending", "snoozed"):
-        raise RuntimeError(f"{run.id} is {run.state} and would never finish: {run.queue} needs a worker that ends it")
+        raise RuntimeError(f"{run.id} is {run.state} and would never finish: {run.queue} needs a worker that ends it, and no pause")
     if run.outcome.error is not None:
         raise run_failed(run.id, run.state, run.outcome.error) from run.outcome.exception
     if run.outcome.result_omitted:

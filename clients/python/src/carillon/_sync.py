@@ -19,7 +19,7 @@ from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedu
 from ._selection import FailureQuery, Selection, Selector, format_filter
 from ._signature import HandlerFunction
 from ._spec import WorkerSpec
-from ._type_handle import BaseType, decorate
+from ._type_handle import BaseType, counts_by_phase, decorate
 
 
 def _run(workers: Sequence[WorkerHandle], shutdown_timeout: Duration | None) -> None:
@@ -179,18 +179,18 @@ class Queue[P, R](BaseQueue[P, R]):
         responses = [part.result() for part in self._save_schedules(schedules, request_timeout)]
         return [saved["outcome"] for response in responses if response for saved in response["schedules"]]
 
-    def schedules(self, *, prefix: str = "", request_timeout: Duration | None = None) -> Iterator[StoredSchedule[P]]:
+    def schedules(self, *, prefix: str = "", type: str | None = None, request_timeout: Duration | None = None) -> Iterator[StoredSchedule[P]]:
         """Iterates over the schedules in key order. `request_timeout` applies to each page."""
         cursor: str | None = ""
         while cursor is not None:
-            page = self._list_schedules(prefix, cursor, request_timeout).result()
+            page = self._list_schedules(prefix, type, cursor, request_timeout).result()
             for item in page["items"]:
                 yield StoredSchedule(item, self._payload_type)
             cursor = page["next"]
 
-    def unschedule(self, key: str, *, request_timeout: Duration | None = None) -> bool:
-        """Removes a schedule, and returns whether it existed."""
-        response = self._unschedule(key, request_timeout).result()
+    def unschedule(self, key: str, *, type: str | None = None, request_timeout: Duration | None = None) -> bool:
+        """Removes the key's schedule of `type`, or else of all types, and returns whether one existed."""
+        response = self._unschedule(key, type, request_timeout).result()
         return bool(response["removed"])
 
     def batch_results(self, batch: str, *, request_timeout: Duration | None = None) -> Iterator[BatchResult[R]]:
@@ -221,26 +221,29 @@ class Queue[P, R](BaseQueue[P, R]):
         self,
         *,
         only: Literal["waiting", "delayed", "retrying"] | None = None,
+        type: str | None = None,
         delete_payloads: bool = False,
         request_timeout: Duration | None = None,
     ) -> int:
         """Cancels the waiting, delayed and retrying runs, and returns their number. None of them starts afterwards."""
-        query = {"only": only, "delete_payloads": "true" if delete_payloads else None}
+        query = {"only": only, "type": type, "delete_payloads": "true" if delete_payloads else None}
         purge = self._call("POST", "queues/{}/purge", query, request_timeout).result()
         return int(purge["runs"])
 
     def pause(
         self,
         *,
+        type: str | None = None,
         reason: str | None = None,
         until: datetime | timedelta | str | None = None,
         request_timeout: Duration | None = None,
     ) -> None:
         """Running attempts finish. New runs are accepted, and wait until `resume` or `until`."""
-        self._call("POST", "jobs/{}/pause", {"reason": reason, "until": until}, request_timeout).result()
+        self._call("POST", "jobs/{}/pause", {"type": type, "reason": reason, "until": until}, request_timeout).result()
 
-    def resume(self, *, request_timeout: Duration | None = None) -> None:
-        self._call("POST", "jobs/{}/resume", {}, request_timeout).result()
+    def resume(self, *, type: str | None = None, request_timeout: Duration | None = None) -> None:
+        """Ends the pause of the queue, or that of one type. They are independent."""
+        self._call("POST", "jobs/{}/resume", {"type": type}, request_timeout).result()
 
     def get_run(self, run_id: str) -> Run[R]:
         """Returns a handle for a run, without sending a request."""
@@ -374,10 +377,43 @@ class _Type[**C, P, R](BaseType):
         request_timeout: Duration | None = None,
         **options: Unpack[TypeScheduleOptions],
     ) -> ScheduleOutcome:
-        """Like `Queue.schedule`. The key is unique among all schedules of the queue."""
+        """Like `Queue.schedule`. The key is unique among the schedules of this type."""
         given = self._merge({"request_timeout": request_timeout, **options})
         outcome: ScheduleOutcome = self._queue.schedule(key, schedule, payload=self._payload(payload), **given)
         return outcome
+
+    def unschedule(self, key: str, *, request_timeout: Duration | None = None) -> bool:
+        """Removes this type's schedule with the key, and returns whether it existed."""
+        return bool(self._queue.unschedule(key, type=self.name, request_timeout=request_timeout))
+
+    def pause(
+        self,
+        *,
+        reason: str | None = None,
+        until: datetime | timedelta | str | None = None,
+        request_timeout: Duration | None = None,
+    ) -> None:
+        """Holds the runs of this type, including new ones, until `resume` or `until`. Other types continue."""
+        self._queue.pause(type=self.name, reason=reason, until=until, request_timeout=request_timeout)
+
+    def resume(self, *, request_timeout: Duration | None = None) -> None:
+        self._queue.resume(type=self.name, request_timeout=request_timeout)
+
+    def purge(
+        self,
+        *,
+        only: Literal["waiting", "delayed", "retrying"] | None = None,
+        delete_payloads: bool = False,
+        request_timeout: Duration | None = None,
+    ) -> int:
+        """Like `Queue.purge`, for the runs of this type."""
+        options = {"only": only, "delete_payloads": delete_payloads, "request_timeout": request_timeout}
+        return int(self._queue.purge(type=self.name, **options))
+
+    def counts(self, *, request_timeout: Duration | None = None) -> dict[str, int]:
+        """The numbers of this type's `waiting`, `delayed`, `retrying` and `running` runs."""
+        active = self._queue.runs(type=self.name, phase="active", request_timeout=request_timeout)
+        return counts_by_phase(active.count("phase"))
 
     def get_run(self, run_id: str) -> Run[R]:
         """Returns a handle for a run, without sending a request."""

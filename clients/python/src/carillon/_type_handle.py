@@ -8,6 +8,7 @@ from typing import Any, Self, Unpack, cast
 from ._common import BaseQueue, Item
 from ._declaration import Arguments, Declaration, FunctionDeclaration
 from ._options import CallOptions, Duration, format_options, merge_options
+from ._selection import RunCount
 
 
 class BaseType:
@@ -65,6 +66,11 @@ class BaseType:
     def _arguments(self, /, *args: Any, **kwargs: Any) -> Arguments:
         assert isinstance(self._declaration, FunctionDeclaration)
         return self._declaration.arguments(*args, **kwargs)
+
+
+def counts_by_phase(count: RunCount) -> dict[str, int]:
+    found = {group["value"]: group["count"] for group in count.groups}
+    return {phase: found.get(phase, 0) for phase in ("waiting", "delayed", "retrying", "running")}
 
 
 def decorate(

@@ -198,8 +198,9 @@ class FakeCluster:
         return self._backend.retry()
 
     def clear(self) -> None:
-        """Forgets all runs and schedules. Jobs and workers stay."""
+        """Forgets all runs, schedules and pauses. Jobs and workers stay."""
         self._backend.runs.clear()
         self._backend.requests.clear()
         self._backend.scheduled.clear()
+        self._backend.paused.clear()
         self._backend.batches.clear()

@@ -59,7 +59,9 @@ async function preview(session: Session, job: string, flags: Flags): Promise<Sch
   const misses = await scanScheduleMisses(session, job, scheduleSelector(flags), (items) => {
     for (const item of flags.dryRun === true ? items : []) {
       const times = item.count === 1 ? item.first : `${item.count} times from ${item.first} to ${item.last}`;
-      print(`${isJson ? JSON.stringify({ job, ...item }) : `${job}  ${oneLine(item.key)}  ${times}`}\n`);
+      print(
+        `${isJson ? JSON.stringify({ job, ...item }) : `${job}  ${oneLine(item.key)}${item.type ? ` (${item.type})` : ''}  ${times}`}\n`,
+      );
     }
   });
   const others = excludedText([misses]);

@@ -11,6 +11,7 @@ import type { ItemOf } from '../../../client/typed-call.ts';
 import { isMigrated, OLD_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { migratedTiming } from '../../../jobs/migration.ts';
 import { hasDayCycle } from '../../../jobs/schedule/schedule.ts';
+import { escaped } from '../../../scheduler/state/model/key-parts.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
@@ -82,8 +83,11 @@ class QueueRestore {
   readonly #counts: Counts;
   /** The cluster lists schedules in the backup's order, so one pass over both finds the existing ones. */
   #existing: AsyncGenerator<ItemOf<'queue-schedules'>> | undefined;
-  #existingKey = '';
-  #batch: { readonly key: string; readonly json: string }[] = [];
+  /** Its next schedule, which has been read ahead. */
+  #next: ItemOf<'queue-schedules'> | undefined;
+  /** The types that have the latest key. Their order may differ from the backup's. */
+  #found = { key: '', types: new Set<string | undefined>() };
+  #batch: { readonly key: string; readonly type: string | undefined; readonly json: string }[] = [];
   #bytes = 0;
   #invalid = 0;
   #isRefused = false;
@@ -106,15 +110,16 @@ class QueueRestore {
     const timing = isMigrated(job) ? row.timing : migratedTiming(row, this.queue, job.defaults === OLD_DEFAULTS);
     const json = writeJson({ ...(writeSchedule({ ...row, timing }, job) as object), ...first });
     this.#bytes += Buffer.byteLength(json);
-    if (this.#batch.push({ key: row.key, json }) === SCHEDULES_MAX || this.#bytes >= BATCH_BYTES) await this.flush();
+    if (this.#batch.push({ key: row.key, type: row.terms?.type, json }) === SCHEDULES_MAX || this.#bytes >= BATCH_BYTES)
+      await this.flush();
   }
 
   async flush(): Promise<void> {
     const missing: string[] = [];
     this.#bytes = 0;
     try {
-      for (const { key, json } of this.#batch.splice(0))
-        if (await this.#exists(key)) this.#counts.kept += 1;
+      for (const { key, type, json } of this.#batch.splice(0))
+        if (await this.#exists(key, type)) this.#counts.kept += 1;
         else missing.push(json);
       if (missing.length > 0) await this.#save(missing);
     } catch (error) {
@@ -125,15 +130,16 @@ class QueueRestore {
     }
   }
 
-  async #exists(key: string): Promise<boolean> {
-    const { uid } = this.queue;
-    const wanted = keys.schedule(uid, key);
-    while (this.#existing !== undefined && this.#existingKey < wanted) {
-      const next = await this.#existing.next();
-      if (next.done) this.#existing = undefined;
-      else this.#existingKey = keys.schedule(uid, next.value.key);
+  async #exists(key: string, type: string | undefined): Promise<boolean> {
+    if (this.#found.key !== key) this.#found = { key, types: new Set() };
+    while (this.#existing !== undefined) {
+      const next: ItemOf<'queue-schedules'> | undefined = this.#next ?? (await this.#existing.next()).value;
+      this.#next = next !== undefined && escaped(next.key) > escaped(key) ? next : undefined;
+      if (this.#next !== undefined) break;
+      if (next === undefined) this.#existing = undefined;
+      else if (next.key === key) this.#found.types.add(next.type);
     }
-    return this.#existingKey === wanted;
+    return this.#found.types.has(type);
   }
 
   /** One invalid schedule fails its whole request, so the halves are then sent separately. */

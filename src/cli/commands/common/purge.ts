@@ -17,8 +17,13 @@ export async function startPurge(
   name: string,
   only: PurgedKind | null,
   deletesPayloads = false,
+  type?: string,
 ): Promise<Purge> {
-  const query = { ...(only !== null && { only }), ...(deletesPayloads && { delete_payloads: 'true' }) };
+  const query = {
+    ...(only !== null && { only }),
+    ...definedFields({ type }),
+    ...(deletesPayloads && { delete_payloads: 'true' }),
+  };
   return answerOf(await ask({ operation: 'queue-purge', name, query }));
 }
 
@@ -42,10 +47,12 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
     if (showsProgress) printProgress('');
   }
   const { finished_at, earlier_payloads } = last;
-  return { ...started, ...definedFields({ finished_at, earlier_payloads }), remaining: 0, done: true };
+  // The count of one type is exact only at the end. A later purge may have replaced this one.
+  const runs = last.started_at === started.started_at ? last.runs : started.runs;
+  return { ...started, runs, ...definedFields({ finished_at, earlier_payloads }), remaining: 0, done: true };
 }
 
-export function purgeText({ name, runs, done, earlier_payloads: earlier }: Purge): string {
+export function purgeText({ name, type, runs, done, earlier_payloads: earlier }: Purge): string {
   const deleted = earlier === undefined ? '' : `, and deleted ${pluralize(earlier, 'payload')} of earlier purges`;
-  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}${deleted}\n`;
+  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of ${type === undefined ? '' : `type ${type} of `}job ${name}${deleted}\n`;
 }

@@ -30,6 +30,7 @@ interface PauseFlags extends ClientFlags {
   readonly until?: string;
   readonly hold?: boolean;
   readonly replace?: boolean;
+  readonly type?: string;
 }
 
 const HELP = {
@@ -71,7 +72,8 @@ export function addPauseCommands(group: Command): void {
   const resume = group.command('resume').description(help.resume);
   for (const command of [pause, resume]) {
     // A shared pause would also stop the jobs that are not queues.
-    if (noun === 'queue') command.argument('<name...>', 'queue names');
+    if (noun === 'queue')
+      command.argument('<name...>', 'queue names').option('--type <type>', 'only the runs of this type');
     else
       command
         .argument('[name...]', 'job names')
@@ -79,7 +81,7 @@ export function addPauseCommands(group: Command): void {
         .option('--all', 'all jobs');
     const operation = command === pause ? 'pause' : 'resume';
     sessionAction<PauseFlags>(command, async (session, flags, ...names) => {
-      const { reason, until, label, all, replace, hold = false } = flags;
+      const { reason, until, label, all, replace, type, hold = false } = flags;
       // --label may be combined with --all, and narrows it.
       const isShared = (label ?? all) !== undefined;
       if (isShared === names.length > 0)
@@ -88,6 +90,7 @@ export function addPauseCommands(group: Command): void {
       const query = definedFields({
         reason,
         until,
+        type,
         replace: replace ? 'true' : undefined,
         ...(label === undefined && all === true ? { all: 'true' } : metadataQuery(label)),
       });
@@ -97,10 +100,14 @@ export function addPauseCommands(group: Command): void {
         const paused = await session.ask(
           hold ? { ...call, operation: 'pause', query: { ...query, hold: 'true' } } : call,
         );
-        const reply = hold && name !== undefined ? await holdRuns(session, name, paused) : paused;
+        const reply = hold && name !== undefined && type === undefined ? await holdRuns(session, name, paused) : paused;
         if (session.isJson) session.print(`${reply.text}\n`);
         else if (name === undefined) session.print(await sharedOutcome(session, operation, itemsOf(reply), label));
-        else session.print(await jobOutcome(session, operation, { noun, name }, jobIn(reply)));
+        else if (type !== undefined) session.print(await typeOutcome(session, name, type));
+        else {
+          session.print(await jobOutcome(session, operation, { noun, name }, jobIn(reply)));
+          if (operation === 'resume' && jobIn(reply).executor === 'worker') await notePausedTypes(session, name);
+        }
       });
     });
   }
@@ -137,6 +144,20 @@ async function jobOutcome(
     session.note('to hold them, repeat the command with --hold');
   }
   return `${text}\n${await activeRunsText(session, name, undefined)}`;
+}
+
+async function typeOutcome({ ask }: Session, name: string, type: string): Promise<string> {
+  const queue = answerOf(await ask({ operation: 'queue', name, query: { consistent: 'true' } }));
+  const pause = queue.paused_types?.find((one) => one.type === type)?.pause;
+  const rest = queue.paused === null ? '' : ', but the whole queue is paused';
+  return `type ${type} of queue ${name} ${pause === undefined ? `is resumed${rest}` : pauseText(pause)}\n`;
+}
+
+async function notePausedTypes({ ask, note, where }: Session, name: string): Promise<void> {
+  // The job has been resumed, even if this request fails.
+  const reply = await ask({ operation: 'queue', name }).catch(() => undefined);
+  for (const { type } of (reply && answerOf(reply).paused_types) ?? [])
+    note(`its type ${type} stays paused until: carillon queue resume ${name} --type ${type}${where}`);
 }
 
 async function sharedOutcome(

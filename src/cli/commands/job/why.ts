@@ -43,8 +43,13 @@ export async function explainSchedule(
   name: string,
   key: string,
   time: readonly string[],
+  type?: string,
 ): Promise<number> {
-  const reply = await session.ask({ operation: 'queue-schedule-why', name, query: { key, time: time.join(' ') } });
+  const reply = await session.ask({
+    operation: 'queue-schedule-why',
+    name,
+    query: { key, time: time.join(' '), ...(type && { type }) },
+  });
   const why = answerOf(reply);
   session.print(
     session.isJson

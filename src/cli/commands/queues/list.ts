@@ -42,9 +42,10 @@ function rowOf(queue: Queue, nowMs: number): readonly string[] {
   ];
 }
 
-function blockerText({ paused, blocked_by: blocker }: Queue): string {
-  if (paused === null) return blocker ?? '-';
-  const pause = paused.reason === '' ? 'paused' : `paused: ${paused.reason}`;
+function blockerText({ paused, paused_types: types = [], blocked_by: blocker }: Queue): string {
+  if (paused === null && types.length === 0) return blocker ?? '-';
+  const ofTypes = `${types.length === 1 ? `type ${types[0]?.type}` : `${types.length} types`} paused`;
+  const pause = paused === null ? ofTypes : paused.reason === '' ? 'paused' : `paused: ${paused.reason}`;
   return blocker === undefined || blocker === 'paused' ? pause : `${blocker}, ${pause}`;
 }
 

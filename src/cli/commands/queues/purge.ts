@@ -10,6 +10,7 @@ import { answerOf, type ClientFlags, type Session, sessionAction } from '../comm
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
+  readonly type?: string;
   readonly deletePayloads?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
@@ -22,6 +23,7 @@ export function addPurge(queue: Command): void {
     .description("cancel all of a job's waiting, delayed and retrying runs; running attempts continue")
     .argument('<name>', 'job name')
     .addOption(new Option('--only <kind>', 'cancel only the runs of this kind').choices(PURGED_KINDS))
+    .option('--type <type>', 'cancel only the runs of this type')
     .option(
       '--delete-payloads',
       'also delete their payloads and the large ones of earlier purges, to free disk space; the runs then cannot be repeated',
@@ -32,15 +34,24 @@ export function addPurge(queue: Command): void {
     .addHelpText('after', '\nExamples:\n  carillon queue purge mail\n  carillon queue purge mail --only delayed --yes');
   sessionAction<PurgeFlags>(
     purge,
-    async (session, { only = null, deletePayloads, dryRun, yes = false, wait }, name) => {
-      if (dryRun) return bulkAction(session, 'cancel', { job: name, phase: only ?? PURGED_KINDS.join(), dryRun });
+    async (session, { only = null, type, deletePayloads, dryRun, yes = false, wait }, name) => {
+      if (dryRun)
+        return bulkAction(session, 'cancel', {
+          job: name,
+          phase: only ?? PURGED_KINDS.join(),
+          ...(type && { type }),
+          dryRun,
+        });
       if (!yes && isInteractive()) {
-        const backlog = await readBacklog(session, name);
+        const backlog = type === undefined ? await readBacklog(session, name) : undefined;
         const runs =
           backlog === undefined ? 'the backlog' : describeBacklog(backlog, only) || 'the backlog (now empty)';
-        await confirm(`Cancel ${runs} of job ${name}?`, 'nothing was cancelled');
+        await confirm(
+          `Cancel ${runs} of ${type === undefined ? '' : `type ${type} of `}job ${name}?`,
+          'nothing was cancelled',
+        );
       }
-      const started = await startPurge(session, name, only, deletePayloads);
+      const started = await startPurge(session, name, only, deletePayloads, type);
       const last = wait ? await awaitPurge(session, started) : started;
       session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
       await noteUndo(session, last);
@@ -51,7 +62,7 @@ export function addPurge(queue: Command): void {
 
 export async function noteUndo({ ask, isJson, note, where }: Session, purge: Purge): Promise<void> {
   if (isJson || purge.runs === 0) return;
-  const command = undoPurgeCommand(purge.name, purge.started_at, purge.finished_at);
+  const command = undoPurgeCommand(purge.name, purge.started_at, purge.finished_at, purge.type);
   // A retry would omit the runs that are not yet recorded as cancelled.
   const when = purge.done ? '' : 'once it is done, and ';
   if (!purge.deletes_payloads)

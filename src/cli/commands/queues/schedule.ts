@@ -63,7 +63,10 @@ Examples:
     const saved = await save(session, name, await readSchedules(session, name, key, withPayloadFile(flags)));
     if (session.isJson) session.print(`${JSON.stringify({ schedules: saved })}\n`);
     else if (key === undefined) session.print(countsText(saved));
-    else session.print(`schedule ${oneLine(key)} is ${saved[0]?.outcome}; ${await nextText(session, name, key)}\n`);
+    else
+      session.print(
+        `schedule ${oneLine(key)} is ${saved[0]?.outcome}; ${await nextText(session, name, key, flags.type)}\n`,
+      );
     return 0;
   });
 }
@@ -117,9 +120,9 @@ function countsText(saved: Saved): string {
   return `${pluralize(saved.length, 'schedule')}: ${counts.join(', ')}\n`;
 }
 
-async function nextText({ ask }: Session, name: string, key: string): Promise<string> {
+async function nextText({ ask }: Session, name: string, key: string, type: unknown): Promise<string> {
   const reply = await ask({ operation: 'queue-schedules', name, query: { key, consistent: 'true' } });
-  const [item] = answerOf(reply).items;
+  const item = answerOf(reply).items.find((one) => one.type === type);
   return item?.next
     ? `next: ${relativeTime(item.next, Date.now(), item.zone ?? item.timezone)}`
     : 'it has no next time';

@@ -18,11 +18,14 @@ import { firesTable } from '../job/history.ts';
 import { explainSchedule } from '../job/why.ts';
 
 interface ListFlags extends ClientFlags {
+  readonly type?: string;
+  readonly untyped?: boolean;
   readonly prefix?: string;
   readonly limit?: string;
 }
 
 const LIMIT = '50';
+const WHICH_TYPE = ['--type <type>', "the schedule's run type, if several types have the key"] as const;
 const PAYLOAD_LENGTH_MAX = 60;
 
 export function addQueueSchedules(queue: Command): void {
@@ -31,11 +34,13 @@ export function addQueueSchedules(queue: Command): void {
     .description("list a queue's schedules, ordered by key")
     .argument('<name>', 'queue name')
     .option('--prefix <text>', 'only keys that start with the text')
+    .option('--type <type>', 'only schedules of this run type')
     .option('--limit <n>', `maximum number of schedules (default: ${LIMIT})`);
-  sessionAction<ListFlags>(list, async (session, { prefix, limit }, name) => {
-    const call = { operation: 'queue-schedules', name, query: definedFields({ prefix }) } as const;
+  sessionAction<ListFlags>(list, async (session, { prefix, type, limit }, name) => {
+    const call = { operation: 'queue-schedules', name, query: definedFields({ prefix, type }) } as const;
     const { items, next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? LIMIT));
-    const none = prefix ? 'no matching schedules' : 'there are no schedules: carillon queue schedule creates one';
+    const none =
+      prefix || type ? 'no matching schedules' : 'there are no schedules: carillon queue schedule creates one';
     session.print(
       session.isJson
         ? `${text}\n`
@@ -61,10 +66,16 @@ export function addQueueUnschedule(queue: Command): void {
     .command('unschedule')
     .description('remove schedules with their outcomes; runs that they have enqueued continue')
     .argument('<name>', 'queue name')
-    .argument('<key...>', 'schedule keys');
-  sessionAction(remove, (session, _flags, name, ...keys) =>
+    .argument('<key...>', 'schedule keys')
+    .option('--type <type>', 'only the schedules of this run type (default: all types)')
+    .option('--untyped', 'only the schedules without a type');
+  sessionAction<ListFlags>(remove, (session, { type, untyped }, name, ...keys) =>
     forEachItem(session, keys, async (key) => {
-      const reply = await session.ask({ operation: 'queue-unschedule', name, query: { key } });
+      const reply = await session.ask({
+        operation: 'queue-unschedule',
+        name,
+        query: { key, ...definedFields({ type, untyped: untyped ? 'true' : undefined }) },
+      });
       const { removed } = answerOf(reply);
       session.print(
         `${session.isJson ? reply.text : `schedule ${oneLine(key)} ${removed ? 'is removed' : 'does not exist'}`}\n`,
@@ -79,14 +90,21 @@ export function addQueueFires(queue: Command): void {
     .description("list a schedule's times and their outcomes, newest first")
     .argument('<name>', 'queue name')
     .argument('<key>', 'schedule key')
+    .option(...WHICH_TYPE)
     .option('--limit <n>', `maximum number of entries (default: ${LIMIT})`);
-  sessionAction<ListFlags>(fires, async (session, { limit }, name, key) => {
-    const call = { operation: 'queue-schedule-fires', name, query: { key, from: '1970-01-01T00:00:00Z' } } as const;
+  sessionAction<ListFlags>(fires, async (session, { type, limit }, name, key) => {
+    const query = { key, ...definedFields({ type }) };
+    const call = {
+      operation: 'queue-schedule-fires',
+      name,
+      query: { ...query, from: '1970-01-01T00:00:00Z' },
+    } as const;
     const { items, next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? LIMIT));
     if (session.isJson) session.print(`${text}\n`);
     else {
-      const found = answerOf(await session.ask({ operation: 'queue-schedules', name, query: { key } }));
-      session.print(firesTable(items, found.items[0]?.zone ?? found.items[0]?.timezone, 'no outcomes are recorded'));
+      const found = answerOf(await session.ask({ operation: 'queue-schedules', name, query }));
+      const own = found.items.find((item) => item.type === type) ?? found.items[0];
+      session.print(firesTable(items, own?.zone ?? own?.timezone, 'no outcomes are recorded'));
     }
     if (next !== null) noteMore(session, 'there are more; --limit shows them', limit);
     return 0;
@@ -99,9 +117,12 @@ export function addQueueWhy(queue: Command): void {
     .description("explain what happened at one of a schedule's times, or why it did not run")
     .argument('<name>', 'queue name')
     .argument('<key>', 'schedule key')
+    .option(...WHICH_TYPE)
     .argument(
       '[time...]',
       "a timestamp, or 08:00 for the most recent 08:00 in the schedule's time zone (default: the latest scheduled time)",
     );
-  sessionAction(why, (session, _flags, name, key, ...words) => explainSchedule(session, name, key, words));
+  sessionAction<ListFlags>(why, (session, { type }, name, key, ...words) =>
+    explainSchedule(session, name, key, words, type),
+  );
 }

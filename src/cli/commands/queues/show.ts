@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
+import { reasonSuffix } from '../../../jobs/pause.ts';
 import { describeRetention } from '../../../jobs/runs/retention-text.ts';
 import { oneLine, relativeTime, table } from '../common/output.ts';
 import { answerOf, type ClientFlags, sessionAction } from '../common/session.ts';
@@ -14,7 +15,10 @@ export function addQueueShow(queue: Command): void {
       .command('show')
       .description('show the depth, throughput and workers of a queue, and what its oldest run is waiting for')
       .argument('<name>', 'the name of a queue or any other job')
-      .addHelpText('after', '\nFor a past period, such as last night, see carillon queue history.'),
+      .addHelpText(
+        'after',
+        '\nFor a past period, such as last night, see carillon queue history.\nFor the runs of one type: carillon run count --job NAME --type TYPE --by phase',
+      ),
     async ({ ask, isJson, print, where }, _flags, name) => {
       const reply = await ask({ operation: 'queue', name });
       const job = isJson ? undefined : answerOf(await ask({ operation: 'get', name }));
@@ -31,6 +35,7 @@ function queueText(queue: WholeQueue, retention: string, nowMs: number, where: s
     queue: queue.name,
     executor: queue.executor,
     paused: paused === null ? undefined : `${relativeTime(paused.since, nowMs)} ${paused.reason}`.trim(),
+    'paused types': queue.paused_types?.map(({ type, pause }) => `${type}${reasonSuffix(pause.reason)}`).join(', '),
     waiting: queue.waiting,
     delayed: queue.delayed,
     running: queue.running,

@@ -57,9 +57,9 @@ export class TypeLanes {
     return type !== NO_TYPE && this.#positions.delete(type);
   }
 
-  /** Returns the oldest unreserved wait that passes the filter. */
-  first(filter: TypeFilter, isReserved: (wait: WaitId) => boolean): WaitId | undefined {
-    for (let position = this.#earliest(filter); position !== undefined; position = this.#earliest(filter)) {
+  /** Returns the oldest unreserved wait that passes the filter, and whose type is not `held`. */
+  first(filter: TypeFilter, isReserved: (wait: WaitId) => boolean, held?: ReadonlySet<string>): WaitId | undefined {
+    for (let position = this.#earliest(filter, held); position !== undefined; position = this.#earliest(filter, held)) {
       const { prefix, order } = position;
       if (order === LAST) return undefined;
       let entry = firstIn(this.#state, this.#uid, prefix, prefix + order);
@@ -71,15 +71,15 @@ export class TypeLanes {
     return undefined;
   }
 
-  #earliest(filter: TypeFilter): Position | undefined {
+  #earliest(filter: TypeFilter, held: ReadonlySet<string> | undefined): Position | undefined {
     let top = this.#byOrder.peek() as Position;
     for (; this.#positions.get(top.type) !== top; top = this.#byOrder.peek() as Position) this.#byOrder.pop();
-    if (filter === undefined || filter.some((types) => types.has(top.type))) return top;
+    if (!held?.has(top.type) && (filter === undefined || filter.some((types) => types.has(top.type)))) return top;
     let earliest: Position | undefined;
-    for (const types of filter) {
-      for (const type of types.size < this.#positions.size ? types : this.#positions.keys()) {
+    for (const types of filter ?? [this.#positions]) {
+      for (const type of types.size < this.#positions.size ? types.keys() : this.#positions.keys()) {
         const position = this.#positions.get(type);
-        if (position !== undefined && position.order < (earliest?.order ?? LAST) && types.has(type))
+        if (position !== undefined && position.order < (earliest?.order ?? LAST) && types.has(type) && !held?.has(type))
           earliest = position;
       }
     }

@@ -12,9 +12,11 @@
  */
 
 import { partsOfRun } from '../../../jobs/ids.ts';
+import { activeTypePauses } from '../../../jobs/pause.ts';
 import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
 import type { Cause } from '../../../jobs/run.ts';
-import { jobRow, withPlacement } from '../../state/core/apply-context.ts';
+import { jobRow, statusRow, withPlacement } from '../../state/core/apply-context.ts';
+import { isPurged } from '../../state/core/purged-runs.ts';
 import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { JobRow } from '../../state/model/rows.ts';
@@ -68,11 +70,13 @@ export class WaitQueue {
   readonly #asleep = new Map<string, Lane>();
   /** By common lane, while it has runs with a type. */
   readonly #typed = new Map<string, TypeLanes>();
-  /** By job uid: the sum of their sizes. */
-  readonly #typeCounts = new Map<string, number>();
+  /** By job uid and type: the number of common lanes that have the type. */
+  readonly #typeCounts = new Map<string, Map<string, number>>();
   readonly #yielded = new WeakSet<Head>();
   #wokenMs = 0;
   #hasChanged = false;
+  /** The time of the current pass. */
+  #nowMs = 0;
 
   constructor(state: State, reservations: Pick<Reservations, 'has'>, roster: Pick<Roster, 'typesOfWorkers'>) {
     this.#roster = roster;
@@ -97,7 +101,7 @@ export class WaitQueue {
       types = new TypeLanes(this.#state, uid, lane.id);
       this.#typed.set(keyOf(lane), types);
     }
-    if (types?.add(typeOfLane(id), timeText(fromMs))) this.#countType(uid, 1);
+    if (types?.add(typeOfLane(id), timeText(fromMs))) this.#countType(uid, typeOfLane(id), 1);
     this.#wake(lane);
   }
 
@@ -106,9 +110,9 @@ export class WaitQueue {
     return this.#typesOf(lane)?.size ?? 0;
   }
 
-  /** A type counts once for each common lane that has it. */
+  /** A type counts once, however many priorities or node selections its runs have. */
   countTypesOfJob(uid: string): number {
-    return this.#typeCounts.get(uid) ?? 0;
+    return this.#typeCounts.get(uid)?.size ?? 0;
   }
 
   hasAnyType(lane: Lane, types: ReadonlySet<string>): boolean {
@@ -127,7 +131,7 @@ export class WaitQueue {
     if (!this.#isEmpty({ uid, id })) return;
     const lane = { uid, id: commonLaneOf(id) };
     const types = this.#typesOf(lane);
-    if (types?.delete(typeOfLane(id))) this.#countType(uid, -1);
+    if (types?.delete(typeOfLane(id))) this.#countType(uid, typeOfLane(id), -1);
     if (types?.size === 0) this.#typed.delete(keyOf(lane));
     if (types?.size || (lane.id !== id && !this.#isEmpty(lane))) return;
     this.#asleep.delete(keyOf(lane));
@@ -146,6 +150,7 @@ export class WaitQueue {
 
   /** Returns the priorities with lanes to examine, highest first. */
   priorities(nowMs: number): number[] {
+    this.#nowMs = nowMs;
     const sleepMs = Math.max(SLEEP_MS, this.#asleep.size * SLEEP_MS_PER_LANE);
     if (nowMs >= Math.min(this.nextMs, this.#wokenMs + sleepMs)) this.#wakeAll(nowMs);
     return [...this.#awake.keys()].sort((left, right) => right - left);
@@ -281,30 +286,49 @@ export class WaitQueue {
 
   /**
    * Yields the waits whose types are among `types`, or else have a free slot. If there are none, it yields the oldest
-   * wait, so that the pass learns what blocks the lane.
+   * wait, so that the pass learns what blocks the lane. It omits held types, which would put the other types to sleep.
    */
-  *#merge(lanes: TypeLanes, { job }: JobRow, types: ReadonlySet<string> | undefined): Generator<WaitId, undefined> {
+  *#merge(
+    lanes: TypeLanes,
+    { uid, job }: JobRow,
+    types: ReadonlySet<string> | undefined,
+  ): Generator<WaitId, undefined> {
     const isReserved = (id: WaitId): boolean => this.#isReserved(id);
-    const oldest = lanes.first(undefined, isReserved);
+    const held = this.#heldTypes(lanes, uid);
+    const oldest = lanes.first(undefined, isReserved, held);
     if (oldest === undefined) return;
     const placed = withPlacement(job, findRun(this.#state, oldest.run)?.change);
     const readFilter = () => (types === undefined ? this.#roster.typesOfWorkers(placed, 'free') : [types]);
     let filter = readFilter();
-    let id: WaitId | undefined = lanes.first(filter, isReserved) ?? oldest;
+    let id: WaitId | undefined = lanes.first(filter, isReserved, held) ?? oldest;
     while (id !== undefined) {
       yield id;
       const blocked: WaitId | undefined = isReserved(id) ? undefined : id;
       // The workers of its type may have filled up since the filter was read.
       if (blocked !== undefined) filter = readFilter();
-      id = lanes.first(filter, isReserved);
+      id = lanes.first(filter, isReserved, held);
       if (id?.run === blocked?.run) return;
     }
   }
 
-  #countType(uid: string, change: 1 | -1): void {
-    const count = this.countTypesOfJob(uid) + change;
-    if (count === 0) this.#typeCounts.delete(uid);
-    else this.#typeCounts.set(uid, count);
+  /** The types that are paused, or whose runs in this lane are being purged. */
+  #heldTypes(lanes: TypeLanes, uid: string): ReadonlySet<string> | undefined {
+    const status = statusRow(this.#state, uid);
+    const purgedType = status.purge?.cursor ? status.purge.runType : undefined;
+    if (status.typePauses === null && purgedType === undefined) return undefined;
+    const held = new Set(activeTypePauses(status, this.#nowMs).flatMap(({ runType }) => runType ?? []));
+    if (purgedType === undefined) return held;
+    const head = lanes.first([new Set([purgedType])], (id) => this.#isReserved(id));
+    const run = head && findRun(this.#state, head.run);
+    return run !== undefined && isPurged(this.#state, run) ? held.add(purgedType) : held;
+  }
+
+  #countType(uid: string, type: string, change: 1 | -1): void {
+    const counts = this.#typeCounts.getOrInsertComputed(uid, () => new Map());
+    const count = (counts.get(type) ?? 0) + change;
+    if (count === 0) counts.delete(type);
+    else counts.set(type, count);
+    if (counts.size === 0) this.#typeCounts.delete(uid);
   }
 
   #typesOf(lane: Lane): TypeLanes | undefined {

@@ -11,9 +11,9 @@ import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts'
 import { currentVersions } from '../../state/cluster/records.ts';
 import type { State } from '../../state/core/state.ts';
 import { hasFeature } from '../../state/model/feature-level.ts';
-import { keys } from '../../state/model/row-keys.ts';
+import { scheduleName } from '../../state/model/key-parts.ts';
 import type { JobRow } from '../../state/model/rows.ts';
-import { findSchedule, scheduleSummary } from '../../state/model/schedule-lookup.ts';
+import { findSchedule, idOfSchedule, scheduleSummary } from '../../state/model/schedule-lookup.ts';
 import {
   jobOfSchedule,
   type KeyedStep,
@@ -43,7 +43,7 @@ export interface Planning {
  */
 export function planStep(planning: Planning, row: ScheduleRow): KeyedStep {
   const { state, queue, nowMs } = planning;
-  const { key, generation, cursorMs, timing, zone } = row;
+  const { generation, cursorMs, timing, zone } = row;
   const job = jobOfSchedule(queue.job.name, row);
   const source = sourceOf(planning, job, row);
   const isEdited = !isSameJson(row.inherited, inheritedFrom(queue, timing));
@@ -54,7 +54,7 @@ export function planStep(planning: Planning, row: ScheduleRow): KeyedStep {
     : null;
   const untilMs = changes === null ? nowMs : Math.min(nowMs, Math.max(cursorMs, ...changes));
   const { links, restMs } = linksUntil(planning, { job, source, row }, untilMs);
-  const step = (next: NextTime): KeyedStep => ({ key, generation, cursorMs, links, ...next });
+  const step = (next: NextTime): KeyedStep => ({ ...idOfSchedule(row), generation, cursorMs, links, ...next });
   if (changes === null) return step(nextTime(job, { ...source, cursorMs: links.at(-1)?.lastMs ?? source.cursorMs }));
   // It stays due even if the rest is skipped, because `apply` rejects a future time from the old calendar.
   if (restMs !== null) return step({ nextMs: restMs });
@@ -67,12 +67,13 @@ export function planPuts(planning: Planning, wanted: readonly QueueSchedule[]): 
   const puts = new Map<string, SchedulePut>();
   let work = 0;
   for (const schedule of wanted) {
-    const rowKey = keys.schedule(queue.uid, schedule.key);
-    if (work >= SCHEDULES_PER_ENTRY || puts.has(rowKey)) break;
-    const row = findSchedule(state, queue.uid, schedule.key);
+    const { key, terms: { type } = {} } = schedule;
+    const id = scheduleName({ key, variant: hasFeature(state, 'typed-keys') ? type : undefined });
+    if (work >= SCHEDULES_PER_ENTRY || puts.has(id)) break;
+    const row = findSchedule(state, queue.uid, key, type);
     const step = hasTiming(planning, row, schedule) ? null : planTiming(planning, schedule, row);
     if (step === undefined) break;
-    puts.set(rowKey, step === null ? schedule : { step, ...schedule });
+    puts.set(id, step === null ? schedule : { step, ...schedule });
     work += workOf(row ?? schedule, step?.links ?? []);
   }
   return [...puts.values()];

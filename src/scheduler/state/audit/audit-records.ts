@@ -1,4 +1,5 @@
 /** Derives audit records by comparing the rows before and after a client command. */
+
 import { definedFields } from '../../../base/defined-fields.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { type Job, type ShortJob, shortJob } from '../../../jobs/job.ts';
@@ -11,6 +12,7 @@ import { jobNamed, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange, Result } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -52,7 +54,9 @@ export function changesOf(
   if (result.type === 'schedules' && (command.type === 'put-schedules' || command.type === 'remove-schedule')) {
     const listed: readonly { readonly key: string }[] = 'puts' in command ? command.puts : [command];
     const changed = listed.filter((_, place) => (result.outcomes[place] ?? 'unchanged') !== 'unchanged');
-    const after = changed.length === 1 ? { key: changed[0]?.key } : { schedules: changed.length };
+    const type = 'puts' in command ? command.puts.find((put) => put === changed[0])?.terms?.type : command.runType;
+    const typed = type !== undefined && hasFeature(state, 'typed-keys') && { type };
+    const after = changed.length === 1 ? { key: changed[0]?.key, ...typed } : { schedules: changed.length };
     return changed.length === 0 ? [] : [{ operation, about: command.name, after }];
   }
   if (command.type === 'backfill-schedules' && result.type === 'schedules') {
@@ -69,7 +73,11 @@ export function changesOf(
     return [{ operation, about: command.name, after: { range } }];
   }
   if (command.type === 'purge-queue' && result.type === 'job') {
-    const after = { ...(command.only === null ? {} : { only: command.only }), runs: result.job.purge?.runs ?? 0 };
+    const after = {
+      ...(command.only === null ? {} : { only: command.only }),
+      ...(command.ofType && { type: command.ofType.runType }),
+      runs: result.job.purge?.runs ?? 0,
+    };
     return [{ operation, about: command.name, after }];
   }
   if (result.type === 'workflow') {
@@ -211,15 +219,26 @@ function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | 
 }
 
 function pauseOf(state: State, of: PauseChange['of']): AuditedFields | undefined {
-  const pause = of.type === 'job' ? ownPause(state, of.name) : sharedPause(state, of);
+  const pause = of.type === 'job' ? ownPause(state, of) : sharedPause(state, of);
   // A pause ended by this entry counts as over.
   if (pause === undefined || hasPauseEnded(pause, state.meta.loggedMs)) return undefined;
-  return { reason: pause.reason, untilMs: pause.untilMs, ...(pause.isHolding && { hold: true }) };
+  return {
+    reason: pause.reason,
+    untilMs: pause.untilMs,
+    ...(pause.isHolding && { hold: true }),
+    ...(pause.runType && { type: pause.runType }),
+  };
 }
 
-function ownPause(state: State, name: string): Pause | undefined {
+function ownPause(
+  state: State,
+  { name, runType }: Extract<PauseChange['of'], { readonly type: 'job' }>,
+): Pause | undefined {
   const row = jobNamed(state, name);
-  return row && (statusRow(state, row.uid).paused ?? undefined);
+  const status = row && statusRow(state, row.uid);
+  return runType === undefined
+    ? (status?.paused ?? undefined)
+    : status?.typePauses?.find((one) => one.runType === runType);
 }
 
 function sharedPause(state: State, of: Exclude<PauseChange['of'], { readonly type: 'job' }>): Pause | undefined {

@@ -145,7 +145,9 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   if (job.job.disabled && triggersOf(job.job).isScheduled)
     return { ...row, blocker: { code: 'not-found', message: `job '${row.job}' is disabled: enable it first` } };
   // Like a manual run, a backfill passes a pause that was already in effect.
-  if (activePauses(state, job.uid, loggedMs).some(({ sinceMs }) => sinceMs > acceptedMs))
+  if (
+    activePauses(state, job.uid, loggedMs).some(({ sinceMs, runType }) => runType === undefined && sinceMs > acceptedMs)
+  )
     return { ...row, blocker: 'paused' };
   // The job may have been edited since the backfill was accepted.
   const blocker = backfillRefusal(job.job, overrides);

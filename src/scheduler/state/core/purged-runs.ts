@@ -46,13 +46,17 @@ export function trackForPurge(state: State, run: RunRow, before: RunPhase | unde
 /** Returns a value that keeps the run out of the lanes that a purge in progress has blocked, or undefined. */
 export function purgeTrait(source: Source, run: Run & Partial<Phase>): number | undefined {
   const purge = activePurge(source, run.id);
-  const blocksLanes = purge !== undefined && (purge.only ?? 'waiting') === 'waiting';
+  const blocksLanes = purge !== undefined && (purge.only ?? 'waiting') === 'waiting' && hasPurgedType(purge, run);
   return blocksLanes && !(run.phase === 'waiting' && mayBePurged(purge, run)) ? purge.index : undefined;
 }
 
 /** Whether the run is older than the purge, and has not changed its phase since. */
-function mayBePurged({ index, lastGroup }: QueuePurge, { group, sparedBy }: Run): boolean {
-  return sparedBy !== index && BigInt(group) <= BigInt(lastGroup);
+function mayBePurged(purge: QueuePurge, run: Run): boolean {
+  return hasPurgedType(purge, run) && run.sparedBy !== purge.index && BigInt(run.group) <= BigInt(purge.lastGroup);
+}
+
+export function hasPurgedType({ runType }: Pick<QueuePurge, 'runType'>, { options }: Pick<Run, 'options'>): boolean {
+  return runType === undefined || runType === options?.type;
 }
 
 /** Makes the leader propose `continue-purge` for the job. Returns false if the list is full. */

@@ -7,7 +7,7 @@ import { containUnlessSuspended } from '../core/quarantine.ts';
 import type { Command, JobMigration } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
+import { scheduleAt, scheduleSummary } from '../model/schedule-lookup.ts';
 import type { ScheduleFire } from '../model/schedule-rows.ts';
 import { putSchedule } from '../schedules/apply-schedules.ts';
 import { reportMisses } from '../schedules/fire-schedules.ts';
@@ -50,7 +50,7 @@ export function migrateSchedules(
   if (queue === undefined) return;
   const recorded: ScheduleFire[] = [];
   for (const put of puts) {
-    const row = findSchedule(state, uid, put.key);
+    const row = scheduleAt(state, uid, put);
     if (row?.generation !== put.step.generation) continue;
     const { by, change: overrides, terms: options } = row;
     const asAuthor = { ...applying, signature: by === undefined ? {} : { by } };

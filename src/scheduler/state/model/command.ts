@@ -24,6 +24,7 @@ import type {
   RequestKey,
   VersionCondition,
 } from './intent.ts';
+import type { ScheduleId } from './key-parts.ts';
 import type { ClockJump, ClusterShortage } from './meta-fields.ts';
 import type { NodeRow } from './rows.ts';
 import type { KeyedStep, PlannedWith, SchedulePut } from './schedule-rows.ts';
@@ -326,7 +327,7 @@ export interface JobMigration {
   readonly replan?: Replan;
 }
 
-export type TimingMigration = Required<Pick<SchedulePut, 'key' | 'timing' | 'step'>>;
+export type TimingMigration = ScheduleId & Required<Pick<SchedulePut, 'timing' | 'step'>>;
 
 /** Maximum items, targets and results per command, so that none overflows a log entry or stalls a server. */
 export const COMMAND_ITEMS_MAX = 200;

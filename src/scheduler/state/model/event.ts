@@ -7,6 +7,7 @@ import type { AttemptOutcome } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { FinishedRun, Result } from './intent.ts';
+import type { ScheduleId } from './key-parts.ts';
 import type { JobRow } from './rows.ts';
 import type { RunRow, Wait } from './run-row.ts';
 import type { ScheduleFire } from './schedule-rows.ts';
@@ -28,7 +29,7 @@ export type StateEvent =
       readonly isTrigger?: true;
     }
   /** The same for a queue schedule. `ran` means that the run was enqueued, and no second event follows. */
-  | ({ readonly type: 'schedule-fired'; readonly uid: string; readonly key: string } & ScheduleFire)
+  | ({ readonly type: 'schedule-fired'; readonly uid: string } & ScheduleId & ScheduleFire)
   | { readonly type: 'waiting'; readonly wait: Wait }
   /** A timer is set to `atMs`, or removed if that is null. */
   | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }

@@ -108,7 +108,7 @@ export type DirectIntent =
   | ReportIncidents
   | ({ readonly type: 'promote-runs' } & PromoteRuns)
   | ({ readonly type: 'act-on-runs' } & ActOnRuns)
-  | { readonly type: 'remove-schedule'; readonly name: string; readonly key: string }
+  | { readonly type: 'remove-schedule'; readonly name: string; readonly key: string; readonly runType?: string }
   /** Records webhook deliveries that started no run. */
   | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
   | NoteStream
@@ -128,6 +128,8 @@ export type DirectIntent =
       readonly type: 'purge-queue';
       readonly name: string;
       readonly only: PurgedKind | null;
+      /** Only the runs of this type. No counter has their number, so the server has counted them, as far as it could. */
+      readonly ofType?: { readonly runType: string; readonly runs: number };
       readonly evictsPayloads?: true;
     }
   | { readonly type: 'cancel-workflow'; readonly workflow: string }
@@ -300,9 +302,9 @@ export interface WorkflowChange {
 }
 
 export interface PauseChange {
-  /** One job by name, all jobs with a label, or all jobs. */
+  /** One job by name or one of its run types, all jobs with a label, or all jobs. */
   readonly of:
-    | { readonly type: 'job'; readonly name: string }
+    | { readonly type: 'job'; readonly name: string; readonly runType?: string }
     | { readonly type: 'label'; readonly label: Label }
     | { readonly type: 'all' };
   /** Null ends the pause. */

@@ -96,7 +96,7 @@ export interface DeadlineRow {
   readonly type: 'deadline';
 }
 
-/** `key/<uid>/<hash of the key>`: the run that holds the key, as `<cause><key>`. */
+/** `key/<uid>/<hash of the key>[<hash of the type>]`: the run that holds the key, as `<cause><key>`. */
 export interface RunKeyRow {
   readonly type: 'key';
   readonly run: string;

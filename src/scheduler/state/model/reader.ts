@@ -46,6 +46,7 @@ export function jobView(
     missed: newestMiss(source, row.uid, status.fireHead),
     paused: longestPause(pausesOf(row.job, status.paused, source.pauses)),
     ...(status.paused?.isHolding === true && { hold: status.paused }),
+    ...(status.typePauses !== null && { typePauses: status.typePauses }),
     ...(status.startedRuns > 0 ? { startedRuns: status.startedRuns } : {}),
     ...(row.by === undefined ? {} : { by: row.by }),
     ...(status.taken === null ? {} : { taken: status.taken }),

@@ -41,9 +41,11 @@ export function overlapRefusal(
 function serialKeyOf(
   source: IndexSource,
   { uid, job }: JobRow,
-  { line, schedule, cause }: Partial<RunRow> = {},
+  { line, schedule, cause, options }: Partial<RunRow> = {},
 ): string | undefined {
   if (!forbidsOverlap(job) || line) return undefined;
   if (schedule === undefined) return cause === CAUSE.hand && isManualOnly(job) ? undefined : '';
-  return job.concurrency === 'forbid' && findSchedule(source, uid, schedule)?.timing.inherit ? schedule : undefined;
+  return job.concurrency === 'forbid' && findSchedule(source, uid, schedule, options?.type)?.timing.inherit
+    ? schedule
+    : undefined;
 }

@@ -5,7 +5,7 @@
 import { cacheLast } from '../../../base/cache-last.ts';
 import { parseUid, partsOfRun, uidFromKey, uidKey } from '../../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
-import { escaped, padded } from './key-parts.ts';
+import { escaped, padded, scheduleName } from './key-parts.ts';
 import type { StateRow } from './state-row.ts';
 import type { Slot, WorkflowList } from './workflow-rows.ts';
 
@@ -51,11 +51,15 @@ export const ROW_KINDS = {
     feed: 'job',
   }),
   purge: ofJob('purge', 'purged', (uid: string) => `purge/${uidKey(uid)}`),
-  schedule: ofJob('schedule', 'purged', (uid: string, key: string) => `schedule/${uidKey(uid)}/${escaped(key)}`, {
-    feed: 'job',
-  }),
+  schedule: ofJob(
+    'schedule',
+    'purged',
+    (uid: string, key: string, variant?: string) => `schedule/${uidKey(uid)}/${scheduleName({ key, variant })}`,
+    { feed: 'job' },
+  ),
   schedules: ofJob('schedules', 'purged', (uid: string) => `schedules/${uidKey(uid)}`),
   schedulesDue: ofJob('index', 'purged', (uid: string) => `schedules-due/${uidKey(uid)}`),
+  scheduleVariants: ofJob('index', 'purged', (uid: string) => `schedule-variants/${uidKey(uid)}`),
 
   // Runs.
   run: ofJob('run', 'purged', keyOfRun, { feed: 'job' }),

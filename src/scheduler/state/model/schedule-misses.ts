@@ -1,6 +1,7 @@
 /** The missed times of queue schedules: their tally in the queue's summary, and the intent that backfills them. */
 
 import { DAY_MS } from '../../../base/time-units.ts';
+import type { ScheduleId } from './key-parts.ts';
 import type { MissView } from './views.ts';
 
 /** A missed time needs attention for this many days. It can be backfilled for as long as its history is retained. */
@@ -12,8 +13,7 @@ export interface MissedDay extends MissView {
 }
 
 /** Consecutive times of one range in a schedule's history. It applies only while that range is unchanged. */
-export interface BackfillSlice {
-  readonly key: string;
+export interface BackfillSlice extends ScheduleId {
   readonly range: Pick<MissView, 'firstMs' | 'lastMs' | 'count'> & { readonly generation: number };
   /** The range's times before the slice, if any. */
   readonly before?: Pick<MissView, 'lastMs' | 'count'> | undefined;

@@ -1,5 +1,6 @@
 /**
  * Queue schedules: keyed schedules that enqueue runs of one job. Each is a single row, with its cursor and history.
+ * Schedules of different run types may have the same key (`schedule-lookup.ts`).
  *
  *   schedule/<uid>/<key> ──► schedules-due/<uid> ──earliest──► one timer of the job ──► end-delays, with the leader's steps
  */
@@ -11,12 +12,15 @@ import type { EnqueueOptions, RunOptions } from '../../../jobs/runs/enqueue-opti
 import type { PlannedFire } from '../../../jobs/schedule/catch-up.ts';
 import type { Inherited } from '../../../jobs/schedule/inheritance.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
+import type { ScheduleId } from './key-parts.ts';
 import type { FireRow } from './rows.ts';
 import type { BackfillProgress, MissedDay } from './schedule-misses.ts';
 import type { MissView } from './views.ts';
 
 export const SCHEDULES_PER_ENTRY = 200;
 export const SCHEDULES_PER_QUEUE_MAX = 10_000_000;
+/** One entry removes the schedules of all types that have a key. */
+export const SCHEDULES_PER_KEY_MAX = 100;
 
 /** The job fields that a schedule can set. */
 export const TIMING_FIELDS = [
@@ -56,9 +60,10 @@ export interface NextTime {
   readonly delayMs?: number | undefined;
 }
 
-/** `schedule/<uid>/<escaped key>`. `by` is the last editor. */
+/** `schedule/<uid>/<escaped key>[ <escaped variant>]`. `by` is the last editor. */
 export interface ScheduleRow
   extends Omit<QueueSchedule, 'anchorMs'>,
+    Pick<ScheduleId, 'variant'>,
     ScheduleSettings,
     Inheriting,
     NextTime,
@@ -146,7 +151,7 @@ export interface ScheduleStep extends NextTime {
   readonly opening?: ScheduleSettings & Inheriting & { readonly fromMs: number };
 }
 
-export type KeyedStep = ScheduleStep & Pick<QueueSchedule, 'key'>;
+export type KeyedStep = ScheduleStep & ScheduleId;
 
 /** It has no `step` if its timing is unchanged. */
 export type SchedulePut = QueueSchedule & { readonly step?: ScheduleStep };

@@ -82,6 +82,8 @@ export interface StatusRow extends ResultSummary {
   readonly children: readonly string[];
   /** The job's own pause. An ended pause stays until the next scheduled time after it. */
   readonly paused: Pause | null;
+  /** The pauses of single run types. Those that have ended by time stay until the next change. */
+  readonly typePauses: readonly Pause[] | null;
   /** Notification state. */
   readonly told: NotificationState | null;
   /** The time of the job's row in `check/…`. */
@@ -172,6 +174,8 @@ export interface QueuePurge extends Attributed {
   readonly index: number;
   readonly sinceMs: number;
   readonly only: PurgedKind | null;
+  /** It selects only the runs of this type, and `runs` is an estimate. */
+  readonly runType?: string;
   /** The `group` of the job's newest run when the purge began. */
   readonly lastGroup: string;
   readonly runs: number;
@@ -311,6 +315,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   restoredStatistics: null,
   lastDroppedMs: null,
   lastDeletionMs: null,
+  typePauses: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

@@ -16,8 +16,10 @@ import { type KeyOfKind, keys } from './row-keys.ts';
 import { hasExpired } from './run-expiry.ts';
 import { findRun } from './run-lookup.ts';
 import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
+import { findSchedule } from './schedule-lookup.ts';
 import { type IndexSource, readIndex } from './sorted-index.ts';
 import type { ParentRunEnd } from './status-row.ts';
+import { hasTypedKeys } from './typed-keys.ts';
 import type { Origin } from './workflow-rows.ts';
 import { viaOf } from './workflow-views.ts';
 
@@ -88,11 +90,18 @@ export function unitOfRun(source: IndexSource, run: Run): string | undefined {
   if (scheduledAtMs !== null)
     return schedule === undefined
       ? unitOfTime(source, partsOfRun(id)[0], scheduledAtMs, run)
-      : withHash(scheduledAtMs, { schedule });
+      : withHash(scheduledAtMs, { schedule, variant: variantOf(source, run, schedule) });
   const joined = unitOfJoin(source, run);
   if (joined !== undefined) return joined;
   const root = workflow && unitOfWorkflow(source, workflow.id);
   return workflow && root && withHash(`${root}+${partsOfRun(workflow.id)[0]}`, { branch: workflow.branch });
+}
+
+/** Tells apart the schedules that share a key. The first one keeps the units that it had before level 18. */
+function variantOf(source: IndexSource, { id, options }: Run, key: string): string | undefined {
+  if (!hasTypedKeys(source)) return undefined;
+  const row = findSchedule(source, partsOfRun(id)[0], key, options?.type);
+  return row === undefined ? options?.type : row.variant;
 }
 
 /** A step that descends from several workflow runs has `<earliest time>&.<hash of their roots and units>`. */

@@ -46,6 +46,8 @@ export interface JobView extends Attributed, ResultSummary {
   readonly taken?: Acknowledgement;
   /** The job's own pause, if it has `hold`. `paused` may be a longer, shared pause. */
   readonly hold?: Pause;
+  /** The pauses of single run types, which may have ended. */
+  readonly typePauses?: readonly Pause[];
   /** Only in the result of an edit, and never stored: see `releasesHeldRuns`. */
   readonly hasReleasedRuns?: true;
   readonly quarantine?: Quarantine;

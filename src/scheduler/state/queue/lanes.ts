@@ -91,6 +91,6 @@ function retryTraits(job: Job, run: Run, { ordinal, node, avoid, tries, needsUni
 function latestPauseMs(state: State, row: JobRow, run: Run): number | undefined {
   if (!mayPassPause(run)) return undefined;
   const pauses = pausesOfJob(state, row, statusRow(state, row.uid), state.meta.loggedMs);
-  const earlier = pauses.filter(({ sinceMs }) => sinceMs <= run.createdMs);
+  const earlier = pauses.filter(({ sinceMs, runType }) => runType === undefined && sinceMs <= run.createdMs);
   return earlier.length === 0 ? undefined : Math.max(...earlier.map(({ sinceMs }) => sinceMs));
 }

@@ -1,13 +1,22 @@
 /**
  * Decides which waiting runs a pause defers: all runs older than the pause, including their retries. A manual run
  * started during the pause proceeds, unless the pause has `hold`, the job has `on_pause: hold`, or the run is the
- * follow-up of a batch. Disabling a job defers its runs in the same way.
+ * follow-up of a batch. Disabling a job defers its runs in the same way. The pause of a run type holds all runs of
+ * that type.
  */
 
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
-import { hasPauseEnded, type Label, type Pause, pausesOf, type SharedPause } from '../../../jobs/pause.ts';
+import {
+  activeTypePauses,
+  hasPauseEnded,
+  type Label,
+  type Pause,
+  pausesOf,
+  type SharedPause,
+  TYPE_PAUSES_MAX,
+} from '../../../jobs/pause.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import {
   type Applied,
@@ -31,6 +40,7 @@ import type { PauseView } from '../model/views.ts';
 
 type ActivePause = PauseView & { readonly isDisabled?: true };
 
+/** Includes the pauses of single run types. */
 export function activePauses(source: RowSource, uid: string, nowMs: number): readonly ActivePause[] {
   const [row, status] = [jobRow(source, uid), findStatus(source, uid)];
   return row === undefined || status === undefined ? [] : pausesOfJob(source, row, status, nowMs);
@@ -38,12 +48,15 @@ export function activePauses(source: RowSource, uid: string, nowMs: number): rea
 
 export function pausesOfJob(source: RowSource, row: JobRow, status: StatusRow, nowMs: number): readonly ActivePause[] {
   const pauses = pausesOf(row.job, status.paused, source.pauses).filter((pause) => !hasPauseEnded(pause, nowMs));
+  if (status.typePauses !== null) pauses.push(...activeTypePauses(status, nowMs));
   if (!row.job.disabled) return pauses;
   return [...pauses, { sinceMs: row.openedMs, untilMs: null, reason: 'the job is disabled', isDisabled: true }];
 }
 
 /** Returns the pause that defers the run longest, out of those from `activePauses`. */
-export function pauseOfRun({ onPause }: Job, run: RunRequest, pauses: readonly ActivePause[]): ActivePause | null {
+export function pauseOfRun({ onPause }: Job, run: RunRequest, all: readonly ActivePause[]): ActivePause | null {
+  if (all.length === 0) return null;
+  const pauses = all.filter(({ runType }) => runType === undefined || runType === run.options?.type);
   const mayPass = onPause !== 'hold' && mayPassPause(run);
   return longestPause(
     mayPass ? pauses.filter(({ sinceMs, isHolding }) => isHolding || run.createdMs < sinceMs) : pauses,
@@ -69,7 +82,7 @@ const ENDED_RETENTION_MS = 3_600_000;
 
 export function setPause(applying: ApplyContext, command: PauseChange): Applied {
   const { of } = command;
-  if (of.type === 'job') return pauseJob(applying, of.name, command);
+  if (of.type === 'job') return pauseJob(applying, of.name, of.runType, command);
   const { state, loggedMs } = applying;
   const label = of.type === 'label' ? of.label : null;
   const isTarget = (shared: SharedPause): boolean => isSameLabel(shared.label, label);
@@ -87,12 +100,25 @@ export function setPause(applying: ApplyContext, command: PauseChange): Applied 
   };
 }
 
-function pauseJob(applying: ApplyContext, name: string, command: PauseChange): Applied {
+function pauseJob(applying: ApplyContext, name: string, runType: string | undefined, command: PauseChange): Applied {
   const { state } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
-  const { paused: before } = statusRow(state, row.uid);
-  patchStatus(state, row.uid, { paused: updatedPause(applying, before, command) });
+  const status = statusRow(state, row.uid);
+  const ofTypes = activeTypePauses(status, applying.loggedMs);
+  const before = runType === undefined ? status.paused : (ofTypes.find((one) => one.runType === runType) ?? null);
+  const paused = updatedPause(applying, before, command);
+  if (runType === undefined) patchStatus(state, row.uid, { paused });
+  else {
+    const typePauses = ofTypes.filter((one) => one !== before);
+    if (paused !== null && command.pause !== null) typePauses.push({ ...paused, isHolding: true, runType });
+    if (typePauses.length > TYPE_PAUSES_MAX)
+      return refused(
+        'conflict',
+        `job '${name}' has ${TYPE_PAUSES_MAX} paused types already: resume one, or pause the whole job`,
+      );
+    patchStatus(state, row.uid, { typePauses: typePauses.length === 0 ? null : typePauses });
+  }
   const applied = appliedToJob(state, row);
   return { ...applied, result: { ...applied.result, ...outlasting(applying, before, command) } };
 }

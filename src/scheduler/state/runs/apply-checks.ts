@@ -22,7 +22,7 @@ import {
   sendSummaries,
 } from '../notifications/subscribers.ts';
 import { longWaitingRuns } from '../queue/long-waits.ts';
-import { activePauses } from '../queue/pauses.ts';
+import { activePauses, pauseOfRun } from '../queue/pauses.ts';
 
 /** Two leaders may both report a due check or a slow run; the first wins. */
 export function applyChecks(applying: ApplyContext, command: Extract<Command, { type: 'check-times' }>): void {
@@ -78,8 +78,11 @@ function notifyCheck(applying: ApplyContext, row: JobRow, check: Check): void {
 /** Ignores paused jobs, and pending manual runs, since hundreds of those may be queued deliberately. */
 function notifyWaiting(applying: ApplyContext, row: JobRow): void {
   const { state, loggedMs } = applying;
-  if (activePauses(state, row.uid, loggedMs).length > 0) return;
-  const run = longWaitingRuns(state, row.uid).find((one) => stateOf(one) === 'running' || fireTimeOf(one) !== null);
+  const pauses = activePauses(state, row.uid, loggedMs);
+  if (pauses.some(({ runType }) => runType === undefined)) return;
+  const run = longWaitingRuns(state, row.uid).find(
+    (one) => (stateOf(one) === 'running' || fireTimeOf(one) !== null) && pauseOfRun(row.job, one, pauses) === null,
+  );
   if (run === undefined) return;
   patchNotificationState(state, row.uid, { isTroubled: true });
   const [nominalMs, reason] = [run.scheduledAtMs, reasonOf(run)];

@@ -295,7 +295,8 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
   const noRoom = admitPayload(applying, row, overrides);
   if (noRoom !== undefined) return noRoom;
   const beginsMs = startTimeOf(applying, options);
-  const known = options.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, options.key);
+  const known =
+    options.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, options.key, options.type);
   const { onSameKey } = options;
   const shared =
     known &&
@@ -328,12 +329,17 @@ function withEventHeaders(job: Job, requested: Enqueued): Enqueued {
 }
 
 /** A purged or stale run must not absorb a new request, so it ends now, which frees its key. */
-export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: string): ReturnType<typeof runWithKey> {
-  const known = runWithKey(applying, uid, key);
+export function unpurgedRunWithKey(
+  applying: ApplyContext,
+  uid: string,
+  key: string,
+  type?: string,
+): ReturnType<typeof runWithKey> {
+  const known = runWithKey(applying, uid, key, type);
   if (known === undefined || !('type' in known)) return known;
   if (cancelIfPurged(applying, known)) return undefined;
   // `key_for` may still reserve the key.
-  return expireIfStale(applying, known) ? runWithKey(applying, uid, key) : known;
+  return expireIfStale(applying, known) ? runWithKey(applying, uid, key, type) : known;
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
@@ -399,7 +405,7 @@ function createRequestedRun(
   applying: ApplyContext,
   row: JobRow,
   requested: Enqueued,
-  { key, keyForMs }: EnqueueOptions,
+  { key, type, keyForMs }: EnqueueOptions,
   admitted: RunRequest,
   admission: Admission,
 ): RunRow {
@@ -416,7 +422,7 @@ function createRequestedRun(
   const lineage = requested.lineage ?? rootOf(requested, admitted.beginsMs ?? applying.loggedMs);
   const run = createRun(applying, row, stored, admission, lineage);
   if (admission.type !== 'start') countAdmitted(applying, 1);
-  if (key !== undefined) acquireKey(applying, run.id, { key, ...definedFields({ keyForMs }) });
+  if (key !== undefined) acquireKey(applying, run.id, { key, type, ...definedFields({ keyForMs }) });
   return linedUpMs === undefined ? run : regainPlace(applying, row, run);
 }
 

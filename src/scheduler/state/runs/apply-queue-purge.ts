@@ -48,7 +48,7 @@ type Stage = keyof typeof INDEXES;
 
 export function purgeQueue(
   applying: ApplyContext,
-  { name, only, evictsPayloads }: Extract<Intent, { type: 'purge-queue' }>,
+  { name, only, ofType, evictsPayloads }: Extract<Intent, { type: 'purge-queue' }>,
 ): Applied {
   const { state, index, loggedMs, signature } = applying;
   const row = jobNamed(state, name);
@@ -58,12 +58,15 @@ export function purgeQueue(
   const status = statusRow(state, row.uid);
   const earlier = status.purge?.cursor ? status.purge : undefined;
   // A new purge replaces the earlier one, so it must select all of that one's runs.
-  if (earlier !== undefined && only !== null && only !== earlier.only)
+  const isOtherKind = only !== null && only !== earlier?.only;
+  const isOtherType = ofType !== undefined && ofType.runType !== earlier?.runType;
+  if (earlier !== undefined && (isOtherKind || isOtherType))
     return refused('conflict', `job '${name}' is being purged of other runs: wait until that is done, or purge all`);
   if (!listAsPurging(state, row.uid))
     return refused('overloaded', `${PURGES_MAX} jobs are being purged: try again when one is done`);
   const purge: QueuePurge = {
     ...{ index, sinceMs: loggedMs, only, runs: sizeOfBacklog(runCounts(status), only), cancelled: 0 },
+    ...ofType,
     lastGroup: groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     cursor: only === 'delayed' ? 'timers ' : 'runs ',
     ...(evictsPayloads && { evictsPayloads }),
@@ -132,9 +135,11 @@ function cancelSome(applying: ApplyContext, uid: string): void {
   }
 }
 
-function cursorAfter(state: State, { only, evictsPayloads }: QueuePurge, stage: Stage): string | null {
+function cursorAfter(state: State, { only, runType, evictsPayloads }: QueuePurge, stage: Stage): string | null {
   if (only !== null) return null;
   if (stage === 'runs') return 'timers ';
+  // Earlier purges may have cancelled runs of other types.
+  if (runType !== undefined) return null;
   return stage === 'timers' && evictsPayloads && hasFeature(state, 'purged-payloads') ? 'undo ' : null;
 }
 

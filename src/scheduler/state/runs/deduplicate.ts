@@ -45,7 +45,7 @@ export function deduplicate(
   return { type: 'refused', code: 'conflict', message };
 }
 
-/** An update merges two requests, so a payload or input would reach the handler of another type. */
+/** Below level 18 types share their keys, and a merged payload or input would reach the handler of another type. */
 function typeConflict(
   { options }: RunRow,
   { terms: enqueueOptions, change: overrides }: Duplicate,

@@ -3,6 +3,7 @@
  * `apply` chooses the runs, including those that the same entry has just made ready, such as the next of a key.
  */
 
+import { activeTypePauses } from '../../../jobs/pause.ts';
 import { declaredTypes, takesType } from '../../../jobs/placement/worker-types.ts';
 import { executorOfRun, placementKey } from '../../../jobs/runs/run-executor.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
@@ -15,6 +16,7 @@ import { firstIn, headsOf, lastLaneOf, SECTION, waitIdOfEntry } from '../model/r
 import { findRun } from '../model/run-lookup.ts';
 import type { ScheduleRow } from '../model/schedule-rows.ts';
 import { LAST } from '../model/sorted-index.ts';
+import type { StatusRow } from '../model/status-row.ts';
 import { blockerOf } from '../queue/blocker.ts';
 import { commonLaneOf, isMixedLane, typeOfLane } from '../queue/lanes.ts';
 import { assignWaiting } from './apply-runs.ts';
@@ -104,10 +106,18 @@ export function takeSlot(
 
 /** Returns the job's common lane if it has only one, and if any worker that takes their types can start its runs now. */
 export function fillableLane(state: State, row: JobRow, nowMs: number): string | undefined {
+  // The first run then says nothing about the runs of other types.
+  if (holdsSomeTypes(statusRow(state, row.uid), nowMs)) return undefined;
   const [head] = headsOf(state, row.uid, 'lanes');
   const lane = head?.ordinal === null && !isMixedLane(head.queue) ? commonLaneOf(head.queue) : undefined;
   // The lanes of one common lane are adjacent in the index.
   const run = head && lane === commonLaneOf(lastLaneOf(state, row.uid) ?? '') ? findRun(state, head.run) : undefined;
   if (run === undefined || placementKey(run.change, row.job) !== placementKey(undefined, row.job)) return undefined;
   return run.leftOut === undefined && blockerOf(state, run, run.wait, { nowMs }, row) === null ? lane : undefined;
+}
+
+function holdsSomeTypes(status: StatusRow, nowMs: number): boolean {
+  return (
+    activeTypePauses(status, nowMs).length > 0 || (status.purge?.runType !== undefined && status.purge.cursor !== null)
+  );
 }

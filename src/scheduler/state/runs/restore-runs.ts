@@ -167,8 +167,9 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
   holdPayload(state, run);
   if (phase !== 'waiting' && phase !== 'delayed')
     return keepFailure(applying, row, withAttempt(run, attempt), phase, reason);
+  const type = run.options?.type;
   // Several runs of gathered events can have the empty key.
-  const holder = key === undefined || key === '' ? undefined : unpurgedRunWithKey(applying, row.uid, key);
+  const holder = key === undefined || key === '' ? undefined : unpurgedRunWithKey(applying, row.uid, key, type);
   // A reservation by the purged run itself (`key_for`) passes to its copy.
   const isKeyTaken = holder !== undefined && holder.id !== original;
   const lacksPayload = admitPayload(applying, row, run.change) !== undefined;
@@ -176,7 +177,7 @@ function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, rea
     return keepFailure(applying, row, run, 'missed', RESTORED);
 
   if (key !== undefined)
-    acquireKey(applying, run.id, { key, ...(reservedMs > loggedMs && { keyForMs: reservedMs - loggedMs }) });
+    acquireKey(applying, run.id, { key, type, ...(reservedMs > loggedMs && { keyForMs: reservedMs - loggedMs }) });
   // An earlier time would mark it as a run that a restore of the whole cluster has left behind.
   const dueMs = Math.max(givenMs, (state.meta.restored?.untilMs ?? 0) + 1);
   const keepsPlace = run.line !== undefined;

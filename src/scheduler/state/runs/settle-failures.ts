@@ -1,7 +1,7 @@
 /** Retries or discards finished runs. Both are recorded in the run, so repeating a request changes nothing. */
 
 import { noSuch } from '../../../base/errors.ts';
-import { hashKey, parseRunId, partsOfRun } from '../../../jobs/ids.ts';
+import { parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import { CHECKPOINT_BYTES_MAX } from '../../../jobs/runs/checkpoint.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
@@ -24,7 +24,7 @@ import { expiryStartOf, hasExpired } from '../model/run-expiry.ts';
 import { findUndeletedRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { isPlainTime, unitOfRun } from '../model/unit-index.ts';
-import { reservedUntilMs } from '../queue/run-keys.ts';
+import { keyHeldBy, reservedUntilMs } from '../queue/run-keys.ts';
 import { linkRetry } from '../stores/schedule-history.ts';
 import { type Lineage, updateWorkflowInputs } from '../workflows/membership.ts';
 import { retryStepRun } from '../workflows/retry-step.ts';
@@ -253,10 +253,9 @@ function keptOptions(state: State, run: RunRow): RunRow['options'] {
 
 function retryOptions(state: State, nowMs: number, run: RunRow, timing?: RetryTiming): EnqueueOptions {
   const own = keysOfRun(run);
-  const [uid, runKey] = partsOfRun(run.id);
-  const holder = own.key === undefined ? undefined : state.get(keys.key(uid, hashKey(own.key)));
+  const held = own.key === undefined ? undefined : keyHeldBy(state, run);
   // A reservation by the failed run itself (`key_for`) passes to its retry.
-  const keyForMs = holder?.run === runKey ? reservedUntilMs(holder, nowMs) - nowMs : 0;
+  const keyForMs = held === undefined ? 0 : reservedUntilMs(held.row, nowMs) - nowMs;
   return {
     delayMs: 0,
     ...keptOptions(state, run),

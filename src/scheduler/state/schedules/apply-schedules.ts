@@ -2,14 +2,17 @@
 
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
+import { NO_TYPE } from '../../../jobs/placement/worker-types.ts';
 import { unknownCalendar } from '../cluster/records.ts';
 import { type Applied, type ApplyContext, jobNamed, refused, StaleCommand } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
 import type { Refusal } from '../model/intent.ts';
+import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
+import { findSchedule, scheduleAt, scheduleSummary, schedulesWithKey } from '../model/schedule-lookup.ts';
 import {
+  SCHEDULES_PER_KEY_MAX,
   SCHEDULES_PER_QUEUE_MAX,
   type ScheduleFire,
   type ScheduleOutcome,
@@ -43,13 +46,21 @@ export function putSchedules(applying: ApplyContext, command: PutSchedules): App
   return changed(outcomes);
 }
 
-/** Its history is removed with it. Its runs stay in the queue. */
-export function removeSchedule(applying: ApplyContext, name: string, key: string): Applied {
-  const queue = jobNamed(applying.state, name);
+/** Without `runType`, removes the key's schedules of all types. Their histories go too; their runs stay in the queue. */
+export function removeSchedule(
+  applying: ApplyContext,
+  { name, key, runType }: Extract<Command, { type: 'remove-schedule' }>,
+): Applied {
+  const { state } = applying;
+  const queue = jobNamed(state, name);
   if (queue === undefined) return refused('not-found', noSuch('job', name));
-  const row = findSchedule(applying.state, queue.uid, key);
-  if (row !== undefined) deleteSchedule(applying, queue.uid, row);
-  return changed([row === undefined ? 'unchanged' : 'removed']);
+  const { uid } = queue;
+  const rows =
+    runType === undefined
+      ? schedulesWithKey(state, uid, key).map((id) => scheduleAt(state, uid, id) as ScheduleRow)
+      : [findSchedule(state, uid, key, runType === NO_TYPE ? undefined : runType) ?? []].flat();
+  for (const row of rows) deleteSchedule(applying, uid, row);
+  return changed([rows.length === 0 ? 'unchanged' : 'removed']);
 }
 
 function refusalOf(state: State, queue: JobRow, { name, uid, puts, checkedIndex }: PutSchedules): Refusal | undefined {
@@ -65,8 +76,13 @@ function refusalOf(state: State, queue: JobRow, { name, uid, puts, checkedIndex 
   const calendars = puts.flatMap(({ timing }) => timing.calendars ?? []);
   const unknown = unknownCalendar(state, { calendars, blackout: null });
   if (unknown !== undefined) return { type: 'refused', code: 'invalid', message: unknown, field: 'calendars' };
-  const added = puts.filter(({ key }) => findSchedule(state, uid, key) === undefined).length;
-  if ((scheduleSummary(state, uid)?.count ?? 0) + added <= SCHEDULES_PER_QUEUE_MAX) return undefined;
+  const added = puts.filter(({ key, terms }) => findSchedule(state, uid, key, terms?.type) === undefined);
+  for (const [key, same] of Map.groupBy(added, (put) => put.key)) {
+    if (schedulesWithKey(state, uid, key).length + same.length <= SCHEDULES_PER_KEY_MAX) continue;
+    const message = `at most ${SCHEDULES_PER_KEY_MAX} types can have a schedule with the key ${JSON.stringify(key)}: add the type to the key`;
+    return { type: 'refused', code: 'conflict', message };
+  }
+  if ((scheduleSummary(state, uid)?.count ?? 0) + added.length <= SCHEDULES_PER_QUEUE_MAX) return undefined;
   const message = `queue '${name}' may have at most ${SCHEDULES_PER_QUEUE_MAX} schedules: remove some, or use another queue`;
   return { type: 'refused', code: 'overloaded', message };
 }
@@ -80,7 +96,7 @@ export function putSchedule(
 ): ScheduleOutcome | undefined {
   const { state, signature, loggedMs, index } = applying;
   const { uid } = queue;
-  const before = findSchedule(state, uid, wanted.key);
+  const before = findSchedule(state, uid, wanted.key, wanted.terms?.type);
   const replace = ({ change: _change, terms: _terms, by: _by, lastRun, ...kept }: ScheduleRow): ScheduleOutcome => {
     storeSchedule(state, uid, before, {
       ...kept,
@@ -114,6 +130,7 @@ export function putSchedule(
     fires: [],
     ...settings,
     ...wanted,
+    ...(state.has(keys.schedule(uid, wanted.key)) && { variant: wanted.terms?.type ?? NO_TYPE }),
     ...signature,
   });
   return 'created';

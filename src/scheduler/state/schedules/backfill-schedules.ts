@@ -10,7 +10,7 @@ import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '.
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
-import { findSchedule } from '../model/schedule-lookup.ts';
+import { scheduleAt } from '../model/schedule-lookup.ts';
 import type { BackfillSchedules, BackfillSlice } from '../model/schedule-misses.ts';
 import type { ScheduleFire } from '../model/schedule-rows.ts';
 import { markRetried, markSettled } from '../runs/record-repairs.ts';
@@ -48,14 +48,14 @@ function backfillSlice(
 ): { readonly count: number; readonly refusal?: Refusal | undefined } {
   const { state } = applying;
   const { key, range, times } = slice;
-  const row = findSchedule(state, queue.uid, key);
+  const row = scheduleAt(state, queue.uid, slice);
   const fire = row?.fires.find(({ firstMs, lastMs }) => firstMs === range.firstMs && lastMs === range.lastMs);
   if (row === undefined || fire?.generation !== range.generation || fire.isMadeUp || fire.outcome === 'ran')
     return { count: 0 };
   const original = fire.run === undefined ? undefined : findRun(state, fire.run);
   // A retry stored before level 13 has not marked its time.
   if (original?.retriedAs !== undefined) {
-    replaceFire(applying, queue.uid, key, split(fire, slice, [original.retriedAs]));
+    replaceFire(applying, queue.uid, row, split(fire, slice, [original.retriedAs]));
     return { count: 0 };
   }
   const hasChildren = statusRow(state, queue.uid).children.length > 0;
@@ -76,8 +76,8 @@ function backfillSlice(
     runs.push(outcome.run.id);
     noteScheduleBackfill(state, outcome.run);
   }
-  notePositions(state, queue.uid, key, fire, runs, slice);
-  if (runs.length > 0) replaceFire(applying, queue.uid, key, split(fire, slice, runs));
+  notePositions(state, queue.uid, row, fire, runs, slice);
+  if (runs.length > 0) replaceFire(applying, queue.uid, row, split(fire, slice, runs));
   // Retrying the queue's failures must not run the time again.
   if (original !== undefined && runs[0] !== undefined) {
     if (original.workflow === undefined) markRetried(applying, original.id, runs[0]);

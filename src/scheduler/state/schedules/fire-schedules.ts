@@ -19,7 +19,7 @@ import type { JobRow } from '../model/rows.ts';
 import { isStale } from '../model/run-expiry.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded } from '../model/run-row.ts';
-import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
+import { idOfSchedule, scheduleAt, scheduleSummary } from '../model/schedule-lookup.ts';
 import type {
   KeyedStep,
   ScheduleFire,
@@ -85,7 +85,7 @@ function applySteps(
   const recorded: ScheduleFire[] = [];
   let [applied, isFull] = [0, false];
   for (const step of steps) {
-    const row = findSchedule(state, uid, step.key);
+    const row = scheduleAt(state, uid, step);
     if (row === undefined || !isCurrent(applying, queue, row, step, row.timing)) continue;
     const fires: ScheduleFire[] = [];
     for (const link of step.links) {
@@ -170,9 +170,9 @@ export function advance(
   added: readonly ScheduleFire[],
   { nextMs, delayMs, opening }: Pick<ScheduleStep, 'nextMs' | 'delayMs' | 'opening'>,
 ): ScheduleRow {
-  const { key, generation, timing, earlier = [], droppedUntilMs, droppedMisses, droppedTimes } = row;
+  const { generation, timing, earlier = [], droppedUntilMs, droppedMisses, droppedTimes } = row;
   for (const fire of added) {
-    applying.events.push({ type: 'schedule-fired', uid, key, ...fire });
+    applying.events.push({ type: 'schedule-fired', uid, ...idOfSchedule(row), ...fire });
     countTimes(applying, uid, fire);
   }
   const history = compactHistory(applying, {

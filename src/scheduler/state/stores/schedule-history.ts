@@ -11,10 +11,11 @@ import { retentionTimeMs } from '../core/retention-time.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { canMerge, type Decision } from '../history/fires.ts';
+import type { ScheduleId } from '../model/key-parts.ts';
 import { workOfTime } from '../model/owed-work.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type HistoryPosition, hasEnded, type RunRow } from '../model/run-row.ts';
-import { findSchedule } from '../model/schedule-lookup.ts';
+import { findSchedule, scheduleAt } from '../model/schedule-lookup.ts';
 import type { BackfillSlice } from '../model/schedule-misses.ts';
 import type { ScheduleFire, ScheduleRow } from '../model/schedule-rows.ts';
 import { hasListedRuns, unitNotes } from '../model/unit-index.ts';
@@ -73,8 +74,8 @@ function append(fires: ScheduleFire[], fire: ScheduleFire): void {
 }
 
 /** Replaces a range with its parts. The history gets extra room, so that a backfill does not push out other misses. */
-export function replaceFire(applying: ApplyContext, uid: string, key: string, parts: readonly ScheduleFire[]): void {
-  const stored = findSchedule(applying.state, uid, key) as ScheduleRow;
+export function replaceFire(applying: ApplyContext, uid: string, id: ScheduleId, parts: readonly ScheduleFire[]): void {
+  const stored = scheduleAt(applying.state, uid, id) as ScheduleRow;
   const row = countingDrops(stored);
   const fires: ScheduleFire[] = [];
   for (const fire of row.fires.flatMap((one) => (one.lastMs === parts.at(-1)?.lastMs ? parts : one)))
@@ -97,7 +98,7 @@ export function isUnstarted(run: RunRow | undefined): boolean {
 export function correctFire(applying: ApplyContext, uid: string, ended: RunRow, decision: Decision): void {
   const { state } = applying;
   const { id, schedule, unit = '' } = ended;
-  const row = schedule === undefined ? undefined : findSchedule(state, uid, schedule);
+  const row = schedule === undefined ? undefined : findSchedule(state, uid, schedule, ended.options?.type);
   if (row === undefined) return;
   const linked = row.fires.find(({ run }) => run === id);
   // A repair that never started leaves the time as it was before.
@@ -109,16 +110,17 @@ export function correctFire(applying: ApplyContext, uid: string, ended: RunRow, 
   const corrected = ({ isMadeUp: _isMadeUp, ...fire }: ScheduleFire): ScheduleFire => ({ ...fire, ...decision });
   const fires = row.fires.map((fire) => (fire.run === id ? corrected(fire) : fire));
   storeSchedule(state, uid, row, { ...countingDrops(row), fires });
-  notePositions(state, uid, row.key, linked, [id]);
+  notePositions(state, uid, row, linked, [id]);
 }
 
 /** The retry of a run that never started makes up for its time. */
 export function linkRetry(applying: ApplyContext, uid: string, earlier: RunRow, run: string): void {
   const { id, schedule, position } = earlier;
   if (schedule === undefined) return;
-  const fire = findSchedule(applying.state, uid, schedule)?.fires.find((one) => one.run === id);
-  if (fire !== undefined && fire.outcome !== 'ran' && !fire.isMadeUp)
-    replaceFire(applying, uid, schedule, [{ ...fire, run, isMadeUp: true }]);
+  const row = findSchedule(applying.state, uid, schedule, earlier.options?.type);
+  const fire = row?.fires.find((one) => one.run === id);
+  if (row !== undefined && fire !== undefined && fire.outcome !== 'ran' && !fire.isMadeUp)
+    replaceFire(applying, uid, row, [{ ...fire, run, isMadeUp: true }]);
   if (position === undefined || earlier.hasStarted === true) return;
   setMadeUp(applying, uid, earlier, true);
   patchRun(applying.state, ...partsOfRun(run), { position });
@@ -128,13 +130,13 @@ export function linkRetry(applying: ApplyContext, uid: string, earlier: RunRow, 
 export function notePositions(
   state: State,
   uid: string,
-  key: string,
+  schedule: ScheduleId,
   { firstMs, reason }: ScheduleFire,
   runs: readonly string[],
   slice?: BackfillSlice,
 ): void {
   if (runs.length === 0) return;
-  const row = findSchedule(state, uid, key) as ScheduleRow;
+  const row = scheduleAt(state, uid, schedule) as ScheduleRow;
   const earlier = row.fires.filter((fire) => fire.firstMs < firstMs);
   const first = countTimes(row, earlier) + (slice?.before?.count ?? 0);
   const times = [
@@ -161,7 +163,7 @@ function countTimes({ droppedTimes = 0 }: ScheduleRow, fires: readonly ScheduleF
 
 function setMadeUp(applying: ApplyContext, uid: string, run: RunRow, isMadeUp: boolean): void {
   const { schedule = '', scheduledAtMs: atMs, position } = run;
-  const row = findSchedule(applying.state, uid, schedule);
+  const row = findSchedule(applying.state, uid, schedule, run.options?.type);
   if (row === undefined || atMs === null || position === undefined) return;
   const earlier = row.fires.filter(({ lastMs }) => lastMs < atMs);
   const fire = row.fires[earlier.length];
@@ -172,7 +174,7 @@ function setMadeUp(applying: ApplyContext, uid: string, run: RunRow, isMadeUp: b
   // New time zone data may have moved the times, but the range keeps its ends.
   const lastMs = Math.max(position.previousMs, fire.firstMs);
   const firstMs = position.nextMs > atMs ? Math.min(position.nextMs, fire.lastMs) : fire.lastMs;
-  replaceFire(applying, uid, schedule, [
+  replaceFire(applying, uid, row, [
     ...(fire.firstMs < atMs ? [{ ...fire, lastMs, count: Math.max(1, before) }] : []),
     { ...bare, firstMs: atMs, lastMs: atMs, count: 1, ...(isMadeUp && { isMadeUp }) },
     ...(atMs < fire.lastMs ? [{ ...fire, firstMs, count: Math.max(1, fire.count - before - 1) }] : []),

@@ -5,11 +5,11 @@ import { countCalendars, currentVersions } from '../cluster/records.ts';
 import { type ApplyContext, countInMeta, type Writing } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
-import { escaped } from '../model/key-parts.ts';
+import { parseScheduleName, scheduleName } from '../model/key-parts.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS } from '../model/rows.ts';
 import { partsOfTimer, timerEntry } from '../model/run-index.ts';
-import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
+import { scheduleAt, scheduleSummary } from '../model/schedule-lookup.ts';
 import type { NextTime, QueueSchedule, ScheduleRow, SchedulesRow } from '../model/schedule-rows.ts';
 import { calendarsOfSchedule } from '../model/schedule-rows.ts';
 import { entriesOf } from '../model/sorted-index.ts';
@@ -24,7 +24,8 @@ export function storeSchedule(state: State, uid: string, before: ScheduleRow | u
   const [from, to] = [before && dueEntry(before), dueEntry(row)];
   if (from !== to && from !== undefined) index.delete(from);
   if (from !== to) index.add(to);
-  const key = keys.schedule(uid, row.key);
+  if (before === undefined && row.variant !== undefined) state.index(keys.scheduleVariants(uid)).add(scheduleName(row));
+  const key = keys.schedule(uid, row.key, row.variant);
   const isTallied = tallyMisses(state, uid, before, row.fires);
   state.put(key, isTallied === row.isTallied ? row : { ...row, isTallied });
   // It is not read again before its next time, so it need not stay in the cache.
@@ -63,9 +64,9 @@ export function purgeSchedule(state: State, uid: string): number {
 /** Yields the schedules that are due by `untilMs`, oldest first. */
 export function* schedulesDueBy(state: State, uid: string, untilMs: number): Iterable<ScheduleRow> {
   for (const entry of entriesOf(state, keys.schedulesDue(uid))) {
-    const [key, dueMs] = partsOfTimer(entry);
+    const [name, dueMs] = partsOfTimer(entry);
     if (dueMs > untilMs) return;
-    yield findSchedule(state, uid, decodeURIComponent(key)) as ScheduleRow;
+    yield scheduleAt(state, uid, parseScheduleName(name)) as ScheduleRow;
   }
 }
 
@@ -100,12 +101,13 @@ export function dueTimeOf({ nextMs, delayMs = 0 }: NextTime): number {
 
 /** A schedule without a next time is listed last, so that a purge finds it. */
 export function dueEntry(row: ScheduleRow): string {
-  return timerEntry(escaped(row.key), dueTimeOf(row));
+  return timerEntry(scheduleName(row), dueTimeOf(row));
 }
 
 function deleteRow(state: State, uid: string, row: ScheduleRow): void {
   state.index(keys.schedulesDue(uid)).delete(dueEntry(row));
-  state.delete(keys.schedule(uid, row.key));
+  if (row.variant !== undefined) state.index(keys.scheduleVariants(uid)).delete(scheduleName(row));
+  state.delete(keys.schedule(uid, row.key, row.variant));
 }
 
 const NO_SCHEDULES = { type: 'schedules', count: 0, calendars: {}, calendarUses: {}, timerMs: null } as const;
