@@ -201,7 +201,7 @@ class Context:
 
     @property
     def cancel_reason(self) -> CancelReason | None:
-        """`cancelled`, `shutdown` (such as a deploy), `timeout` or `lease-expired`. None until the attempt must stop."""
+        """`cancelled`, `shutdown` (such as a deploy), `timeout` or `lease-expired`. None until `cancelled` is true."""
         return self._cancel_reason
 
     def _cancel(self, reason: CancelReason) -> None:
