@@ -11,7 +11,7 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ['type-controls', { operation: 'pause', name: 'orders', query: { type: 'invoice' } }],
   ['type-controls', { operation: 'queue-purge', name: 'orders', query: { type: 'invoice' } }],
   ['run-deletion', { operation: 'runs-delete', query: { all: 'true' } }],
-  ['run-expiry', { operation: 'run', name: 'mail', body: JSON.stringify({ expires_in: '1h' }) }],
+  ['run-expiry', { operation: 'run-many', name: 'mail', body: JSON.stringify({ runs: [{ expires_in: '1h' }] }) }],
   [
     'corrected-defaults',
     {

@@ -13,6 +13,7 @@ import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, RunOutcome } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { isTooLate } from '../../../src/scheduler/state/model/run-expiry.ts';
 import { checkBacklogCap } from '../checks/backlog-checks.ts';
 import { commandsOf } from '../checks/entry-commands.ts';
 import { payloadOf } from '../checks/event-checks.ts';
@@ -305,7 +306,7 @@ class QueueScenario {
     }
   }
 
-  /** Checks that failures are retained regardless of `keep_runs`, and that a retry delivers the same payload. */
+  /** Checks that failures are retained regardless of `keep_runs`, and that a retry delivers the same payload until it expires. */
   async #retryFailures(): Promise<void> {
     const world = this.#world;
     const { payloads } = world.invariants;
@@ -314,13 +315,18 @@ class QueueScenario {
       check(row !== undefined, () => `failed run ${run} has a payload but was not retained`);
       return row;
     });
-    for (const { id, job, change } of rows.slice(0, RETRIED_MAX)) {
+    for (const row of rows.slice(0, RETRIED_MAX)) {
+      const { id, job, change } = row;
+      const hasExpired = (): boolean => isTooLate(row, stateOf(world.steadyLeader).meta.loggedMs);
+      const wasExpired = hasExpired();
       const payload = payloadOf(change);
       const [before, failures] = [payloads.receiptsOf(payload), this.#retainedFailures.length];
       await this.#submit({ type: 'settle-failures', name: job, action: 'retry', runs: [id] });
       await this.#untilAllEnd();
       const isLost = this.#retainedFailures.length > failures;
-      check(payloads.receiptsOf(payload) > before || isLost, () => `the retry of ${id} does not deliver ${payload}`);
+      const isDelivered = payloads.receiptsOf(payload) > before;
+      check(isDelivered || isLost || hasExpired(), () => `the retry of ${id} does not deliver ${payload}`);
+      check(!isDelivered || !wasExpired, () => `the retry of ${id} delivers ${payload} after its expiry`);
     }
   }
 
