@@ -27,6 +27,7 @@ import { followsLeader, hasSession, readableState, stateOf } from '../runtime/no
 import type { SimNode } from '../runtime/sim-node.ts';
 import { SimWorker } from '../runtime/sim-worker.ts';
 import { World } from '../runtime/world.ts';
+import { drawDeletion } from '../workload/bulk-action-draws.ts';
 import {
   CALENDAR,
   drawEnqueue,
@@ -108,6 +109,7 @@ class QueueScenario {
     this.#verifyEverySecond();
     for (let round = 1; round <= ROUNDS; round += 1) {
       for (let step = 0; step < STEPS; step += 1) await this.#step();
+      await this.#deleteRuns(this.#retainedFailures);
       if (round === 1 && world.plan.isUpgraded) await this.#upgrade();
       else if (chance(random, 0.3)) await this.#crash(world.steadyLeader);
       if (chance(random, 0.5)) world.skipTime(between(random, LONG_MS, 3 * LONG_MS));
@@ -117,6 +119,7 @@ class QueueScenario {
     }
     await this.#drain();
     await this.#retryFailures();
+    await this.#deleteRuns([]);
     world.invariants.payloads.verify(new Set());
     // The rows on disk lag by a flush, and may date from just after a time skip.
     await world.runFor(SETTLE_MS);
@@ -183,6 +186,13 @@ class QueueScenario {
     else if (action === 'blackout') await this.#setBlackout(pick(random, [0, LONG_MS]));
     else if (action === 'limit') await this.#submit(drawLimit(random));
     else if (waitingRuns.length > 0) await this.#submit({ type: 'stop-run', run: pick(random, waitingRuns) });
+  }
+
+  async #deleteRuns(spared: readonly string[]): Promise<void> {
+    for (const name of QUEUES) {
+      const deletion = drawDeletion(stateOf(this.#world.steadyLeader), name, spared);
+      if (deletion !== undefined) await this.#submit(deletion);
+    }
   }
 
   #startWorker(job: string, slots: number, tags: Readonly<Record<string, string>>, types?: readonly string[]): void {

@@ -19,7 +19,9 @@ import { SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from '../plan.ts';
 import { followsLeader, hasSession, stateOf } from '../runtime/node-status.ts';
 import type { SimNode } from '../runtime/sim-node.ts';
 import type { World } from '../runtime/world.ts';
+import { drawDeletion } from '../workload/bulk-action-draws.ts';
 import type { EventSenders } from '../workload/event-senders.ts';
+import { JOB_NAMES } from '../workload/job-draws.ts';
 import { pause, unblockAll } from '../workload/pause.ts';
 import type { Reads } from '../workload/reads.ts';
 import type { Workload } from '../workload/workload.ts';
@@ -89,6 +91,11 @@ export async function recover({ world, workload, operator, membership, reads, se
   await fireOnTime(world, workload, 'tick');
   await world.levels.untilRaised();
   await untilMigrated(world);
+  // The final scenarios then restart, back up and restore a state with deleted runs.
+  for (const name of world.plan.hasAllFields ? JOB_NAMES : []) {
+    const deletion = drawDeletion(stateOf(world.steadyLeader), name);
+    if (deletion !== undefined) workload.submit(world.steadyLeader, workload.make(deletion));
+  }
   await senders.checkService(workload);
   await testLargeFanOut(world, workload);
   await untilIdle(world, workload);

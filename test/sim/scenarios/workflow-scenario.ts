@@ -12,9 +12,10 @@ import { addCounts, type WorkflowCounts } from '../checks/workflow-records.ts';
 import { between, chance, pick, STREAMS, streamFor } from '../draw.ts';
 import { bringUp } from '../faults/outage.ts';
 import { QUIET } from '../plan.ts';
-import { followsLeader, hasSession } from '../runtime/node-status.ts';
+import { followsLeader, hasSession, stateOf } from '../runtime/node-status.ts';
 import type { SimNode } from '../runtime/sim-node.ts';
 import { World } from '../runtime/world.ts';
+import { drawDeletion } from '../workload/bulk-action-draws.ts';
 import { drawChild, drawGraph, drawRoot, fanOutOf, HOUR_MS } from '../workload/workflow-draws.ts';
 import { Workload } from '../workload/workload.ts';
 
@@ -92,6 +93,11 @@ class WorkflowScenario {
       else if (chance(random, 0.4)) await this.#crash(world.steadyLeader);
       const as = round % 2 === 0 ? 'jump' : 'idle';
       if (chance(random, 0.5)) world.skipTime(between(random, HOUR_MS, 2 * DAY_MS), as);
+    }
+    // Some workflow runs are still active.
+    for (const { name } of this.#jobs) {
+      const deletion = drawDeletion(stateOf(world.steadyLeader), name);
+      if (deletion !== undefined) await this.#submit(deletion);
     }
     await this.#drain();
     await world.runFor(FLUSH_MS);

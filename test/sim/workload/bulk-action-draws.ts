@@ -2,7 +2,11 @@
 import { parseRunId } from '../../../src/jobs/ids.ts';
 import { RUN_PHASES } from '../../../src/jobs/run.ts';
 import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
+import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { type ActOnRuns, BULK_ACTIONS } from '../../../src/scheduler/state/model/bulk-action.ts';
+import { COMMAND_ITEMS_MAX } from '../../../src/scheduler/state/model/command.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
+import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { retainedRuns } from '../../../src/scheduler/state/model/run-history.ts';
 import { idsIn, partsOfTimer } from '../../../src/scheduler/state/model/run-index.ts';
@@ -28,5 +32,21 @@ export function drawBulkAction({ random, state, nowMs }: JobDrawContext): { read
     ...(chance(random, 0.3) && { floorMs: nowMs + 50 }),
     ...(runs.length % 2 === 1 && { isAsScheduled: true }),
     ...(runs.length % 3 === 1 && { includesOwed: true }),
+  };
+}
+
+/** Generates the deletion of every other finished run of a job, except those that a later check needs. */
+export function drawDeletion(state: State, name: string, spared: readonly string[] = []): Intent | undefined {
+  const uid = jobNamed(state, name)?.uid;
+  if (uid === undefined || !hasFeature(state, 'run-deletion')) return undefined;
+  const runs = [...retainedRuns(state, uid, statusRow(state, uid))]
+    .flatMap(({ run }) => (run === undefined || run.isDeleted || spared.includes(run.id) ? [] : run.id))
+    .filter((_, position) => position % 2 === 0);
+  return {
+    type: 'act-on-runs',
+    name,
+    action: 'delete',
+    runs: runs.slice(0, COMMAND_ITEMS_MAX),
+    selector: `job=${name}`,
   };
 }

@@ -26,7 +26,7 @@ interface DeleteFlags extends BulkFlags {
 export function addRunDelete(run: Command): void {
   const remove = run
     .command('delete')
-    .description('delete finished runs with their payloads, results, checkpoints and output; this cannot be undone')
+    .description('delete finished runs for good; their payloads, results, checkpoints and output are erased')
     .argument('[run...]', 'run IDs')
     .option('-y, --yes', 'do not ask for confirmation; required with a filter if there is no terminal');
   addBulkFlags(remove).addHelpText(

@@ -8,7 +8,7 @@ import { withRetries } from './wait.ts';
 export function addRunResults(run: Command): void {
   const results = run
     .command('results')
-    .description('print the state and result of each run of a batch that has --then, as one JSON object per line')
+    .description("print each run's state and result, for a batch that has --then; one JSON object per line")
     .argument('<batch>', 'batch ID; the job that follows the batch has it in CARILLON_BATCH')
     .addHelpText('after', '\nExample:\n  carillon run results "$CARILLON_BATCH" | jq .result');
   sessionAction<ClientFlags>(results, async (session, _flags, id) => {
