@@ -46,9 +46,11 @@ type Run struct {
 	// Type is the type of the run, or empty.
 	Type string `json:"type"`
 	// Result is set only in a list with payloads, and only if it has at most 64 KiB.
-	Result json.RawMessage `json:"result"`
+	Result json.RawMessage `json:"result,omitzero"`
 	// ErrorLine is set only in a list: the line of output that explains a failure.
 	ErrorLine string `json:"error_line"`
+	// Output is set only in a list with payloads: the last 4 KiB that an unsuccessful run has logged.
+	Output string `json:"output"`
 }
 
 // Attempt is one execution of a run.

@@ -1,4 +1,5 @@
 /** How selectors see the runs of a `FakeCluster`: their phases, their order and their documents. */
+import { INLINE_RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import type { RunPhase } from '../jobs/run.ts';
 import { attributesOf } from '../jobs/runs/run-attributes.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
@@ -30,6 +31,7 @@ export interface RunHistory {
 }
 
 const PREVIEW_LENGTH = 200;
+const OUTPUT_LENGTH = 4 * 1024;
 const STATES: Partial<Record<RunPhase, string>> = { waiting: 'pending', retrying: 'running' };
 
 export function newHistory(options: EnqueueOptions, job: EnqueueOptions, nowMs: number): RunHistory {
@@ -120,6 +122,16 @@ export function listedRun(run: SelectableRun, isWhole = false): object {
     why: error,
     ...(thrown instanceof Error && { exception: String(thrown), error_line: String(thrown) }),
     payload_preview: JSON.stringify(payload)?.slice(0, PREVIEW_LENGTH),
-    ...(isWhole && { payload, headers: options.headers }),
+    ...(isWhole && { payload, headers: options.headers, ...listedOutcome(run) }),
   };
+}
+
+function listedOutcome({ state, outcomes }: SelectableRun): object {
+  const outcome = outcomes.at(-1);
+  if (outcome === undefined || outcome.state !== state) return {};
+  const { output, result = null, isResultOmitted } = outcome;
+  if (state === 'failed') return output === '' ? {} : { output: output.slice(-OUTPUT_LENGTH) };
+  if (isResultOmitted || Buffer.byteLength(JSON.stringify(result)) > INLINE_RESULT_BYTES_MAX)
+    return { result_omitted: true };
+  return result === null ? {} : { result };
 }

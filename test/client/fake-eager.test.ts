@@ -112,3 +112,16 @@ test('a shared fake can be cleared, and its eager mode switched off', async () =
 
   assert.deepEqual(states(), ['pending']);
 });
+
+test('a list with payloads has the results that a server would list, and the stack traces of failures', async () => {
+  const { connection, queue } = eager();
+  queue.work((length) => 'x'.repeat(length as number));
+  for (const length of [1, 70_000, -1]) await queue.enqueue(length);
+  const list = async (payloads: boolean) => (await connection.runs({}).page({ order: 'oldest', payloads })).items;
+
+  const [small, large, failed] = await list(true);
+
+  assert.deepEqual([small?.result, large?.result, large?.result_omitted], ['x', undefined, true]);
+  assert.match(failed?.output ?? '', /RangeError.*\n +at /);
+  assert.ok((await list(false)).every(({ result, output }) => (result ?? output) === undefined));
+});

@@ -106,3 +106,24 @@ func TestAnEagerHandlerThatAlwaysEnqueuesItselfIsStopped(t *testing.T) {
 
 	equal(t, err != nil && strings.Contains(err.Error(), "enqueues itself"), true)
 }
+
+func TestAListWithPayloadsHasResultsAndTheOutputOfFailures(t *testing.T) {
+	cluster := carillontest.NewCluster()
+	queue := carillon.NewQueue[int, string](cluster.Client(), "q")
+	cluster.Eager(queue.Route(func(_ context.Context, task *carillon.Task[int]) (string, error) {
+		if task.Logf("started"); task.Payload < 0 {
+			return "", errors.New("no")
+		}
+		return strings.Repeat("x", task.Payload), nil
+	}))
+	for _, length := range []int{1, 70_000, -1} {
+		queue.Enqueue(t.Context(), length)
+	}
+
+	page, err := cluster.Client().Runs(nil).Page(t.Context(), carillon.PageOptions{Order: "oldest", Payloads: true})
+
+	equal(t, err, nil)
+	equal(t, string(page.Items[0].Result), `"x"`)
+	equal(t, len(page.Items[1].Result)+len(page.Items[1].Output), 0)
+	equal(t, strings.HasPrefix(page.Items[2].Output, "started\n"), true)
+}

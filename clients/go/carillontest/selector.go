@@ -11,6 +11,9 @@ import (
 	"carillon.invalid/carillon"
 )
 
+// The most bytes of a result and of output that a server lists.
+const listedResultMax, listedOutputMax = 64 * 1024, 4 * 1024
+
 var (
 	phaseNames = []string{
 		"delayed", "waiting", "running", "retrying", "succeeded", "failed", "partially-failed", "missed", "cancelled",
@@ -56,6 +59,12 @@ func (r *storedRun) listed(withPayload bool) carillon.Run {
 	run.State = cmp.Or(map[string]carillon.State{"waiting": carillon.StatePending, "retrying": carillon.StateRunning}[run.Phase], run.State)
 	if !withPayload {
 		run.Payload, run.Headers = nil, nil
+	} else if run.State == carillon.StateFailed {
+		run.Output = r.output[max(0, len(r.output)-listedOutputMax):]
+	} else if count := len(r.Attempts); run.State == carillon.StateSucceeded && count > 0 {
+		if result := r.Attempts[count-1].Result; len(result) <= listedResultMax && string(result) != "null" {
+			run.Result = result
+		}
 	}
 	return run
 }

@@ -24,6 +24,16 @@ class EagerTest(unittest.TestCase):
         self.client = self.cluster.client()
         self.queue = self.client.get_queue("work")
 
+    def test_a_list_with_payloads_has_the_results_that_a_server_would_list_and_the_tracebacks_of_failures(self):
+        repeat = self.queue.type("repeat")(lambda length: "x" * length)
+        repeat.enqueue_many([1, 70_000, "many"])
+
+        small, large, failed = self.client.runs().page(order="oldest", payloads=True).items
+
+        self.assertEqual((small["result"], large.get("result"), large["result_omitted"]), ("x", None, True))
+        self.assertRegex(failed["output"], r"(?s)Traceback.*TypeError")
+        self.assertFalse(any({"result", "output"} & run.keys() for run in self.client.runs().find()))
+
     def test_an_enqueue_runs_the_declared_handler_on_the_calling_thread_despite_a_delay(self):
         threads = []
         note = self.queue.type("note")(lambda payload: threads.append(threading.current_thread()) or payload)

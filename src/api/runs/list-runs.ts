@@ -14,7 +14,7 @@ import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-his
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
-import type { AttemptView, ListedRun } from '../../scheduler/state/model/views.ts';
+import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
@@ -22,7 +22,7 @@ import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
 import { type DelayedKind, delayedRuns, delayedRunsWithKey, type FoundRunId } from './delayed-runs.ts';
 import { finishedRuns, finishedRunsExcept, nextTryMs } from './job-runs.ts';
-import { pageBudget } from './page-budget.ts';
+import { pageBudget, type RunWithResult } from './page-budget.ts';
 import { withRepair } from './repair-view.ts';
 import { ACTIVITY_LISTS, RUN_LISTS, type RunCursor } from './run-cursor.ts';
 import { matchesRun, type Visibility } from './run-fields.ts';
@@ -238,11 +238,6 @@ export function jobMatcher(reader: DiskReader, filter: JobFilter): (run: string)
       return row !== undefined && isListedJob(row.job, filter);
     });
   };
-}
-
-export interface RunWithResult extends ListedRun {
-  /** The last attempt of a successful run. */
-  readonly success?: AttemptView | undefined;
 }
 
 interface ReadRun {

@@ -7,8 +7,8 @@ import { maySeeSecrets, redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { isOpen, readResult, writeListedRun, writePayload } from '../view-json.ts';
-import type { RunWithResult } from './list-runs.ts';
 import { writeErrorLines } from './output-text.ts';
+import type { RunWithResult } from './page-budget.ts';
 import { runAsSupplied } from './run-as-supplied.ts';
 import { endingOf, RunExplainer } from './run-explainer.ts';
 
@@ -34,7 +34,7 @@ export async function writeListedRuns(
     const whole = isWhole && {
       headers: run.options?.headers,
       ...writeWholePayload(context, rights, item.run),
-      ...writeResult(item),
+      ...writeOutcome(item),
     };
     return writeListedRun({ ...item, run }, whole ? { ...fields, ...whole } : fields, redact);
   };
@@ -53,7 +53,8 @@ function writeLastError({ run, telling }: ListedRun): Readonly<Record<string, Js
   return { last_error: { why: endingOf(telling), ...(line !== undefined && { error_line: line }) } };
 }
 
-function writeResult({ success }: RunWithResult): Readonly<Record<string, JsonOut>> {
+function writeOutcome({ run, telling, success }: RunWithResult): Readonly<Record<string, JsonOut>> {
+  if (isFinished(run.state) && telling?.outputTail) return { output: telling.outputTail };
   if (isResultOmitted(success)) return { result_omitted: true };
   return success === undefined || success.result === null ? {} : { result: readResult(success.result) };
 }

@@ -205,6 +205,9 @@ export const LISTED_RUN = object(
     result_omitted: optional(
       bool('with `payloads`: true if the result exceeds 64 KiB or was not stored; see `run-get`'),
     ),
+    output: optional(
+      text('with `payloads`, if it has finished without success: the last 4 KiB of output, such as a stack trace'),
+    ),
     payload_withheld: optional(
       bool(
         'with `payloads`: true if the payload is large or gathered and the caller is below the `operator` role, or if a numbered page already has 2 MiB of payloads',

@@ -42,7 +42,10 @@ export const VIEW_PARAMS = {
 };
 
 export const PAYLOAD_PARAMS = {
-  payloads: param(yesOrNo, '`true`: include whole payloads and headers; a page then ends after about 2 MiB of them'),
+  payloads: param(
+    yesOrNo,
+    '`true`: include whole payloads, headers, results and the output of failures; a page then ends after about 2 MiB of them',
+  ),
 };
 
 const LIST_ORDERS = ['queue', 'newest', 'oldest'] as const;
@@ -92,7 +95,10 @@ export const SELECTION_OPERATIONS = {
         '`newest` or `oldest` first, by creation time. Default: `queue`, which lists running runs, then waiting runs in the order of their queue, then delayed and retrying runs by due time, then finished runs, the latest first',
       ),
       timeout: param(shortWait, 'how long to examine runs before the request is refused, at most 50s; default: `10s`'),
-      payloads: param(yesOrNo, '`true`: include whole payloads and headers, up to about 2 MiB of them'),
+      payloads: param(
+        yesOrNo,
+        '`true`: include whole payloads, headers, results and the output of failures, up to about 2 MiB of them',
+      ),
     },
     input: 'selection',
     answer: RUN_PAGE,

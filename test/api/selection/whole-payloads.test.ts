@@ -42,6 +42,20 @@ test('on request, a list has the payload and headers that the same caller gets f
     }
 });
 
+test('on request, a list has the end of the output of a failed run', async () => {
+  const { cluster, enqueue, get } = await setup();
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', outputBytes: 10_000 });
+  const [id] = await enqueue({ payload: 1 });
+  const output = String(await get(`/v1/runs/${id}`, 'executions.0.output'));
+
+  for (const route of [...ROUTES, '/v1/runs/page']) {
+    const listed = String(await get(`${route}?payloads=true`, 'items.0.output'));
+
+    assert.ok(listed.length === 4_096 && output.includes(listed), listed);
+    assert.equal(await get(route, 'items.0.output'), undefined);
+  }
+});
+
 test('a large payload is listed whole for an operator, and as its size for a viewer', { slow: true }, async () => {
   const { call, enqueue, list, token } = await start();
   await enqueue({ payload: { password: 'hunter2', text: LARGE } });

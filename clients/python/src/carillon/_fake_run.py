@@ -12,6 +12,8 @@ from ._options import format_fields, to_seconds
 
 ACTIVE_STATES = ("pending", "running", "snoozed")
 _PREVIEW_CHARACTERS_MAX = 200
+_LISTED_RESULT_BYTES_MAX = 64 * 1024
+_LISTED_OUTPUT_CHARACTERS_MAX = 4 * 1024
 
 
 @dataclass(frozen=True)
@@ -156,6 +158,7 @@ def listed_run(run: EnqueuedRun, is_whole: bool = False) -> dict[str, Any]:
         "exception": exception,
         "error_line": exception,
         "headers": dict(run.options.get("headers") or {}) or None if is_whole else None,
+        **(_list_outcome(run.outcome) if is_whole and run.outcome and phase == run.outcome.state else {}),
     }
     return {
         "id": run.id,
@@ -175,6 +178,13 @@ def listed_run(run: EnqueuedRun, is_whole: bool = False) -> dict[str, Any]:
         **{name: value for name, value in optional.items() if value is not None},
         **({"payload": run.payload} if is_whole else {}),
     }
+
+
+def _list_outcome(outcome: Outcome[Any]) -> dict[str, Any]:
+    if outcome.state == "failed":
+        return {"output": outcome.output[-_LISTED_OUTPUT_CHARACTERS_MAX:] or None}
+    is_omitted = outcome.result_omitted or len(dumps(outcome.result)) > _LISTED_RESULT_BYTES_MAX
+    return {"result_omitted": True} if is_omitted else {"result": outcome.result}
 
 
 def whole_run(run: EnqueuedRun) -> dict[str, Any]:
