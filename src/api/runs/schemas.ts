@@ -70,6 +70,7 @@ const RUN_FIELDS = {
   workflow: optional(text('the workflow run that it belongs to')),
   logical_time: optional(time('the logical time of that workflow run')),
   begins_at: optional(time('the start time of a delayed run')),
+  expires_at: optional(time('with `expires_in`: the time from which no attempt starts')),
   key: optional(text('its deduplication key')),
   schedule: optional(text('the key of the queue schedule that enqueued it')),
   concurrency_key: optional(
@@ -143,7 +144,7 @@ export const EXECUTION = object(
         'the process that keeps the output open after the job has exited; `pid` is null if it cannot be found',
       ),
     ),
-    progress: optional(as(PROGRESS, 'the progress that it has reported, while it is running')),
+    progress: optional(as(PROGRESS, 'the last progress that it reported, unless it has succeeded')),
   },
   'Execution',
 );
