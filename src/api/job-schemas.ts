@@ -19,6 +19,7 @@ import {
 } from '../base/json/shape.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../jobs/job-fields.ts';
+import { CANCEL_OUTCOMES } from '../jobs/runs/cancel-outcome.ts';
 import { CHANGE, JOB_PROBLEM, PAUSE, QUARANTINE, REASONS_OF_WARNINGS, TAKEN } from './common-schemas.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './runs/schemas.ts';
 
@@ -324,9 +325,17 @@ export const STARTS = object(
 export type Starts = ValueOf<typeof STARTS>;
 
 export const PUT_JOB = extend(JOB, { warnings: optional(listOf(text(), 'warnings about the job')) });
-export const JOB_WITH_RUN = extend(JOB, {
+const RUN_OF_JOB = {
   repeated: optional(bool('`true`: an earlier request with the same request ID started the run')),
   run: STARTED_RUN,
+};
+export const JOB_WITH_RUN = extend(JOB, RUN_OF_JOB);
+export const JOB_WITH_CANCELLED_RUN = extend(JOB, {
+  cancel_outcome: word(
+    CANCEL_OUTCOMES,
+    'what the request did. `cancelled`: no attempt was running, and none will start; `stopping`: the running attempt is told to stop; `already-finished`: nothing',
+  ),
+  ...RUN_OF_JOB,
 });
 
 /** The paused job or, for a pause by label or of all jobs, the list of such pauses that are in effect. */

@@ -51,6 +51,7 @@ test('deprecated commands and flags have the effect of their replacements', { sl
   assert.match(await ok('job list --metadata team=db'), /^NAME.*\na .*\n$/);
   assert.equal(await ok('job show a --json'), await ok('job get a --json'));
   assert.equal(await ok(`run stop ${id}`), `run ${id}: cancelled\n`);
+  assert.equal(await ok(`run stop ${id}`), `run ${id} had already finished: cancelled\n`);
 });
 
 test('the help shows the replacement of a deprecated flag, and not the flag', { slow: true }, async () => {

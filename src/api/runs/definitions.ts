@@ -1,7 +1,6 @@
-import { anything, extend, listOf, word } from '../../base/json/shape.ts';
-import { CANCEL_OUTCOMES } from '../../jobs/runs/cancel-outcome.ts';
+import { anything, listOf } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
-import { JOB_WITH_RUN } from '../job-schemas.ts';
+import { JOB_WITH_CANCELLED_RUN, JOB_WITH_RUN } from '../job-schemas.ts';
 import {
   BATCH_RUN_PARAMS,
   LABELS,
@@ -118,12 +117,7 @@ export const RUN_OPERATIONS = {
     http: ['POST /v1/runs/:id/stop'],
     nats: 'run.stop',
     query: WAIT_PARAMS,
-    answer: extend(JOB_WITH_RUN, {
-      cancel_outcome: word(
-        CANCEL_OUTCOMES,
-        'what the request did. `cancelled`: no attempt was running, and none will start; `stopping`: the running attempt is told to stop; `already-finished`: nothing',
-      ),
-    }),
+    answer: JOB_WITH_CANCELLED_RUN,
     changes: 'runs',
   },
   logs: {
