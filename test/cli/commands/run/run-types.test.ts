@@ -64,3 +64,26 @@ test('run wait --batch says why --then-only-if has kept the follow-up from start
   );
   assert.equal(await ok('run count --job mail'), '1\n');
 });
+
+test('one type is paused, purged and unscheduled, and the printed command undoes the purge', SLOW, async () => {
+  const { cli, ok, settle } = await virtualCli();
+  await ok('queue pause mail');
+  for (const type of ['a', 'b']) {
+    await ok(`queue enqueue mail --type ${type} --key k --delay 1h`);
+    assert.match(await ok(`queue schedule mail k --schedule @yearly --type ${type}`), /is created; next: /);
+  }
+  const follow = (text: string) => ok(/: carillon (run retry .*?)(?: --url .*)?$/m.exec(text)?.[1] ?? assert.fail(text));
+
+  assert.match(await ok('queue pause mail --type a --reason outage'), /^type a of queue mail is paused/);
+  assert.match(await ok('queue show mail'), /^paused types: +a \(outage\)$/m);
+  const purge = await cli('queue purge mail --type a --yes');
+  await settle();
+
+  assert.match(JSON.stringify(purge), /cancelled 1 run of type a of job mail.* --type a --phase cancelled/);
+  assert.match(await follow(purge.error), /^1 run retried/);
+  await ok('queue resume mail');
+  assert.match(await ok('queue list'), /type a paused/);
+  assert.match(await ok('queue resume mail --type a'), /is resumed\n/);
+  await ok('queue unschedule mail k --type a');
+  assert.match(await ok('queue schedules mail'), /^KEY .*\nk +b .*\n$/);
+});

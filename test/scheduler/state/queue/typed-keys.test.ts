@@ -48,7 +48,7 @@ for (const isEnded of [false, true])
     assert.deepEqual(ids.slice(3), ids.slice(0, 3));
     assert.equal(new Set(ids).size, 3);
     for (const run of ids.slice(0, 3)) machine.submit({ type: 'stop-run', run });
-    machine.clock.advance(2 * MINUTE_MS);
+    machine.nowMs += 2 * MINUTE_MS;
     machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.dueTimerIds() });
     assert.equal(keyRows(), 0);
   });
