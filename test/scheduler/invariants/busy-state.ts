@@ -74,6 +74,9 @@ function addSchedules(machine: Machine): void {
   machine.put({ name: 'digests', onPause: 'hold', targets: 1 });
   const schedules = [{ key: 'ann', timing: { schedule: '@daily', calendars: ['bank'] } }];
   submit(machine, { type: 'put-schedules', name: 'digests', schedules });
+  const variant = { key: 'shared', timing: { schedule: '@yearly' } };
+  const variants = ['a', 'b'].map((type) => ({ ...variant, terms: { type } }));
+  submit(machine, { type: 'put-schedules', name: 'digests', schedules: variants });
   settle(machine);
 }
 

@@ -72,7 +72,8 @@ test('one type is paused, purged and unscheduled, and the printed command undoes
     await ok(`queue enqueue mail --type ${type} --key k --delay 1h`);
     assert.match(await ok(`queue schedule mail k --schedule @yearly --type ${type}`), /is created; next: /);
   }
-  const follow = (text: string) => ok(/: carillon (run retry .*?)(?: --url .*)?$/m.exec(text)?.[1] ?? assert.fail(text));
+  const follow = (text: string) =>
+    ok(/: carillon (run retry .*?)(?: --url .*)?$/m.exec(text)?.[1] ?? assert.fail(text));
 
   assert.match(await ok('queue pause mail --type a --reason outage'), /^type a of queue mail is paused/);
   assert.match(await ok('queue show mail'), /^paused types: +a \(outage\)$/m);
