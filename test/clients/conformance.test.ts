@@ -10,6 +10,7 @@ import { ScenarioContext, type Scenarios } from './scenario-context.ts';
 import { APPLICATION_SCENARIOS } from './scenarios/application.ts';
 import { BACKPRESSURE_SCENARIOS } from './scenarios/backpressure.ts';
 import { CHECKPOINT_SCENARIOS, CRASH_SCENARIOS } from './scenarios/checkpoints.ts';
+import { FAKE_SELECTION_SCENARIOS } from './scenarios/fake-selection.ts';
 import { HANDLER_SCENARIOS, RUN_OPTION_SCENARIOS } from './scenarios/handler.ts';
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
@@ -54,6 +55,7 @@ describe('client libraries', { concurrency: true }, () => {
         ...PRODUCER_SCENARIOS,
         ...BACKPRESSURE_SCENARIOS,
         ...SELECTION_SCENARIOS,
+        ...FAKE_SELECTION_SCENARIOS,
         ...QUEUE_METHOD_SCENARIOS,
         ...REFUSAL_SCENARIOS,
         ...HANDLER_SCENARIOS,

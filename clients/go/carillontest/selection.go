@@ -137,6 +137,7 @@ func (c *Cluster) act(action string) func(*http.Request) any {
 		if !s.filters && s.options["all"] != "true" {
 			return invalid("select runs with a filter such as job, phase or header, or set all to true")
 		}
+		selected := len(s.runs)
 		matched := slices.DeleteFunc(s.runs, func(run *storedRun) bool { return !appliesTo(action, run, s.phases) })
 		switch action {
 		case "cancel":
@@ -150,13 +151,16 @@ func (c *Cluster) act(action string) func(*http.Request) any {
 			response["skipped"] = map[string]int{"conflict": len(matched) - len(accepted)}
 		}
 		if action == "delete" {
+			response["active_runs"] = selected - len(matched)
 			response["open_failures"] = len(slices.DeleteFunc(slices.Clone(accepted), func(run *storedRun) bool { return !run.isOwed() }))
 		}
 		if s.options["preview"] == "true" {
 			response["sample"] = s.list(accepted[:min(len(accepted), sampleMax)])
 			return response
 		}
-		response["sample"], response["changed"] = s.list(matched[:min(len(matched), sampleMax)]), len(accepted)
+		if response["changed"] = len(accepted); action != "delete" {
+			response["sample"] = s.list(matched[:min(len(matched), sampleMax)])
+		}
 		for _, run := range accepted {
 			c.change(action, run, s.options["as_scheduled"] == "true")
 		}

@@ -97,6 +97,11 @@ async def execute(command: dict[str, Any]) -> Any:
                 selector = command["selector"] | {"type": command["selector"]["type"].split(",")}
                 page = await client.runs(**selector).page(offset=1, limit=2)
                 return [page.total, *(found["id"] for found in page.items)]
+            if verb == "rows":
+                return shared.page_fields(await selection.page(payloads=True, **shared.page_options(command)))
+            if verb == "groups":
+                counted = await selection.count(command["by"])
+                return [[one.value or "", one.count, one.failed_attempts] for one in counted.groups]
             if verb == "count":
                 counted = await selection.count(command["by"])
                 return [counted.count, counted.groups[0].value, counted.groups[0].count]
@@ -107,6 +112,8 @@ async def execute(command: dict[str, Any]) -> Any:
                 as_scheduled=command.get("as_scheduled", False),
                 on_progress=reports.append,
             )
+            if verb == "delete":
+                return [total.matched, total.changed, len(total.sample), total.open_failures, total.active_runs]
             counts = {"matched": total.matched, "changed": total.changed}
             return {**counts, "sampled": len(total.sample), "progress": reports[-1].matched}
         case "work":
@@ -124,6 +131,9 @@ async def execute(command: dict[str, Any]) -> Any:
             await workers[name].set_slots(command["slots"])
         case "close":
             await workers[name].close(shared.duration(command, "timeout_ms"))
+        case "drain":
+            if shared.fake:
+                await shared.fake.drain_async()
         case "release":
             released.set()
         case unknown:

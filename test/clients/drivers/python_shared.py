@@ -74,6 +74,14 @@ fake = FakeCluster(strict=True) if "FAKE" in os.environ else None
 middleware = [_Observer(name) for name in os.environ.get("MIDDLEWARE", "").split()]
 
 
+def page_options(command: dict[str, Any]) -> dict[str, Any]:
+    return {name: command[name] for name in ("offset", "limit", "order") if name in command}
+
+
+def page_fields(page: carillon.RunPage) -> list[Any]:
+    return [page.total, *([run.get("type", ""), run["state"], run["phase"], run["payload"]] for run in page.items)]
+
+
 def schedule_fields(schedule: carillon.StoredSchedule[Any]) -> dict[str, Any]:
     return {name: getattr(schedule, name) for name in ("key", "schedule", "timezone", "payload")}
 

@@ -93,6 +93,11 @@ def execute(command: dict[str, Any]) -> Any:
                 selector = command["selector"] | {"type": command["selector"]["type"].split(",")}
                 page = client.runs(**selector).page(offset=1, limit=2)
                 return [page.total, *(found["id"] for found in page.items)]
+            if verb == "rows":
+                return shared.page_fields(selection.page(payloads=True, **shared.page_options(command)))
+            if verb == "groups":
+                counted = selection.count(command["by"])
+                return [[one.value or "", one.count, one.failed_attempts] for one in counted.groups]
             if verb == "count":
                 counted = selection.count(command["by"])
                 return [counted.count, counted.groups[0].value, counted.groups[0].count]
@@ -103,6 +108,8 @@ def execute(command: dict[str, Any]) -> Any:
                 as_scheduled=command.get("as_scheduled", False),
                 on_progress=reports.append,
             )
+            if verb == "delete":
+                return [total.matched, total.changed, len(total.sample), total.open_failures, total.active_runs]
             counts = {"matched": total.matched, "changed": total.changed}
             return {**counts, "sampled": len(total.sample), "progress": reports[-1].matched}
         case "work":
@@ -120,6 +127,9 @@ def execute(command: dict[str, Any]) -> Any:
             workers[name].set_slots(command["slots"])
         case "close":
             workers[name].close(shared.duration(command, "timeout_ms"))
+        case "drain":
+            if shared.fake:
+                shared.fake.drain()
         case "release":
             released.set()
         case unknown:

@@ -49,7 +49,7 @@ interface Command {
   readonly key: string;
   readonly prefix: string;
   readonly selector: RunSelector;
-  readonly verb: 'find' | 'page' | 'payloads' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
+  readonly verb: 'find' | 'page' | 'payloads' | 'rows' | 'count' | 'groups' | 'cancel' | 'retry' | 'now' | 'discard' | 'delete';
   readonly fields?: object;
   readonly options: {
     readonly batch: string;
@@ -59,6 +59,9 @@ interface Command {
   };
   readonly follow_up?: { readonly job: string };
   readonly by?: string;
+  readonly offset?: number;
+  readonly limit?: number;
+  readonly order?: 'newest' | 'oldest';
   readonly preview?: boolean;
   readonly as_scheduled?: boolean;
   readonly type?: string;
@@ -80,8 +83,9 @@ interface Task {
 }
 
 const middleware = process.env['MIDDLEWARE']?.split(' ').map(observer);
-const carillon = process.env['FAKE']
-  ? new FakeCluster({ strict: true }).connect()
+const fake = process.env['FAKE'] ? new FakeCluster() : undefined;
+const carillon = fake
+  ? fake.connect()
   : await connect(undefined, {
       note: (message) => emit({ event: 'warning', message }),
       ...(middleware && { middleware }),
@@ -99,7 +103,7 @@ onLines(process.stdin, (line) => {
 await once(process.stdin, 'end');
 await carillon.close({ timeout: 0 });
 
-async function select({ selector, verb, by, preview, as_scheduled }: Command): Promise<unknown> {
+async function select({ selector, verb, by, preview, as_scheduled, offset, limit, order }: Command): Promise<unknown> {
   const selection = carillon.runs(selector);
   if (verb === 'find') {
     const ids = [];
@@ -116,16 +120,23 @@ async function select({ selector, verb, by, preview, as_scheduled }: Command): P
     const { items, total } = await carillon.runs({ ...selector, type: types }).page({ offset: 1, limit: 2 });
     return [total, ...items.map(({ id }) => id)];
   }
+  if (verb === 'rows') {
+    const { total, items } = await selection.page({ offset, limit, order, payloads: true });
+    return [total, ...items.map(({ type = '', state, phase, payload }) => [type, state, phase, payload])];
+  }
+  if (verb === 'groups')
+    return (await selection.count({ by })).groups.map((one) => [one.value ?? '', one.count, one.failed_attempts]);
   if (verb === 'count') {
     const { count, groups } = await selection.count({ by });
     return [count, groups[0]?.value, groups[0]?.count];
   }
   const reports: number[] = [];
-  const { matched, changed, sample } = await selection[verb === 'now' ? 'runNow' : verb]({
+  const { matched, changed, sample, open_failures, active_runs } = await selection[verb === 'now' ? 'runNow' : verb]({
     preview,
     asScheduled: as_scheduled,
     onProgress: (total) => reports.push(total.matched),
   });
+  if (verb === 'delete') return [matched, changed, sample.length, open_failures, active_runs];
   return { matched, changed, sampled: sample.length, progress: reports.at(-1) };
 }
 
@@ -200,6 +211,8 @@ async function execute(command: Command): Promise<unknown> {
       return workers.get(queue.name)?.setSlots(command.slots);
     case 'close':
       return workers.get(queue.name)?.close(command.timeout_ms === undefined ? {} : { timeout: command.timeout_ms });
+    case 'drain':
+      return void (await fake?.drain());
     case 'release':
       return release();
     default:

@@ -92,7 +92,8 @@ class FakeSelection:
         if not (is_all or self._query):
             advice = "select runs with a filter such as job, phase or header, or set all to true"
             raise CarillonError(advice, "invalid", 400)
-        matched = [run for run in self._select() if self._applies(action, run)]
+        selected = self._select()
+        matched = [run for run in selected if self._applies(action, run)]
         if action == "cancel":
             matched.reverse()
         elif action == "now":
@@ -105,9 +106,11 @@ class FakeSelection:
             "skipped": {"conflict": len(conflicts)} if conflicts else {},
             "skipped_because": next(iter(conflicts.values()), None),
             "sample": [listed_run(run) for run in (accepted if is_preview else matched)[:_SAMPLE_MAX]],
-            **({"open_failures": sum(map(is_owed, accepted)), "purged_runs": 0} if action == "delete" else {}),
             **self._step,
         }
+        if action == "delete":
+            response |= {"open_failures": sum(map(is_owed, accepted)), "active_runs": len(selected) - len(matched)}
+            response |= {"purged_runs": 0, "sample": response["sample"] if is_preview else []}
         for run in () if is_preview else accepted:
             self._change(action, run, is_as_scheduled)
         return response

@@ -27,26 +27,28 @@ type command struct {
 	LeaseMs int    `json:"lease_ms"`
 	Job     struct{ Name, Schedule, Executor string }
 	// A run to enqueue, or an ID.
-	Run         json.RawMessage   `json:"run"`
-	Runs        []run             `json:"runs"`
-	Slots       int               `json:"slots"`
-	Tags        map[string]string `json:"tags"`
-	TimeoutMs   *int              `json:"timeout_ms"`
-	DeadlineMs  int               `json:"deadline_ms"`
-	Pool        []carillon.Route
-	Schedule    carillon.Schedule[json.RawMessage]
-	Schedules   []carillon.Schedule[json.RawMessage]
-	Key, Prefix string
-	Selector    map[string]string
-	Options     map[string]string
-	Fields      object
-	FollowUp    *carillon.FollowUp `json:"follow_up"`
-	Verb, By    string
-	Preview     bool
-	AsScheduled bool `json:"as_scheduled"`
-	Type        string
-	Types       []string
-	Defaults    run
+	Run           json.RawMessage   `json:"run"`
+	Runs          []run             `json:"runs"`
+	Slots         int               `json:"slots"`
+	Tags          map[string]string `json:"tags"`
+	TimeoutMs     *int              `json:"timeout_ms"`
+	DeadlineMs    int               `json:"deadline_ms"`
+	Pool          []carillon.Route
+	Schedule      carillon.Schedule[json.RawMessage]
+	Schedules     []carillon.Schedule[json.RawMessage]
+	Key, Prefix   string
+	Selector      map[string]string
+	Options       map[string]string
+	Fields        object
+	FollowUp      *carillon.FollowUp `json:"follow_up"`
+	Verb, By      string
+	Preview       bool
+	Offset, Limit int
+	Order         string
+	AsScheduled   bool `json:"as_scheduled"`
+	Type          string
+	Types         []string
+	Defaults      run
 }
 
 type run struct {
@@ -112,9 +114,12 @@ func (w *worker) close(timeoutMs *int) {
 }
 
 var (
-	client  *carillon.Client
-	workers sync.Map
-	output  sync.Mutex
+	client *carillon.Client
+	fake   *carillontest.Cluster
+	// The routes of a fake's worker, by queue.
+	fakeRoutes sync.Map
+	workers    sync.Map
+	output     sync.Mutex
 
 	released, release = context.WithCancel(context.Background())
 )
@@ -143,7 +148,8 @@ func main() {
 	}
 	var err error
 	if os.Getenv("FAKE") != "" {
-		client = carillontest.NewCluster().Strict().Client()
+		fake = carillontest.NewCluster()
+		client = fake.Client()
 	} else if client, err = carillon.Connect(context.Background(), config); err != nil {
 		log.Fatal(err)
 	}
@@ -269,7 +275,16 @@ func execute(ctx context.Context, c command) (any, error) {
 		return manageQueue(ctx, c)
 	case "runs":
 		return selectRuns(ctx, c)
+	case "drain":
+		if found, isFake := fakeRoutes.Load(c.Queue); isFake {
+			_, err := carillontest.DrainRoutes(ctx, fake, found.([]carillon.Route)...)
+			return nil, err
+		}
 	case "work":
+		if fake != nil {
+			fakeRoutes.Store(c.Queue, routes(c))
+			return nil, nil
+		}
 		return nil, startWorker(ctx, c)
 	case "set_slots":
 		w, _ := workers.Load(c.Queue)

@@ -34,6 +34,20 @@ func selectRuns(ctx context.Context, c command) (any, error) {
 			found = append(found, run.ID)
 		}
 		return found, err
+	case "rows":
+		page, err := selection.Page(ctx, carillon.PageOptions{Offset: c.Offset, Limit: c.Limit, Order: c.Order, Payloads: true})
+		found := []any{page.Total}
+		for _, run := range page.Items {
+			found = append(found, []any{run.Type, run.State, run.Phase, run.Payload})
+		}
+		return found, err
+	case "groups":
+		total, err := selection.Count(ctx, carillon.CountOptions{By: c.By})
+		groups := []any{}
+		for _, group := range total.Groups {
+			groups = append(groups, []any{group.Value, group.Count, group.FailedAttempts})
+		}
+		return groups, err
 	case "count":
 		total, err := selection.Count(ctx, carillon.CountOptions{By: c.By})
 		if err != nil {
@@ -43,8 +57,12 @@ func selectRuns(ctx context.Context, c command) (any, error) {
 	}
 	act := map[string]func(context.Context, carillon.BulkOptions) (carillon.BulkResult, error){
 		"cancel": selection.Cancel, "retry": selection.Retry, "now": selection.RunNow, "discard": selection.Discard,
+		"delete": selection.Delete,
 	}[c.Verb]
 	var last carillon.BulkResult
 	total, err := act(ctx, carillon.BulkOptions{Preview: c.Preview, AsScheduled: c.AsScheduled, OnProgress: func(r carillon.BulkResult) { last = r }})
+	if c.Verb == "delete" {
+		return []int{total.Matched, total.Changed, len(total.Sample), total.OpenFailures, total.ActiveRuns}, err
+	}
 	return object{"matched": total.Matched, "changed": total.Changed, "sampled": len(total.Sample), "progress": last.Matched}, err
 }
