@@ -32,7 +32,6 @@ export interface RunHistory {
 
 const PREVIEW_LENGTH = 200;
 const OUTPUT_LENGTH = 4 * 1024;
-const STATES: Partial<Record<RunPhase, string>> = { waiting: 'pending', retrying: 'running' };
 
 export function newHistory(options: EnqueueOptions, job: EnqueueOptions, nowMs: number): RunHistory {
   const delayMs = parseDuration(String(options.delay ?? job.delay ?? '0s')) ?? 0;
@@ -68,11 +67,18 @@ export function headerOf({ options }: SelectableRun, name: string): string | und
   return Object.entries(options.headers ?? {}).find(([own]) => own.toLowerCase() === name.toLowerCase())?.[1];
 }
 
-/** Sorts `runs`, which are among `all`. Both are oldest first. */
-export function inQueueOrder<Run extends SelectableRun>(runs: readonly Run[], all: readonly Run[]): Run[] {
+/** The runs that wait for an earlier one with their concurrency key. `all` is oldest first. */
+export function behindKeys(all: readonly SelectableRun[]): ReadonlySet<SelectableRun> {
   const lined = all.filter((run) => run.options.concurrency_key && isActive(run) && phaseOf(run) !== 'delayed');
   const lines = Map.groupBy(lined, ({ queue, options }) => `${queue} ${options.concurrency_key}`);
-  const behind = new Set([...lines.values()].flatMap((line) => line.slice(1)));
+  return new Set([...lines.values()].flatMap((line) => line.slice(1)));
+}
+
+/** Sorts runs that are oldest first. */
+export function inQueueOrder<Run extends SelectableRun>(
+  runs: readonly Run[],
+  behind: ReadonlySet<SelectableRun>,
+): Run[] {
   const inPhases = (...phases: RunPhase[]): Run[] => runs.filter((run) => phases.includes(phaseOf(run)));
   const byDue = (left: Run, right: Run): number => left.history.dueMs - right.history.dueMs;
   const rank = (run: Run): number => (behind.has(run) ? 1 : -run.history.priority);
@@ -90,8 +96,14 @@ export function byJob(left: SelectableRun, right: SelectableRun): number {
   return Number(left.queue > right.queue) - Number(left.queue < right.queue);
 }
 
+function stateOf(run: SelectableRun, isBehindKey: boolean): string {
+  if (run.state !== 'pending') return run.state;
+  if (run.outcomes.length > 0) return 'running';
+  return isBehindKey || phaseOf(run) === 'delayed' ? 'delayed' : 'pending';
+}
+
 /** The fields of a `ListedRun` that do not depend on nodes or schedules. */
-export function listedRun(run: SelectableRun, isWhole = false): object {
+export function listedRun(run: SelectableRun, isWhole: boolean, isBehindKey: boolean): object {
   const { id, queue, payload, options, outcomes, enqueuedAt, history } = run;
   const { dueMs, startedMs, finishedMs } = history;
   const phase = phaseOf(run);
@@ -102,7 +114,7 @@ export function listedRun(run: SelectableRun, isWhole = false): object {
     job: queue,
     ...attributesOf(options),
     cause: 'hand',
-    state: STATES[phase] ?? phase,
+    state: stateOf(run, isBehindKey),
     phase,
     reason: phase === 'cancelled' ? 'stopped' : '',
     scheduled_at: null,

@@ -3,6 +3,7 @@
 import { CodedError } from '../base/errors.ts';
 import { PURGED_KINDS } from '../jobs/runs/queue-purge.ts';
 import {
+  behindKeys,
   byJob,
   inQueueOrder,
   isActive,
@@ -52,8 +53,7 @@ export class FakeSelection<Run extends SelectableRun> {
 
   purge(name: string, { only, type, preview }: Query): object {
     const runs = this.#select({ job: name, phase: only ?? PURGED_KINDS.join(), ...(type !== undefined && { type }) });
-    if (preview === 'true')
-      return { name, runs: runs.length, sample: runs.slice(0, SAMPLE_MAX).map((run) => listedRun(run)) };
+    if (preview === 'true') return { name, runs: runs.length, sample: this.#list(runs.slice(0, SAMPLE_MAX)) };
     for (const run of runs) this.#host.cancel(run);
     const now = new Date().toISOString();
     return {
@@ -68,11 +68,15 @@ export class FakeSelection<Run extends SelectableRun> {
     };
   }
 
-  #find({ payloads, ...selector }: Query): object {
-    const runs = this.#select(selector);
+  #find({ payloads, limit = `${LIMIT_DEFAULT}`, cursor, ...selector }: Query): object {
+    const size = wholeNumber('limit', limit, 1, LIMIT_MAX);
+    // The cursor lists the remaining IDs, so that a caller may change runs while it iterates.
+    const remaining = cursor ? new Set(cursor.split(',')) : undefined;
+    const runs = this.#select(selector).filter(({ id }) => remaining?.has(id) ?? true);
     const isWaiting = phasesOf(selector).join() === 'waiting';
-    const items = isWaiting ? this.#inQueueOrder(runs) : runs.reverse().sort(byJob);
-    return this.#step({ items: items.map((run) => listedRun(run, payloads === 'true')) });
+    const sorted = isWaiting ? this.#inQueueOrder(runs) : runs.reverse().sort(byJob);
+    const others = sorted.splice(size).map(({ id }) => id);
+    return { ...this.#step({ items: this.#list(sorted, payloads) }), next: others.join() || null };
   }
 
   #page({ payloads, offset = '0', limit = `${LIMIT_DEFAULT}`, order = 'queue', ...selector }: Query): object {
@@ -80,7 +84,7 @@ export class FakeSelection<Run extends SelectableRun> {
     if (!['queue', 'newest', 'oldest'].includes(order)) throw invalid('order', order, 'queue, newest or oldest');
     const runs = this.#select(selector);
     const sorted = order === 'queue' ? this.#inQueueOrder(runs) : order === 'newest' ? runs.reverse() : runs;
-    const items = sorted.slice(start, start + size).map((run) => listedRun(run, payloads === 'true'));
+    const items = this.#list(sorted.slice(start, start + size), payloads);
     return { items, total: runs.length };
   }
 
@@ -98,7 +102,8 @@ export class FakeSelection<Run extends SelectableRun> {
   #act(action: Action, { all, preview, as_scheduled: asScheduled, ...selector }: Query): object {
     if (all !== 'true' && Object.keys(selector).length === 0)
       throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
-    const matched = this.#select(selector).filter((run) => appliesTo(action, run, phasesOf(selector)));
+    const selected = this.#select(selector);
+    const matched = selected.filter((run) => appliesTo(action, run, phasesOf(selector)));
     if (action === 'cancel') matched.reverse();
     if (action === 'now') matched.sort((left, right) => left.history.dueMs - right.history.dueMs);
     const conflicts = this.#conflicts(action, matched);
@@ -108,8 +113,13 @@ export class FakeSelection<Run extends SelectableRun> {
       changed: preview === 'true' ? 0 : accepted.length,
       skipped: conflicts.size === 0 ? {} : { conflict: conflicts.size },
       skipped_because: conflicts.values().next().value,
-      sample: (preview === 'true' ? accepted : matched).slice(0, SAMPLE_MAX).map((run) => listedRun(run)),
-      ...(action === 'delete' && { open_failures: accepted.filter(isOwed).length, purged_runs: 0 }),
+      sample: this.#list((preview === 'true' ? accepted : matched).slice(0, SAMPLE_MAX)),
+      ...(action === 'delete' && {
+        open_failures: accepted.filter(isOwed).length,
+        purged_runs: 0,
+        active_runs: selected.length - matched.length,
+        ...(preview !== 'true' && { sample: [] }),
+      }),
     });
     if (preview !== 'true') for (const run of accepted) this.#change(action, run, asScheduled === 'true');
     return response;
@@ -154,7 +164,12 @@ export class FakeSelection<Run extends SelectableRun> {
   }
 
   #inQueueOrder(runs: readonly Run[]): Run[] {
-    return inQueueOrder(runs, [...this.#host.runs.values()]);
+    return inQueueOrder(runs, behindKeys([...this.#host.runs.values()]));
+  }
+
+  #list(runs: readonly Run[], payloads?: string): object[] {
+    const behind = behindKeys([...this.#host.runs.values()]);
+    return runs.map((run) => listedRun(run, payloads === 'true', behind.has(run)));
   }
 
   #step(fields: object): object {

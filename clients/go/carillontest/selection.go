@@ -27,13 +27,14 @@ type selection struct {
 	filters bool
 	phases  []string
 	// Oldest first.
-	runs []*storedRun
+	runs   []*storedRun
+	behind map[*storedRun]bool
 }
 
 // withSelection separates the named options from the selector.
 func (c *Cluster) withSelection(handle func(selection) any, options ...string) func(*http.Request) any {
 	return func(request *http.Request) any {
-		query, s := request.URL.Query(), selection{options: map[string]string{}}
+		query, s := request.URL.Query(), selection{options: map[string]string{}, behind: c.behindKeys()}
 		query.Del("consistent")
 		for _, name := range options {
 			s.options[name] = query.Get(name)
@@ -51,14 +52,14 @@ func (c *Cluster) withSelection(handle func(selection) any, options ...string) f
 func (s selection) list(runs []*storedRun) []carillon.Run {
 	items := []carillon.Run{}
 	for _, run := range runs {
-		items = append(items, run.listed(s.options["payloads"] == "true"))
+		items = append(items, run.listed(s.options["payloads"] == "true", s.behind[run]))
 	}
 	return items
 }
 
 func (c *Cluster) find(s selection) any {
 	if slices.Equal(s.phases, []string{"waiting"}) {
-		c.sortByQueue(s.runs)
+		s.sortByQueue()
 	} else {
 		slices.Reverse(s.runs)
 		slices.SortStableFunc(s.runs, func(a, b *storedRun) int { return cmp.Compare(a.Job, b.Job) })
@@ -77,7 +78,7 @@ func (c *Cluster) page(s selection) any {
 	}
 	switch order := s.options["order"]; order {
 	case "", "queue":
-		c.sortByQueue(s.runs)
+		s.sortByQueue()
 	case "newest":
 		slices.Reverse(s.runs)
 	case "oldest":
@@ -88,17 +89,23 @@ func (c *Cluster) page(s selection) any {
 	return map[string]any{"items": s.list(s.runs[min(offset, total):min(offset+limit, total)]), "total": total}
 }
 
-// sortByQueue sorts runs that are oldest first.
-func (c *Cluster) sortByQueue(runs []*storedRun) {
-	held, ranks, stages := map[[2]string]bool{}, map[*storedRun]int{}, map[*storedRun]int{}
+// behindKeys returns the runs that wait for an earlier one with their concurrency key.
+func (c *Cluster) behindKeys() map[*storedRun]bool {
+	held, behind := map[[2]string]bool{}, map[*storedRun]bool{}
 	for _, run := range c.runs {
-		stages[run] = cmp.Or(map[string]int{"running": 1, "waiting": 2, "delayed": 3, "retrying": 3}[run.phase()], 4)
-		ranks[run] = -run.priority
 		if key := [2]string{run.Job, run.fields.ConcurrencyKey}; key[1] != "" && !run.State.Finished() && run.phase() != "delayed" {
-			if held[key] {
-				ranks[run] = 1
-			}
-			held[key] = true
+			behind[run], held[key] = held[key], true
+		}
+	}
+	return behind
+}
+
+func (s selection) sortByQueue() {
+	runs, ranks, stages := s.runs, map[*storedRun]int{}, map[*storedRun]int{}
+	for _, run := range runs {
+		stages[run] = cmp.Or(map[string]int{"running": 1, "waiting": 2, "delayed": 3, "retrying": 3}[run.phase()], 4)
+		if ranks[run] = -run.priority; s.behind[run] {
+			ranks[run] = 1
 		}
 	}
 	slices.SortStableFunc(runs, func(a, b *storedRun) int {

@@ -53,10 +53,18 @@ func (r *storedRun) isOwed() bool {
 }
 
 // listed returns the run as a list shows it.
-func (r *storedRun) listed(withPayload bool) carillon.Run {
+func (r *storedRun) listed(withPayload, isBehindKey bool) carillon.Run {
 	run := r.Run
 	run.Phase, run.Attempts = r.phase(), nil
-	run.State = cmp.Or(map[string]carillon.State{"waiting": carillon.StatePending, "retrying": carillon.StateRunning}[run.Phase], run.State)
+	switch {
+	case r.State.Finished() || r.claimed:
+	case len(r.Attempts) > 0:
+		run.State = carillon.StateRunning
+	case isBehindKey || run.Phase == "delayed":
+		run.State = carillon.StateDelayed
+	default:
+		run.State = carillon.StatePending
+	}
 	if !withPayload {
 		run.Payload, run.Headers = nil, nil
 	} else if run.State == carillon.StateFailed {

@@ -49,7 +49,18 @@ interface Command {
   readonly key: string;
   readonly prefix: string;
   readonly selector: RunSelector;
-  readonly verb: 'find' | 'page' | 'payloads' | 'rows' | 'count' | 'groups' | 'cancel' | 'retry' | 'now' | 'discard' | 'delete';
+  readonly verb:
+    | 'find'
+    | 'page'
+    | 'payloads'
+    | 'rows'
+    | 'count'
+    | 'groups'
+    | 'cancel'
+    | 'retry'
+    | 'now'
+    | 'discard'
+    | 'delete';
   readonly fields?: object;
   readonly options: {
     readonly batch: string;

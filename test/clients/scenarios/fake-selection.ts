@@ -126,6 +126,9 @@ export const FAKE_SELECTION_SCENARIOS: Scenarios = IS_RELEASED_LIBRARY
           const refusal = new RegExp(`does not support.* ${Object.keys(selector)[0]}.*carillon dev`);
           await assert.rejects(fake.call('runs', { verb: 'cancel', selector, queue: context.queue }), refusal);
         }
-        await assert.rejects(fake.call('runs', { verb: 'count', selector: {}, by: 'hour', queue: 'a' }), /support.* hour/);
+        await assert.rejects(
+          fake.call('runs', { verb: 'count', selector: {}, by: 'hour', queue: 'a' }),
+          /support.* hour/,
+        );
       },
     };

@@ -411,7 +411,9 @@ def _start(run: EnqueuedRun, is_last_attempt: bool) -> Recorder:
     run.state = "running"
     run._history.started_ms = run._history.started_ms or now_ms()
     fields = {"input": run.payload, "headers": run.options.get("headers"), "checkpoint": run.checkpoint}
-    context = run._context = Recorder(run.queue, run.id, type=run.type, last_attempt=is_last_attempt, **fields, **run._task)
+    context = run._context = Recorder(
+        run.queue, run.id, type=run.type, last_attempt=is_last_attempt, **fields, **run._task
+    )
     return context
 
 
@@ -425,7 +427,9 @@ def _result(run: EnqueuedRun) -> Any:
     if run.state == "cancelled":
         raise run_failed(run.id, run.state, "")
     if run.outcome is None or run.state in ("pending", "snoozed"):
-        raise RuntimeError(f"{run.id} is {run.state} and would never finish: {run.queue} needs a worker that ends it, and no pause")
+        raise RuntimeError(
+            f"{run.id} is {run.state} and would never finish: {run.queue} needs a worker that ends it, and no pause"
+        )
     if run.outcome.error is not None:
         raise run_failed(run.id, run.state, run.outcome.error) from run.outcome.exception
     if run.outcome.result_omitted:

@@ -122,8 +122,8 @@ def time_of(run: EnqueuedRun) -> int:
     return run._history.finished_ms or run._history.created_ms
 
 
-def in_queue_order(runs: Sequence[EnqueuedRun], all_runs: Iterable[EnqueuedRun]) -> list[EnqueuedRun]:
-    """Sorts `runs`, which are among `all_runs`. Both are oldest first."""
+def behind_keys(all_runs: Iterable[EnqueuedRun]) -> set[str]:
+    """The IDs of the runs that wait for an earlier one with their concurrency key. `all_runs` is oldest first."""
     heads: dict[tuple[str, str], str] = {}
     behind = set()
     for run in all_runs:
@@ -131,6 +131,11 @@ def in_queue_order(runs: Sequence[EnqueuedRun], all_runs: Iterable[EnqueuedRun])
         is_lined_up = run.state in ACTIVE_STATES and phase_of(run) != "delayed"
         if key and is_lined_up and heads.setdefault((run.queue, key), run.id) != run.id:
             behind.add(run.id)
+    return behind
+
+
+def in_queue_order(runs: Sequence[EnqueuedRun], behind: set[str]) -> list[EnqueuedRun]:
+    """Sorts runs that are oldest first."""
 
     def rank(run: EnqueuedRun) -> tuple[Any, ...]:
         phase, history = phase_of(run), run._history
@@ -142,7 +147,15 @@ def in_queue_order(runs: Sequence[EnqueuedRun], all_runs: Iterable[EnqueuedRun])
     return active + sorted((run for run in runs if run.state not in ACTIVE_STATES), key=time_of)[::-1]
 
 
-def listed_run(run: EnqueuedRun, is_whole: bool = False) -> dict[str, Any]:
+def _state_of(run: EnqueuedRun, is_behind_key: bool) -> str:
+    if run.state not in ("pending", "snoozed"):
+        return run.state
+    if run._history.outcomes:
+        return "running"
+    return "delayed" if is_behind_key or phase_of(run) == "delayed" else "pending"
+
+
+def listed_run(run: EnqueuedRun, is_whole: bool, is_behind_key: bool = False) -> dict[str, Any]:
     """The fields of a listed run that do not depend on nodes or schedules."""
     phase, history = phase_of(run), run._history
     started, finished = history.started_ms, history.finished_ms
@@ -164,7 +177,7 @@ def listed_run(run: EnqueuedRun, is_whole: bool = False) -> dict[str, Any]:
         "id": run.id,
         "job": run.queue,
         "cause": "hand",
-        "state": {"waiting": "pending", "retrying": "running"}.get(phase, phase),
+        "state": _state_of(run, is_behind_key),
         "phase": phase,
         "reason": "stopped" if phase == "cancelled" else "",
         "scheduled_at": None,

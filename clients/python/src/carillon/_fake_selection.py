@@ -8,6 +8,7 @@ from ._errors import CarillonError
 from ._fake_run import (
     ACTIVE_STATES,
     EnqueuedRun,
+    behind_keys,
     in_queue_order,
     is_owed,
     is_settled,
@@ -48,6 +49,7 @@ class FakeSelection:
 
     def __init__(self, fake: _Cluster, query: dict[str, str]) -> None:
         self._fake, self._query = fake, query
+        self._behind = behind_keys(fake.runs.values())
         self._step = {"scanned": len(fake.runs), "total": len(fake.runs), "next": None}
         self._phases = [name.strip().lower() for name in query["phase"].split(",")] if "phase" in query else []
         query.pop("consistent", None)
@@ -59,21 +61,21 @@ class FakeSelection:
     def _find(self) -> dict[str, Any]:
         is_whole, runs = self._flag("payloads"), self._select()
         if self._phases == ["waiting"]:
-            runs = in_queue_order(runs, self._fake.runs.values())
+            runs = in_queue_order(runs, self._behind)
         else:
             runs = sorted(reversed(runs), key=lambda run: run.queue)
-        return {"items": [listed_run(run, is_whole) for run in runs], **self._step}
+        return {"items": self._list(runs, is_whole), **self._step}
 
     def _page(self) -> dict[str, Any]:
         offset, limit = self._number("offset", "0", 0, _OFFSET_MAX), self._number("limit", "100", 1, _LIMIT_MAX)
         is_whole, order, runs = self._flag("payloads"), self._query.pop("order", "queue"), self._select()
         if order == "queue":
-            runs = in_queue_order(runs, self._fake.runs.values())
+            runs = in_queue_order(runs, self._behind)
         elif order == "newest":
             runs.reverse()
         elif order != "oldest":
             raise _invalid("order", order, "queue, newest or oldest")
-        return {"items": [listed_run(run, is_whole) for run in runs[offset : offset + limit]], "total": len(runs)}
+        return {"items": self._list(runs[offset : offset + limit], is_whole), "total": len(runs)}
 
     def _count(self) -> dict[str, Any]:
         by, runs = self._query.pop("by", None), self._select()
@@ -105,7 +107,7 @@ class FakeSelection:
             "changed": 0 if is_preview else len(accepted),
             "skipped": {"conflict": len(conflicts)} if conflicts else {},
             "skipped_because": next(iter(conflicts.values()), None),
-            "sample": [listed_run(run) for run in (accepted if is_preview else matched)[:_SAMPLE_MAX]],
+            "sample": self._list((accepted if is_preview else matched)[:_SAMPLE_MAX], is_whole=False),
             **self._step,
         }
         if action == "delete":
@@ -153,6 +155,9 @@ class FakeSelection:
             retry = self._fake.store(run.queue, run.payload, options)
             retry._history.due_ms, retry._history.is_repair = max(now_ms(), due_ms), is_owed(run)
             run._history.retried_as = retry.id
+
+    def _list(self, runs: Sequence[EnqueuedRun], is_whole: bool) -> list[dict[str, Any]]:
+        return [listed_run(run, is_whole, run.id in self._behind) for run in runs]
 
     def _flag(self, name: str) -> bool:
         return self._query.pop(name, None) == "true"
