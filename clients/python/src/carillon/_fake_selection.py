@@ -63,7 +63,7 @@ class FakeSelection:
         if self._phases == ["waiting"]:
             runs = in_queue_order(runs, self._behind)
         else:
-            runs = sorted(reversed(runs), key=lambda run: run.queue)
+            runs = sorted(runs[::-1], key=lambda run: run.queue)
         return {"items": self._list(runs, is_whole), **self._step}
 
     def _page(self) -> dict[str, Any]:
