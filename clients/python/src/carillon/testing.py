@@ -68,7 +68,7 @@ def run_handler[P, R](
     retries_used: int | None = None,
     checkpoint: object = None,
 ) -> Outcome[R]:
-    """Runs one attempt on the calling thread. With `cancelled`, true or a reason, the handler finds that it must stop."""
+    """Runs one attempt on the calling thread. With `cancelled`, true or a reason, the handler must stop."""
     inline = _Inline(
         handler,
         payload,
