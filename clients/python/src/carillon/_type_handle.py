@@ -69,7 +69,7 @@ class BaseType:
 
 
 def counts_by_phase(count: RunCount) -> dict[str, int]:
-    found = {group["value"]: group["count"] for group in count.groups}
+    found = {group.value: group.count for group in count.groups}
     return {phase: found.get(phase, 0) for phase in ("waiting", "delayed", "retrying", "running")}
 
 
