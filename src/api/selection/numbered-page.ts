@@ -3,11 +3,8 @@
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded } from '../../scheduler/state/model/run-row.ts';
-import { NEW_STATUS } from '../../scheduler/state/model/status-row.ts';
 import type { ApiContext } from '../request.ts';
 import { dueMsOf } from '../runs/run-fields.ts';
 import { isOnlyWaiting, selectsBeyond } from '../runs/selector.ts';
@@ -50,21 +47,19 @@ export function readPage(context: ApiContext, selection: Selection, range: PageR
   return (isBacklog && range.order === 'queue' ? pageOfBacklog : sortedPage)(context, selection, range);
 }
 
-/** A queue's waiting runs are indexed and counted, so no run after the page is read. */
+/** A queue's waiting runs are indexed and counted, so only the page's own runs are read. */
 async function pageOfBacklog(
   context: ApiContext,
   selection: Selection,
   { start, end }: PageRange,
 ): Promise<NumberedPage> {
   const matches: Match[] = [];
-  let [seen, waiting] = [0, 0];
-  const visit = (match: Match): boolean => {
-    if (++seen > start) matches.push(match);
-    if (seen === end) waiting = runCounts(match.reader.get(keys.status(match.job.uid)) ?? NEW_STATUS).waiting;
-    return seen < end;
-  };
-  const progress = await scanUntil(context, selection, { order: 'queue', visit, isDone: async () => seen === end });
-  return { matches, total: Math.max(seen, waiting), progress };
+  const visit = (match: Match): boolean => matches.push(match) < end - start;
+  const isDone = async (): Promise<boolean> => matches.length === end - start;
+  const progress = await scanUntil(context, selection, { order: 'queue', skip: start, visit, isDone });
+  const contents = await context.backend.jobs.contents(selection.selector.job ?? '');
+  const total = Math.max(contents?.backlog.waiting ?? 0, matches.length && start + matches.length);
+  return { matches, total, progress };
 }
 
 async function sortedPage(context: ApiContext, selection: Selection, range: PageRange): Promise<NumberedPage> {
@@ -93,6 +88,7 @@ async function sortedPage(context: ApiContext, selection: Selection, range: Page
 
 interface Steps {
   readonly order: ScanOrder;
+  readonly skip?: number;
   readonly visit: (match: Match) => boolean;
   /** Called after each step. */
   readonly isDone: () => Promise<boolean>;
@@ -101,13 +97,13 @@ interface Steps {
 async function scanUntil(
   context: ApiContext,
   selection: Selection,
-  { order, visit, isDone }: Steps,
+  { isDone, ...query }: Steps,
 ): Promise<NumberedPage['progress']> {
   const untilMs = context.clock.monotonic() + selection.timeoutMs;
   const sum = { scanned: 0, skippedPayloads: 0, partialOutputs: 0 };
   for (let { cursor } = selection; ;) {
     const timeoutMs = Math.min(STEP_MS, selection.timeoutMs);
-    const progress = await scanRuns(context, { ...selection, order, visit, cursor, timeoutMs });
+    const progress = await scanRuns(context, { ...selection, ...query, cursor, timeoutMs });
     for (const field of ['scanned', 'skippedPayloads', 'partialOutputs'] as const) sum[field] += progress[field];
     if ((await isDone()) || progress.next === null) return { ...progress, ...sum };
     if (context.clock.monotonic() >= untilMs)

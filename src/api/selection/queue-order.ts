@@ -20,7 +20,7 @@ import {
   waitIdOfEntry,
 } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import { type RunRow, waitsOn } from '../../scheduler/state/model/run-row.ts';
+import { type RunRow, type WaitId, waitsOn } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import { isMixedLane, priorityOfLane, typeOfLane } from '../../scheduler/state/queue/lanes.ts';
 import type { RunSelector } from '../runs/selector.ts';
@@ -28,6 +28,13 @@ import type { DiskReader } from '../state/disk-reader.ts';
 import { laneHeads, Merge } from '../state/merged-indexes.ts';
 
 export type Ranking = Pick<Job, 'priorityOrder'>;
+
+interface QueueRange {
+  readonly first: string;
+  readonly startMs: number;
+  /** How many runs to pass over. They give undefined. */
+  readonly skip?: number | undefined;
+}
 
 const [IN_LANE, BEHIND_KEY, LAST_IN_QUEUE] = ['Qa', 'Qb', 'Qc'];
 /** Makes every rank positive. */
@@ -57,7 +64,7 @@ export async function runsInQueue(
   reader: DiskReader,
   uid: string,
   { type: types }: RunSelector,
-  { first, startMs }: { readonly first: string; readonly startMs: number },
+  { first, startMs, skip = 0 }: QueueRange,
 ): Promise<Iterable<RunRow | undefined>> {
   const ranking = rankingOf(reader, uid);
   const positionOf = (entry: string): string => lanePosition(ranking, entry, waitIdOfEntry(uid, entry).run);
@@ -69,20 +76,26 @@ export async function runsInQueue(
     const after = first.startsWith(section) ? prefix + orderAt(ranking, lane, first.slice(section.length)) : undefined;
     lanes.add(entriesOf(reader, keys.runs(uid), { prefix, after }));
   }
-  const runAt = (position: string, id: string): RunRow | undefined => {
-    const row = position < first ? undefined : findRun(reader, id);
+  let skipped = 0;
+  const runAt = (position: string, { run, ordinal }: WaitId): RunRow | undefined => {
+    // Only the row tells a retry from one target of a run that is running on several nodes.
+    if (skipped < skip) {
+      if (ordinal === null || findRun(reader, run)?.phase === 'waiting') skipped += 1;
+      return undefined;
+    }
+    const row = position < first ? undefined : findRun(reader, run);
     if (row?.phase !== 'waiting' || (row.attempt?.assignedMs ?? 0) > startMs) return undefined;
     return queuePosition(ranking, row) === position ? row : undefined;
   };
   return (function* () {
-    while (lanes.lowest !== undefined) yield runAt(lanes.lowest, waitIdOfEntry(uid, lanes.take('lowest')).run);
+    while (lanes.lowest !== undefined) yield runAt(lanes.lowest, waitIdOfEntry(uid, lanes.take('lowest')));
     const after = first.startsWith(BEHIND_KEY) ? justBefore(first.slice(BEHIND_KEY.length)) : undefined;
     for (const entry of first < LAST_IN_QUEUE
       ? entriesOf(reader, keys.runs(uid), { prefix: SECTION.behind, after })
       : [])
-      yield runAt(BEHIND_KEY + asPosition(entry), waitIdOfEntry(uid, entry).run);
+      yield runAt(BEHIND_KEY + asPosition(entry), waitIdOfEntry(uid, entry));
     const last = reader.get(keys.status(uid))?.queued;
-    if (last) yield runAt(LAST_IN_QUEUE, `${uid}-${last}`);
+    if (last) yield runAt(LAST_IN_QUEUE, { run: `${uid}-${last}`, ordinal: null });
   })();
 }
 

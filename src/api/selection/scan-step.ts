@@ -34,6 +34,8 @@ export interface ScanQuery extends JobScope {
   readonly allowsUnknownJob?: boolean;
   /** Must be the same in all steps of a scan. Default: `newest`. */
   readonly order?: ScanOrder;
+  /** For one job in the order `queue`: how many waiting runs the first step passes over, without reading them. */
+  readonly skip?: number;
   /** Receives each matching run. Returns false to end the step after it. */
   readonly visit: (match: Match) => boolean;
 }
@@ -163,7 +165,8 @@ export class ScanStep {
     const [{ reader }, { selector, order }] = [this.#sources, this.#query];
     if (order === 'failure') return yield* keptRuns(reader, uid, status, selector, first);
     if (order === 'queue') {
-      const rows = await runsInQueue(reader, uid, selector, { first, startMs: this.#start.loggedMs });
+      const skip = first === '' ? this.#query.skip : 0;
+      const rows = await runsInQueue(reader, uid, selector, { first, startMs: this.#start.loggedMs, skip });
       // Each step opens all lanes again.
       if (first !== '') this.#startedMs = this.#sources.clock.monotonic();
       return yield rows;

@@ -79,11 +79,11 @@ test('a page orders runs of all phases as a queue, or by age across jobs', async
   await assert.rejects(pageOf(queues, 'offset=100001'), /400 /);
 });
 
-test("a queue's first page of waiting runs reads no later run", async () => {
+test("a page of a queue's waiting runs reads no other run", async () => {
   const queues = await startQueues();
   await queues.enqueue('video', Array(300).fill({}));
 
-  const { total, scanned } = await pageOf(queues, 'job=video&phase=waiting&limit=10');
+  const { total, scanned } = await pageOf(queues, 'job=video&phase=waiting&offset=200&limit=10');
 
   assert.deepEqual({ total, scanned }, { total: 300, scanned: 10 });
 });
