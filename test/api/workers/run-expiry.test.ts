@@ -81,7 +81,7 @@ test('a run that its worker hands back unstarted still expires', SLOW, async () 
 test('a run whose retry would be too late shows its expiry, its last error and its progress', SLOW, async () => {
   const queue = await startQueue();
   const worker = new PollingWorker(queue, {});
-  const [id] = await queue.enqueue([{ expires_in: '1m', retry: { delay: '2m' } }]);
+  const [id] = await queue.enqueue([{ expires_in: '1m', retries: 1, retry: { delay: '2m' } }]);
 
   await worker.end({ error: 'the provider is down', progress: { percent: 60, text: 'sending' } });
 
