@@ -39,7 +39,11 @@ const QUEUE_FIELDS = {
   waiting_since: orNull(time('when the oldest waiting run started waiting')),
   in_per_minute: orNull(decimal('new runs per minute, over the last minute; null until this server has measured it')),
   out_per_minute: orNull(decimal('finished runs per minute, likewise')),
-  drain_ms: orNull(integer('the time until no run waits, at these rates; null if the backlog is not shrinking')),
+  drain_ms: orNull(
+    integer(
+      'the time until no run waits, at these rates; null if the backlog is not shrinking, is held, or has runs that no worker takes',
+    ),
+  ),
   workers: integer('connected workers that handle the job; up to 5 s old with more than 1,000 nodes'),
   slots: integer('their slots in total'),
   types_without_worker: optional(
