@@ -74,7 +74,7 @@ function addSchedules(machine: Machine): void {
   machine.put({ name: 'digests', onPause: 'hold', targets: 1 });
   const schedules = [{ key: 'ann', timing: { schedule: '@daily', calendars: ['bank'] } }];
   submit(machine, { type: 'put-schedules', name: 'digests', schedules });
-  const variant = { key: 'shared', timing: { schedule: '@yearly' } };
+  const variant = { key: 'shared', timing: { schedule: '@daily' } };
   const variants = ['a', 'b'].map((type) => ({ ...variant, terms: { type } }));
   submit(machine, { type: 'put-schedules', name: 'digests', schedules: variants });
   settle(machine);

@@ -260,7 +260,9 @@ class AsyncQueue[P, R](BaseQueue[P, R]):
         request_timeout: Duration | None = None,
     ) -> None:
         """Running attempts finish. New runs are accepted, and wait until `resume` or `until`."""
-        await wrap_future(self._call("POST", "jobs/{}/pause", {"type": type, "reason": reason, "until": until}, request_timeout))
+        await wrap_future(
+            self._call("POST", "jobs/{}/pause", {"type": type, "reason": reason, "until": until}, request_timeout)
+        )
 
     async def resume(self, *, type: str | None = None, request_timeout: Duration | None = None) -> None:
         """Ends the pause of the queue, or that of one type. They are independent."""

@@ -179,7 +179,9 @@ class Queue[P, R](BaseQueue[P, R]):
         responses = [part.result() for part in self._save_schedules(schedules, request_timeout)]
         return [saved["outcome"] for response in responses if response for saved in response["schedules"]]
 
-    def schedules(self, *, prefix: str = "", type: str | None = None, request_timeout: Duration | None = None) -> Iterator[StoredSchedule[P]]:
+    def schedules(
+        self, *, prefix: str = "", type: str | None = None, request_timeout: Duration | None = None
+    ) -> Iterator[StoredSchedule[P]]:
         """Iterates over the schedules in key order. `request_timeout` applies to each page."""
         cursor: str | None = ""
         while cursor is not None:
