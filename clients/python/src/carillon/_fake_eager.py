@@ -91,9 +91,13 @@ def _each(fake: FakeBackend, due: deque[EnqueuedRun]) -> Iterator[tuple[Enqueued
             raise RuntimeError(f"handlers have enqueued {_RUNS_MAX} runs during one eager call: {advice}")
         if run.state == "pending" and (taker := fake.taker(run)) is not None:
             yield run, taker
-            error = run.outcome.exception if run.outcome and run.state == "failed" else None
+            error = _error_of(run)
             if isinstance(error, KeyboardInterrupt | asyncio.CancelledError):
                 raise error
             first_error = error if first_error is None else first_error
     if first_error is not None and fake.propagates:
         raise first_error
+
+
+def _error_of(run: EnqueuedRun) -> BaseException | None:
+    return run.outcome.exception if run.outcome and run.state == "failed" else None
