@@ -30,20 +30,22 @@ func TestAClientAndAWorkerChangeNoGlobalState(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusUnauthorized)
-		fmt.Fprint(w, `{"status": 401, "code": "unauthorized"}`)
+		w.Write(mustMarshal(problem(http.StatusUnauthorized, "unauthorized")))
 	}))
 	defer server.Close()
 	// The default transport completes its own configuration on first use.
 	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
 	before := hostState()
 
 	for _, httpClient := range []*http.Client{nil, http.DefaultClient} {
 		client, err := NewClient(Config{URLs: []string{server.URL}, HTTPClient: httpClient, Logger: slog.New(slog.DiscardHandler)})
 		must(t, err)
 		queue := NewQueue[int, int](client, "q")
-		_, err = queue.Enqueue(t.Context(), 1)
+		_, err = queue.Enqueue(ctx, 1)
 		is(t, err, ErrUnauthorized)
-		is(t, queue.Work(t.Context(), func(context.Context, *Task[int]) (int, error) { return 0, nil }, nil), ErrUnauthorized)
+		is(t, queue.Work(ctx, func(context.Context, *Task[int]) (int, error) { return 0, nil }, nil), ErrUnauthorized)
 		equal(t, hostState(), before)
 		client.Close()
 	}
