@@ -3,7 +3,7 @@
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
-import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import { findUndeletedRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded } from '../../scheduler/state/model/run-row.ts';
 import type { ApiContext } from '../request.ts';
 import { dueMsOf } from '../runs/run-fields.ts';
@@ -80,7 +80,7 @@ async function sortedPage(context: ApiContext, selection: Selection, range: Page
   // The store reads faster forwards.
   const progress = await scanUntil(context, selection, { order: 'oldest', visit, isDone: dropSurplus });
   const matches = places.slice(start).flatMap(({ run }) => {
-    const row = source && findRun(source.reader, run);
+    const row = source && findUndeletedRun(source.reader, run);
     return source && row ? { reader: source.reader, row } : [];
   });
   return { matches, total, progress };
