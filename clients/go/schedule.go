@@ -136,7 +136,7 @@ func (q *Queue[P, R]) ScheduleMany(ctx context.Context, schedules []Schedule[P])
 // and the iteration continues.
 func (q *Queue[P, R]) Schedules(ctx context.Context, prefix string) iter.Seq2[Schedule[P], error] {
 	return func(yield func(Schedule[P], error) bool) {
-		query := q.withType(url.Values{"consistent": {"true"}, "limit": {"1000"}})
+		query := q.withType(url.Values{"consistent": {"true"}, "limit": {"1000"}, "missing": {"empty"}})
 		if prefix != "" {
 			query.Set("prefix", prefix)
 		}

@@ -51,11 +51,11 @@ func TestSchedulesContinuesAfterAnUndecodablePayloadButNotAfterAFailedRequest(t 
 			return all, nil
 		})
 
-		n.expect("GET"+schedulesPath+"?consistent=true&limit=1000&prefix=%26").reply(200, object{"next": "c", "items": []object{
+		n.expect("GET"+schedulesPath+"?consistent=true&limit=1000&missing=empty&prefix=%26").reply(200, object{"next": "c", "items": []object{
 			{"key": "&1", "payload": "text"},
 			{"key": "&2", "payload": 2, "jitter": "1m30s", "attempt_timeout": "36h0m0s", "next": nil},
 		}})
-		n.expect("GET"+schedulesPath+"?consistent=true&cursor=c&limit=1000&prefix=%26").refuse(404, "not-found")
+		n.expect("GET"+schedulesPath+"?consistent=true&cursor=c&limit=1000&missing=empty&prefix=%26").refuse(404, "not-found")
 
 		all := (<-done).value
 		equal(t, len(all), 3)

@@ -154,7 +154,8 @@ export class Queue<Payload = unknown, Result = unknown> {
   ): AsyncGenerator<ListedSchedule<Payload>> {
     checkOptions('schedules(options)', options, ['prefix', 'type', 'signal']);
     const { prefix = '', type, signal } = options;
-    const call = { name: this.name, query: { prefix, ...definedFields({ type }), consistent: true }, signal };
+    const query = { prefix, ...definedFields({ type }), consistent: true, missing: 'empty' } as const;
+    const call = { name: this.name, query, signal };
     return this.#connection.each('queue-schedules', call) as AsyncGenerator<ListedSchedule<Payload>>;
   }
 

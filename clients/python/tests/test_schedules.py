@@ -43,7 +43,7 @@ class ScheduleTest(ServerTest):
         _, path, _ = self.respond({"items": [item], "next": None})
 
         [one] = listed()
-        self.assertEqual(path, f"{PATH}?prefix=%C3%BC%20%26&cursor=a%2Bb&limit=1000&consistent=true")
+        self.assertEqual(path, f"{PATH}?prefix=%C3%BC%20%26&cursor=a%2Bb&limit=1000&consistent=true&missing=empty")
         self.assertEqual((one.payload, one.options), (b"\0\xff", {"priority": 3}))
         self.assertEqual(one.next, datetime(2027, 1, 1, tzinfo=UTC))
 

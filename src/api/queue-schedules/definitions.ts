@@ -5,6 +5,7 @@ import { PAST_FIRE, WHY } from '../job-schemas.ts';
 import { JOB_OPERATIONS } from '../jobs/definitions.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, plain, runKey, runType, yesOrNo } from '../query-parsers.ts';
+import { MISSING_QUEUE_PARAMS } from '../queues/missing-queue.ts';
 import {
   BACKFILLED_SCHEDULES,
   MISSED_SCHEDULES,
@@ -54,6 +55,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
       prefix: param(runKey, 'only keys that start with this text'),
       limit: param(numberUpTo(SCHEDULES_MAX), 'page size, at most 1000; default: 100'),
       cursor: param(plain, 'the `next` of the previous page'),
+      ...MISSING_QUEUE_PARAMS,
     },
     answer: QUEUE_SCHEDULES,
     isRead: true,

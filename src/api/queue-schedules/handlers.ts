@@ -40,14 +40,17 @@ export const QUEUE_SCHEDULE_HANDLERS = {
 };
 
 async function listSchedules(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const reads = await readsOf(context, request);
   const {
     key,
     type,
     prefix = '',
     limit = 100,
     cursor = null,
+    missing,
   } = readFields(QUEUE_SCHEDULE_OPERATIONS['queue-schedules'].query, request.query);
+  if (missing === 'empty' && (await context.backend.jobs.get(request.name)) === undefined)
+    return { status: 200, headers: {}, body: { items: [], next: null, total: 0 } };
+  const reads = await readsOf(context, request);
   const { items, next } = await reads.list({ key, type, prefix, limit, cursor });
   return {
     status: 200,

@@ -49,6 +49,7 @@ export const SELECTION_SCENARIOS: Scenarios = {
 
     assert.deepEqual([await select('find'), await select('page')], [[], [0]]);
     assert.partialDeepStrictEqual([await manage('counts'), await manage('failures')], [{ waiting: 0 }, { count: 0 }]);
+    assert.deepEqual(await driver.call('schedules', { queue, prefix: '' }), []);
     await driver.call('queue', { queue });
     const runs = ['a', 'c', 'b', 'a', 'b'].map((type) => ({ payload: {}, type }));
     const ids = (await driver.call('enqueue_many', { queue, runs })) as string[];

@@ -200,7 +200,7 @@ class BaseQueue[P, R]:
 
     def _list_schedules(self, prefix: str, type: str | None, cursor: str, timeout: Duration | None) -> Future[Any]:
         query = {"prefix": prefix, "type": type, "cursor": cursor, "limit": _SCHEDULES_PER_PAGE, "consistent": "true"}
-        given = {name: value for name, value in query.items() if value}
+        given = {name: value for name, value in query.items() if value} | {"missing": "empty"}
         return self._backend.schedules("GET", self.name, given, self._deadline(timeout))
 
     def _unschedule(self, key: str, type: str | None, timeout: Duration | None) -> Future[Any]:
