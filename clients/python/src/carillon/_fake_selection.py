@@ -63,7 +63,7 @@ class FakeSelection:
         if self._phases == ["waiting"]:
             runs = in_queue_order(runs, self._behind)
         else:
-            runs = sorted(runs[::-1], key=lambda run: run.queue)
+            runs = sorted(runs, key=lambda run: run.queue, reverse=True)[::-1]
         return {"items": self._list(runs, is_whole), **self._step}
 
     def _page(self) -> dict[str, Any]:
