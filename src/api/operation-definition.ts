@@ -203,3 +203,7 @@ export const CHECK_RETRY_PARAMS = {
   check_retry: param(yesOrNo, '`true`: add `retry_obstacle` to the runs, and the warnings of retrying them'),
   as_scheduled: param(yesOrNo, 'with `check_retry`: the option of the retry'),
 };
+
+export const MISSING_QUEUE_PARAMS = {
+  missing: param(oneOf('empty'), '`empty`: if there is no such job, respond as for an empty queue instead of with 404'),
+};

@@ -1,9 +1,14 @@
 /** Operations on a job's kept failures: the failed runs whose payload waits to be retried or discarded. */
 
 import { FAILURE_FIELDS } from '../../jobs/runs/selector-fields.ts';
-import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
+import {
+  CHECK_RETRY_PARAMS,
+  MISSING_QUEUE_PARAMS,
+  type OperationDefinition,
+  param,
+  RETRY_PARAMS,
+} from '../operation-definition.ts';
 import { durationUpToDay, numberUpTo, type QueryParser, runId, wholeNumber, yesOrNo } from '../query-parsers.ts';
-import { MISSING_QUEUE_PARAMS } from '../queues/missing-queue.ts';
 import { scanCursor } from '../runs/scan-cursor.ts';
 import { paramsOf } from '../runs/selector.ts';
 import type { FailureRange } from '../state/failure-rows.ts';

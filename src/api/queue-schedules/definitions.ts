@@ -3,9 +3,8 @@
 import { pageOf } from '../common-schemas.ts';
 import { PAST_FIRE, WHY } from '../job-schemas.ts';
 import { JOB_OPERATIONS } from '../jobs/definitions.ts';
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { MISSING_QUEUE_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, plain, runKey, runType, yesOrNo } from '../query-parsers.ts';
-import { MISSING_QUEUE_PARAMS } from '../queues/missing-queue.ts';
 import {
   BACKFILLED_SCHEDULES,
   MISSED_SCHEDULES,

@@ -1,9 +1,8 @@
 /** A queue is an ordinary job. These operations create one with queue defaults, and show any job as a queue. */
 
 import { anything, mapOf } from '../../base/json/shape.ts';
-import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
+import { LABELS, MISSING_QUEUE_PARAMS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
 import { endOf, numberUpTo, oneOf, past, plain, yesOrNo } from '../query-parsers.ts';
-import { MISSING_QUEUE_PARAMS } from './missing-queue.ts';
 import { QUEUE_PERIOD, QUEUES, SAVED_QUEUE, WHOLE_QUEUE } from './schemas.ts';
 
 export const QUEUES_MAX = 1_000;

@@ -6,11 +6,11 @@ import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from '../failures/definitions.ts';
 import type { FoundFailure } from '../failures/kept-failures.ts';
+import type { KeptFailures } from '../failures/schemas.ts';
 import { checkRetries } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
-import { noFailures } from '../queues/missing-queue.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -107,4 +107,8 @@ function writeFailure({ run, group, error = '', atMs, key, concurrencyKey, attri
 export function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): RunSelector {
   const { key, ...selector } = readSelector(query, wallClockIn(context, zone), FAILURE_FILTERS);
   return { ...selector, eitherKey: key };
+}
+
+function noFailures(job: string): KeptFailures {
+  return { job, count: 0, groups: [], items: [], next: null, dropped: 0, expired: 0, dropped_results: 0 };
 }

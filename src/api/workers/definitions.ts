@@ -22,15 +22,13 @@ import { PROBLEM } from '../common-schemas.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { ENDED_BATCH } from '../runs/batch-schemas.ts';
 import { PROGRESS } from '../runs/schemas.ts';
+import { STOP_REASONS } from './worker-call.ts';
 
 const HAND_BACK = word(
   ['unstarted', 'shutdown', 'lease-expired'],
   'with `ended`: returns the attempt, because the worker is leaving (`unstarted`, `shutdown`) or has stopped it when its lease expired',
 );
 export type HandBack = ValueOf<typeof HAND_BACK>;
-
-const STOP_REASON = word(['cancelled', 'timeout', 'lease-expired']);
-export type StopReason = ValueOf<typeof STOP_REASON>;
 
 const RUN_OF_WORKER = object(
   {
@@ -153,7 +151,7 @@ const ANSWER_FIELDS = {
   stop: listOf(text(), 'attempts to cancel'),
   stop_reasons: optional(
     mapOf(
-      STOP_REASON,
+      word(STOP_REASONS),
       'why each attempt in `stop` must stop: `cancelled`, `timeout`, or `lease-expired` if it is lost',
     ),
   ),

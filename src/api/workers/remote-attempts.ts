@@ -22,8 +22,7 @@ import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS 
 import { traceparentOf } from '../../jobs/ids.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/function-options.ts';
-import type { StopReason } from './definitions.ts';
-import type { StallReport, WorkerAttemptSpec, WorkerRun } from './worker-call.ts';
+import type { StallReport, StopReason, WorkerAttemptSpec, WorkerRun } from './worker-call.ts';
 
 interface RemoteAttempt {
   /** Null if the attempt started while the worker was attached to another server. */

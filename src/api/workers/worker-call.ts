@@ -11,7 +11,9 @@ import type { Sharing } from '../../jobs/placement/queue-shares.ts';
 import type { WorkerTypes } from '../../jobs/placement/worker-types.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { ATTRIBUTE_NAMES } from '../../jobs/runs/run-attributes.ts';
-import type { StopReason } from './definitions.ts';
+
+export const STOP_REASONS = ['cancelled', 'timeout', 'lease-expired'] as const;
+export type StopReason = (typeof STOP_REASONS)[number];
 
 export interface WorkerCall {
   /** Identifies the request, in case its response is not sent. */

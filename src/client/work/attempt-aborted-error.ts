@@ -1,4 +1,4 @@
-import type { StopReason } from '../../api/workers/definitions.ts';
+import type { StopReason } from '../../api/workers/worker-call.ts';
 
 export type AbortReason = StopReason | 'shutdown';
 
