@@ -13,6 +13,7 @@
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../actors/actor.ts';
 import type { Timer } from '../base/clock.ts';
 import { type Random, randomInteger } from '../base/random.ts';
+import { isFinished } from '../jobs/run.ts';
 import type { RaftAnswer, RaftRequest } from '../raft/model/raft-protocol.ts';
 import type { CompleteMessage } from '../scheduler/leader/leader.ts';
 import { callOf, limitToFeatureLevel } from '../scheduler/state/core/idempotency.ts';
@@ -341,8 +342,8 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
         continue;
       }
       const { run, job } = answer.result;
-      // A repeated request can return a success that retention has removed, for which no event will come.
-      if (run.state === 'succeeded' && findUndeletedRun(this.#options.state, run.id) === undefined) {
+      // A repeated request or key can return a finished run that has been removed, for which no event will come.
+      if (isFinished(run.state) && findUndeletedRun(this.#options.state, run.id) === undefined) {
         reply({ ...answer, finished: { run, job, executions: [] } });
         continue;
       }

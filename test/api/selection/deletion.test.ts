@@ -61,6 +61,22 @@ test('a run is deleted by its ID once its batch has finished, and a repeated req
   assert.equal((await post(`/v1/runs/${failed}/retry`)).status, 404);
 });
 
+test('no request waits for a deleted run', async () => {
+  const { post, settle } = await setup();
+  const request = { key: 'k', key_for: '1h' };
+  const id = at((await post('/v1/jobs/mail/run?wait=false', request)).json, 'run.id');
+  await settle();
+  await post(`/v1/runs/delete?run=${id}`);
+
+  const [duplicate, stop] = [
+    await post('/v1/jobs/mail/run?timeout=5s', request),
+    await post(`/v1/runs/${id}/stop?timeout=5s`),
+  ];
+
+  assert.deepEqual([duplicate.status, stop.status], [200, 404]);
+  assert.partialDeepStrictEqual(duplicate.json, { repeated: true, run: { id, state: 'failed' } });
+});
+
 test("a batch's runs wait for its follow-up, whose payload leaves the batch too", async () => {
   const { cluster, call, post, get, settle } = await setup();
   await call('PUT', '/v1/queues/report', { executor: 'worker' });

@@ -29,10 +29,9 @@ import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import { workOfRun } from '../model/owed-work.ts';
 import { attemptViewsOf, finishedRun, jobView, runView } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import { EXPIRED, expiryOf, isStale } from '../model/run-expiry.ts';
-import { findRun, waitOf } from '../model/run-lookup.ts';
+import { findRun, findUndeletedRun, waitOf } from '../model/run-lookup.ts';
 import {
   type EndedRun,
   hasEnded,
@@ -200,7 +199,7 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
   const { state } = applying;
   const uid = parseRunId(id)?.uid;
   const job = uid === undefined ? undefined : jobRow(state, uid);
-  const run = job && state.get(keys.run(...partsOfRun(id)));
+  const run = job && findUndeletedRun(state, id);
   if (job === undefined || run === undefined) return refused('not-found', noSuch('run', id));
   const { by } = applying.signature;
   // The caller is told that the run is cancelled, so undoing a purge must not bring back the run or its latest copy.
