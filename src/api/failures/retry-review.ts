@@ -14,6 +14,7 @@ import { failedRepairOf, isSuperseded } from '../../scheduler/state/model/owed-w
 import { overlapRefusal, type RetryTiming, retryTiming } from '../../scheduler/state/model/retry-timing.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import { hasExpired, isTooLate } from '../../scheduler/state/model/run-expiry.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
 import { hasTypedKeys } from '../../scheduler/state/model/typed-keys.ts';
@@ -73,8 +74,9 @@ export class RetryReview {
       const timing = retryTiming(this.#reader, row, run, this.#nowMs);
       const isPartial = run.phase === 'partially-failed';
       const isRejoined = run.workflow !== undefined && repeatsJoin(this.#reader, run.workflow.id, run.job);
+      const isLate = this.#isLate(run);
       const isExamined =
-        mode !== 'write' || isRejoined || isPartial || (timing.atMs ?? timing.concurrencyKey) !== undefined;
+        mode !== 'write' || isLate || isRejoined || isPartial || (timing.atMs ?? timing.concurrencyKey) !== undefined;
       if ((isExamined || run !== given) && ++reads % RUNS_PER_TURN === 0) await pause();
       if (!isExamined) continue;
       const isTaken = await this.#isSuperseded(row, run);
@@ -86,6 +88,7 @@ export class RetryReview {
       }
       if (isRejoined) this.#warn('rejoined', row);
       if (isPartial) this.#warn('partial', row);
+      if (isLate) this.#warn('late', row);
       if (mode === 'by-id' && this.#isMarkedParent(row, run)) this.#warn('marked', row);
       if (!this.options.isAsScheduled) this.#noteTiming(row, timing);
     }
@@ -115,6 +118,13 @@ export class RetryReview {
     const { atMs, concurrencyKey } = retryTiming(this.#reader, row, run, this.#nowMs);
     if (atMs === undefined && concurrencyKey === '' && this.#reader.get(keys.status(row.uid))?.openRuns)
       this.#warn('resubmitted', row);
+  }
+
+  /** Only the retry of an expired run drops `expires_in`. Its `start_within` has no part in this. */
+  #isLate(run: RunRow): boolean {
+    return (
+      run.options?.expiresInMs !== undefined && !hasExpired(run) && isTooLate({ ...run, hasStarted: true }, this.#nowMs)
+    );
   }
 
   #isMarkedParent({ uid }: JobRow, { job, workflow }: RunRow): boolean {

@@ -21,6 +21,10 @@ const SURPRISES = {
     'the retry of a partially failed run of # also runs on the nodes that succeeded',
     'to avoid that, use run retry --phase failed,missed, and job run --node for each failed node',
   ],
+  late: [
+    'the expires_in of a run of # has passed, so its retry expires without starting',
+    'to start it anyway, retry the expired run, by its ID or with run retry --phase missed',
+  ],
   discarded: [
     'a discarded failure of # is retried with its workflow run',
     'to continue without a step, use workflow mark before the retry',

@@ -37,6 +37,22 @@ test('`run retry` counts the failures beyond its default limit', SLOW, async () 
   assert.equal(await ok('run retry --job mail --all'), '3 runs retried\n');
 });
 
+test('a retry after the end of expires_in warns that it will not start', SLOW, async () => {
+  const { cli, ok, enqueue, cluster } = await virtualCli();
+  const [first] = await enqueue(...makeRuns(2, () => ({ expires_in: '1m' })));
+  const late = /^warning: the expires_in of a run of mail has passed.*--phase missed/m;
+  assert.doesNotMatch((await cli('run retry --job mail --dry-run')).error, late);
+  await cluster.runFor(60_000);
+
+  for (const command of ['run retry --job mail --dry-run', `run retry ${first}`, 'queue retry mail --all'])
+    assert.match((await cli(command)).error, late, command);
+
+  await cluster.runFor(5_000);
+  assert.doesNotMatch((await cli('run retry --job mail --phase missed')).error, late);
+  await cluster.runFor(5_000);
+  assert.equal(await ok('run count --phase owed'), '2\n');
+});
+
 test('a period in the future warns, and due times select delays and backoffs', SLOW, async () => {
   const { cli, ok, enqueue } = await virtualCli({ retries: 1 });
   await enqueue({ payload: 'fails' }, { delay: '2h' }, MONTH);
