@@ -90,6 +90,9 @@ export const PAUSE = object(
   },
   'Pause',
 );
+
+export const PAUSED_TYPE = object({ type: text('a run type'), pause: PAUSE });
+export type PausedType = ValueOf<typeof PAUSED_TYPE>;
 export type Pause = ValueOf<typeof PAUSE>;
 
 export const TAKEN = object(

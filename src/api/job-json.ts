@@ -6,7 +6,7 @@ import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
 import { fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
 import { keptValuesOf } from '../jobs/kept-values.ts';
-import { hasPauseEnded } from '../jobs/pause.ts';
+import { hasPauseEnded, type Pause } from '../jobs/pause.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
 import { restoreOfPause } from '../jobs/stored-wording.ts';
@@ -171,6 +171,10 @@ export function writePause(pause: PauseView): JobJson {
     ...(label === undefined ? {} : { label: label?.join('=') ?? null }),
     ...(by === undefined ? {} : { by: formatCaller(by) }),
   };
+}
+
+export function writePausedType(pause: Pause): JobJson {
+  return { type: pause.runType, pause: writePause(pause) };
 }
 
 function writeMiss({ firstMs, lastMs, count, reason }: MissView): JobJson {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from 'nats';
+import type { PausedType } from '../../src/api/common-schemas.ts';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { shellWords } from '../helpers/shell-words.ts';
@@ -122,6 +123,34 @@ test('a pause that began after the backup file was written is kept', async () =>
   await cli(`restore ${file} --job late`);
 
   assert.match((await jobOf('late')).paused.reason, /outage/);
+});
+
+test('a paused type is still paused after each way back', async () => {
+  const file = join(directory, 'types.gz');
+  const pausedTypes = async (): Promise<unknown[]> => {
+    const { paused_types: types = [] } = JSON.parse((await node.call('GET', '/v1/queues/bills?consistent=true')).text);
+    return types.map(({ type, pause }: PausedType) => [type, pause.reason, pause.until]);
+  };
+  await cli('queue create bills');
+  await cli('queue pause bills --type invoice --reason taxes --until 48h');
+  const inBackup = await pausedTypes();
+  await cli(`backup ${file}`);
+  await cli('queue resume bills --type invoice');
+  await cli('queue pause bills --type refund');
+  const atDeletion = await pausedTypes();
+
+  for (const [commandOf, expected] of [
+    [(deletion: string) => printed(deletion, 'to restore only its definition'), atDeletion],
+    [() => `restore ${file} --job bills`, atDeletion],
+    [() => `restore ${file} --jobs-only`, inBackup],
+  ] as const) {
+    const command = commandOf(await cli('job delete bills --yes'));
+
+    const text = await cli(command);
+
+    assert.deepEqual(await pausedTypes(), expected, command);
+    assert.match(text, /carillon queue resume bills --type (refund|invoice)/);
+  }
 });
 
 test('a run whose start_within passes during a kept pause stays as a failure to retry', async () => {

@@ -8,7 +8,7 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuditedFields } from '../../scheduler/state/model/audit-rows.ts';
 import { BULK_ACTIONS } from '../../scheduler/state/model/bulk-action.ts';
-import { writePause } from '../job-json.ts';
+import { writePause, writePausedType } from '../job-json.ts';
 import { restoreWarnings } from '../jobs/deletion-gap.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from '../jobs/job-diff.ts';
 import { putWithRemains } from '../jobs/put-job.ts';
@@ -220,6 +220,7 @@ function writeVersion(version: VersionView, other: VersionView | undefined) {
     changes: other === undefined ? [] : jobChanges(other.job, job),
     ...(deleted === undefined ? {} : { deleted_at: writeInstant(deleted.atMs), deleted_by: writeBy(deleted) }),
     ...(deleted?.pause && { paused: writePause(deleted.pause) }),
+    ...(deleted?.typePauses && { paused_types: deleted.typePauses.map(writePausedType) }),
     ...(lostStream(version) && { rereads_stream: job.natsStream }),
   };
 }

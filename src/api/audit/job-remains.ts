@@ -1,8 +1,8 @@
-/** What the restore of a version returns to a job that has been deleted: its pause, stream position and statistics. */
+/** What the restore of a version returns to a job that has been deleted: its pauses, stream position and statistics. */
 import { definedFields } from '../../base/defined-fields.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
-import { hasPauseEnded, type Pause, reasonSuffix } from '../../jobs/pause.ts';
+import { activeTypePauses, hasPauseEnded, type Pause, reasonSuffix } from '../../jobs/pause.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { resumedPosition } from '../../scheduler/state/jobs/kept-position.ts';
 import type { JobRemains } from '../../scheduler/state/model/audit-rows.ts';
@@ -21,7 +21,13 @@ interface VersionRestore {
 export function remainsOf(context: ApiContext, restore: VersionRestore): JobRemains | undefined {
   const [pause, stream] = [deletedPause(context, restore), streamOf(context, restore)];
   const hasStatistics = restore.versions.some(({ deleted }) => deleted?.statistics !== undefined);
-  const remains = definedFields({ pause, stream, statisticsSinceMs: hasStatistics ? restore.version.atMs : undefined });
+  const typePauses = deletedTypePauses(context, restore);
+  const remains = definedFields({
+    pause,
+    typePauses: typePauses.length > 0 ? typePauses : undefined,
+    stream,
+    statisticsSinceMs: hasStatistics ? restore.version.atMs : undefined,
+  });
   return Object.keys(remains).length === 0 ? undefined : remains;
 }
 
@@ -38,6 +44,17 @@ export function remainsWarnings(context: ApiContext, restore: VersionRestore): r
     warnings.push(
       `job ${name} was paused at its deletion${reasonSuffix(pause.reason)}, but is not now; to pause it: carillon job pause ${shellQuote(name)}`,
     );
+  for (const { runType, reason } of deletedTypePauses(context, restore)) {
+    const [subject, flags] = [`type ${runType} of job ${name}`, `${shellQuote(name)} --type ${runType}`];
+    if (live === undefined)
+      warnings.push(
+        `${subject} is paused, as at its deletion${reasonSuffix(reason)}; to end that: carillon queue resume ${flags}`,
+      );
+    else if (!activeTypePauses(live, clusterNow(context)).some((one) => one.runType === runType))
+      warnings.push(
+        `${subject} was paused at its deletion${reasonSuffix(reason)}, but is not now; to pause it: carillon queue pause ${flags}`,
+      );
+  }
   const reader = versions.find((one) => one.deleted !== undefined && one.job.natsStream === natsStream);
   if (reader?.deleted && lostStream(reader) && live?.streamCursor === undefined && !streamOf(context, restore))
     warnings.push(
@@ -56,10 +73,19 @@ export function lostStream({ job, deleted }: VersionView): boolean {
   return deleted !== undefined && (deleted.stream ?? deleted.isStreamUnread) === undefined && job.natsStream !== '';
 }
 
-/** The pause of the job that the version belonged to, unless it has ended. */
-function deletedPause(context: ApiContext, { versions, version }: VersionRestore): Pause | undefined {
-  const pause = versions.findLast(({ index, deleted }) => index >= version.index && deleted)?.deleted?.pause;
+/** The deletion of the job that the version belonged to. */
+function deletionOf({ versions, version }: VersionRestore): VersionView['deleted'] {
+  return versions.findLast(({ index, deleted }) => index >= version.index && deleted)?.deleted;
+}
+
+/** Undefined if the pause has ended. */
+function deletedPause(context: ApiContext, restore: VersionRestore): Pause | undefined {
+  const pause = deletionOf(restore)?.pause;
   return pause && !hasPauseEnded(pause, clusterNow(context)) ? pause : undefined;
+}
+
+function deletedTypePauses(context: ApiContext, restore: VersionRestore): readonly Pause[] {
+  return activeTypePauses(deletionOf(restore) ?? {}, clusterNow(context));
 }
 
 /** The latest position, whichever version is restored: an earlier one would repeat messages. */

@@ -11,7 +11,7 @@ import {
   time,
   type ValueOf,
 } from '../../base/json/shape.ts';
-import { CHANGE, PAUSE, pageOf } from '../common-schemas.ts';
+import { CHANGE, PAUSE, PAUSED_TYPE, pageOf } from '../common-schemas.ts';
 import { JOB_DOCUMENT } from '../job-schemas.ts';
 
 export const AUDITED = object(
@@ -53,6 +53,7 @@ const VERSION_FIELDS = {
   deleted_at: optional(time('when the job was deleted, if this was its last version')),
   deleted_by: optional(orNull(text('who deleted it'))),
   paused: optional(as(PAUSE, "the job's own pause at its deletion")),
+  paused_types: optional(listOf(PAUSED_TYPE, 'the types that were paused individually at its deletion')),
   rereads_stream: optional(
     text('a stream that the restored job would read from the start, because its deletion did not keep the position'),
   ),

@@ -5,7 +5,7 @@ import { activeTypePauses, hasPauseEnded, isHoldingAt } from '../../jobs/pause.t
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
-import { writePause } from '../job-json.ts';
+import { writePause, writePausedType } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields, readMetadata } from '../query.ts';
@@ -114,7 +114,7 @@ async function writeQueue(
     ...(blocker !== undefined && { blocked_by: blocker }),
     paused: pause,
     ...(typePauses.length > 0 && {
-      paused_types: typePauses.map((one) => ({ type: one.runType, pause: writePause(one) })),
+      paused_types: typePauses.map(writePausedType),
     }),
     disabled: job.disabled,
   };

@@ -12,7 +12,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
-import { PAUSE } from '../common-schemas.ts';
+import { PAUSE, PAUSED_TYPE } from '../common-schemas.ts';
 
 const COUNTS = {
   waiting: integer('runs that are due but cannot start yet'),
@@ -56,12 +56,7 @@ const QUEUE_FIELDS = {
   why: optional(text('the same in words')),
   wait_phrase: optional(text('the same as a phrase to follow "waiting", without the runs that hold a limit')),
   paused: orNull(PAUSE, 'the pause that applies to the job, if any'),
-  paused_types: optional(
-    listOf(
-      object({ type: text('a run type'), pause: PAUSE }),
-      'the types that are paused individually; absent if none',
-    ),
-  ),
+  paused_types: optional(listOf(PAUSED_TYPE, 'the types that are paused individually; absent if none')),
   disabled: bool('whether the job is disabled'),
 };
 

@@ -127,6 +127,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
         deleted: {
           ...future.rewound(deleted),
           ...(deleted.pause && { pause: future.period(deleted.pause) }),
+          ...(deleted.typePauses && { typePauses: deleted.typePauses.map((one) => future.period(one)) }),
           ...(deleted.statistics && { statistics: rewoundKeptStatistics(future, deleted.statistics) }),
         },
       },

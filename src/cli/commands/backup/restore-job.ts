@@ -20,6 +20,7 @@ import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { confirm, isInteractive } from '../common/confirm.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type Session } from '../common/session.ts';
+import { keepTypePauses } from '../job/carry-over-pauses.ts';
 import type { ArchiveFlags } from './backup-argument.ts';
 import {
   differingFields,
@@ -28,7 +29,7 @@ import {
   restoreDependencies,
   warnAboutDefinition,
 } from './restore-definition.ts';
-import { findPause, keepPauseReason, noteResume } from './restore-pause.ts';
+import { findPause, findTypePauses, keepPauseReason, noteResume } from './restore-pause.ts';
 import { type RestoreProgress, RunSender } from './restore-runs.ts';
 import { restoreSchedules } from './restore-schedules.ts';
 import { startEmpty } from './start-empty.ts';
@@ -165,10 +166,14 @@ async function restore(
   };
   const senderTo = (uid: string): RunSender =>
     new RunSender(session, plan.partsOf, row, { ...fields, uid, reachesDeletion: reachesDeletion || keepWaiting });
+  const keepPauses = async (): Promise<void> => {
+    await keepPauseReason(session, row.job.name, pause);
+    await keepTypePauses(session, row.job.name, findTypePauses(plan, backup));
+  };
   if (plan.cause !== 'deletion') {
     const sender = senderTo((live ?? row).uid);
     await sender.send({});
-    await keepPauseReason(session, row.job.name, pause);
+    await keepPauses();
     // After a rollback, the cluster's payload with the same ID may be an older version of a gathered list.
     const isOwnPurge = plan.cause === 'purge' && live?.uid === row.uid;
     await sender.sendRuns(plan.runs(), isOwnPurge && plan.cluster.feature_level >= levelOf('purged-payloads'));
@@ -189,7 +194,7 @@ async function restore(
     ...(!plan.isAddition && { startedRuns }),
     ...(cursor && { stream: { cursor, ledger } }),
   });
-  await keepPauseReason(session, row.job.name, pause);
+  await keepPauses();
   await sender.sendRuns(plan.runs());
   if (isDefining) await session.ask(putCall(plan));
   if (state.get(keys.schedules(row.uid)) !== undefined)

@@ -8,7 +8,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import { migratedJob } from '../../../jobs/migration.ts';
-import { reasonSuffix } from '../../../jobs/pause.ts';
+import { type Pause, reasonSuffix } from '../../../jobs/pause.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
 import { isManualOnly } from '../../../jobs/triggers.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
@@ -21,7 +21,7 @@ import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/setting
 import type { RowAt, StateRow } from '../../../scheduler/state/model/state-row.ts';
 import { fetchList } from '../common/pages.ts';
 import { type Document, itemsOf, type Session } from '../common/session.ts';
-import { pauseOf } from '../job/carry-over-pauses.ts';
+import { keepTypePauses, pauseOf } from '../job/carry-over-pauses.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
 import { firstTime } from './first-time.ts';
@@ -65,6 +65,7 @@ export async function restoreJobs(
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   const omitted = { runs: 0, failures: 0 };
+  const typePauses = new Map<string, readonly Pause[]>();
   let kept = 0;
   let keepsNext = false;
   let hasGap = false;
@@ -82,6 +83,8 @@ export async function restoreJobs(
       session.warn(
         `job ${row.job.name} is paused in the backup${reasonSuffix(String(pause['reason']))}, but not here: carillon job pause ${row.job.name}${session.where}`,
       );
+    const ofTypes = source.get(keys.status(row.uid))?.typePauses;
+    if (ofTypes && !streams.has(row.job.name)) typePauses.set(row.job.name, ofTypes);
     const isKept = !isReplacing && streams.has(row.job.name);
     if (isKept) session.print(session.isJson ? '' : `job ${row.job.name} already exists and was kept\n`);
     if (isKept) {
@@ -121,6 +124,11 @@ export async function restoreJobs(
           positions,
           isPiped: false,
         });
+  for (const [name, ofTypes] of typePauses)
+    await keepTypePauses(session, name, ofTypes).catch((error: unknown) => {
+      // The refusal of the job itself has been reported.
+      if (code === 0 || !(error instanceof CodedError) || error.code !== 'not-found') throw error;
+    });
   if (hasSchedules) await restoreSchedules(session, backup, (uid) => source.get(keys.job(uid)), isReplacing);
   return code;
 }

@@ -21,7 +21,7 @@ export function findPause(
 ): Pause | undefined {
   // In the same cluster, a shared pause is still in effect, or has been ended on purpose.
   const shared = backup.head.uuid === cluster.uuid && cause !== 'rollback' ? [] : (state.meta.pauses ?? []);
-  const deletion = deletions.findLast(({ deleted_at: at = '' }) => Date.parse(at) >= backup.head.loggedMs);
+  const deletion = deletionAfter(backup, deletions);
   // After a purge, only the current pause matters.
   const lost =
     cause === 'purge'
@@ -34,6 +34,19 @@ export function findPause(
   );
   if (pause === null) return undefined;
   return { ...pause, reason: restoreOfPause(pause)?.earlierReason ?? pause.reason };
+}
+
+/** Returns the pauses of single types that were lost with the job. The record of its deletion is newer than the backup. */
+export function findTypePauses({ state, row, cause, deletions }: LostJob, backup: Backup): readonly Pause[] {
+  if (cause === 'purge') return [];
+  const deletion = deletionAfter(backup, deletions);
+  if (deletion === undefined) return statusRow(state, row.uid).typePauses ?? [];
+  const { paused_types: types = [] } = deletion;
+  return types.flatMap(({ type, pause }) => ownPause(pause).map((one) => ({ ...one, runType: type })));
+}
+
+function deletionAfter({ head }: Backup, deletions: LostJob['deletions']): LostJob['deletions'][number] | undefined {
+  return deletions.findLast(({ deleted_at: at = '' }) => Date.parse(at) >= head.loggedMs);
 }
 
 function ownPause(paused: PauseJson | null | undefined): readonly Pause[] {

@@ -5,6 +5,8 @@
 
 import { CodedError } from '../../../base/errors.ts';
 import { isRequestError } from '../../../client/client.ts';
+import { activeTypePauses, type Pause, reasonSuffix } from '../../../jobs/pause.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused, pauseText } from '../common/pause-text.ts';
 import { cellText, type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
@@ -64,6 +66,21 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
   }
   const last = await put(document);
   return last instanceof CodedError ? last : { ...last, isReplaced: first.isReplaced };
+}
+
+/** Pauses the types of a restored job again, unless their pauses have ended. */
+export async function keepTypePauses(
+  { ask, warn, where }: Session,
+  name: string,
+  typePauses: readonly Pause[] | null,
+): Promise<void> {
+  for (const { runType: type = '', reason, untilMs } of activeTypePauses({ typePauses }, Date.now())) {
+    const end = untilMs !== null && { until: writeInstant(untilMs) };
+    await ask({ operation: 'pause', name, query: { type, reason, ...end } });
+    warn(
+      `type ${type} of job ${name} is paused, as before the restore${reasonSuffix(reason)}; to end that: carillon queue resume ${name} --type ${type}${where}`,
+    );
+  }
 }
 
 function holdsRuns(pause: Document | undefined): boolean {

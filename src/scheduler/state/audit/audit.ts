@@ -8,7 +8,7 @@
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { MINUTE_MS } from '../../../base/time-units.ts';
 import { type Job, shortJob } from '../../../jobs/job.ts';
-import { hasPauseEnded } from '../../../jobs/pause.ts';
+import { activeTypePauses, hasPauseEnded } from '../../../jobs/pause.ts';
 import { type Applied, type ApplyContext, statusRow } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
@@ -151,6 +151,7 @@ export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext,
   const owedRuns = status.openRuns + status.delayedRuns + status.failedRuns;
   const isDue = nextMs !== null && nextMs <= loggedMs;
   const statistics = keptStatisticsOf(state, before);
+  const typePauses = activeTypePauses(status, loggedMs);
   addVersion(state, before, {
     index,
     atMs: loggedMs,
@@ -158,6 +159,7 @@ export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext,
     ...(isDue && { dueMs: nextMs }),
     ...(statistics && { statistics }),
     ...(paused !== null && !hasPauseEnded(paused, loggedMs) && { pause: paused }),
+    ...(typePauses.length > 0 && { typePauses }),
     ...(cursor !== null && { stream: { cursor, ledger }, owedRuns }),
     ...(cursor === null && before.job.natsStream !== '' && { isStreamUnread: true }),
   });

@@ -183,8 +183,9 @@ function markAuthor(state: State, uid: string, before: JobRow | undefined, isByO
 }
 
 /** A job that has taken the name since keeps its own pause state, and its position if it has read a stream. */
-function returnRemains(state: State, uid: string, { pause, stream }: JobRemains, isNew: boolean): void {
+function returnRemains(state: State, uid: string, { pause, typePauses, stream }: JobRemains, isNew: boolean): void {
   if (pause !== undefined && isNew) patchStatus(state, uid, { paused: pause });
+  if (typePauses !== undefined && isNew) patchStatus(state, uid, { typePauses });
   if (stream !== undefined && statusRow(state, uid).streamCursor === null)
     patchStatus(state, uid, { streamCursor: stream.cursor, streamLedger: stream.ledger, hasKeptPosition: true });
 }

@@ -76,6 +76,8 @@ export interface ChangeStamp extends Attributed {
 export interface JobRemains {
   /** Its own pause. A shared one outlasts the deletion. */
   readonly pause?: Pause;
+  /** The pauses of single run types. Absent if there are none. */
+  readonly typePauses?: readonly Pause[];
   readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
   /** It gets the statistics of the jobs of its name that were deleted since this time. */
   readonly statisticsSinceMs?: number;
