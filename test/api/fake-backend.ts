@@ -326,7 +326,7 @@ export class FakeBackend implements Backend {
       return this.stored.has(job) ? { ...(this.missedTimes.get(job) ?? noMissedTimes), index: this.index } : undefined;
     },
     starts: async ({ steps }) => ({ counts: Array.from({ length: steps }, (_, step) => step), index: this.index }),
-    upcoming: async () => ({ items: [], total: 0, notShown: [], index: this.index }),
+    upcoming: async () => ({ items: [], total: 0, delayed: [], notShown: [], index: this.index }),
     ended: async ({ steps }) => Array.from({ length: steps }, (_, step) => ({ succeeded: step, failed: 1 })),
   };
 

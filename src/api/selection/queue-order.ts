@@ -46,7 +46,7 @@ export function isQueuePosition(position: string): boolean {
 }
 
 export function rankingOf(reader: DiskReader, uid: string): Ranking {
-  return reader.get(keys.job(uid))?.job ?? {};
+  return reader.get(keys.job(uid))?.job ?? { priorityOrder: 'aging' };
 }
 
 /** For a run in the phase `waiting`. */
