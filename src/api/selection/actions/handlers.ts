@@ -62,7 +62,8 @@ async function act(context: ApiContext, request: ApiRequest, action: Action): Pr
   const { selection: given, isPreview } = await readActionSelection(context, request);
   // Retrying a tenant's finished runs must not bring back the flood that was just cancelled.
   const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));
-  const sparesExpired = action === 'retry' && !/missed/i.test(String(request.query['phase']));
+  const sparesExpired =
+    action === 'retry' && given.selector.run === undefined && !/missed/i.test(String(request.query['phase']));
   const owedOnly = given.selector.owedOnly?.concat(sparesCancelled ? 'cancelled' : []);
   const phases = (given.selector.phases ?? ACTIONS[action].phases).filter(
     (phase) => owedOnly !== undefined || !(sparesCancelled && phase === 'cancelled'),

@@ -53,6 +53,16 @@ test('a retry after the end of expires_in warns that it will not start', SLOW, a
   assert.equal(await ok('run count --phase owed'), '2\n');
 });
 
+test('a selector with the ID of an expired run retries it', SLOW, async () => {
+  const { ok, enqueue, cluster } = await virtualCli();
+  await ok('queue pause mail');
+  const [first] = await enqueue(...makeRuns(2, () => ({ expires_in: '1m' })));
+  await cluster.runFor(65_000);
+
+  assert.equal(await ok('run retry --job mail --all'), '0 runs retried\n');
+  assert.equal(await ok(`run retry --run ${first}`), '1 run retried\n');
+});
+
 test('a period in the future warns, and due times select delays and backoffs', SLOW, async () => {
   const { cli, ok, enqueue } = await virtualCli({ retries: 1 });
   await enqueue({ payload: 'fails' }, { delay: '2h' }, MONTH);
