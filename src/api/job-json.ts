@@ -174,7 +174,7 @@ export function writePause(pause: PauseView): JobJson {
 }
 
 export function writePausedType(pause: Pause): JobJson {
-  return { type: pause.runType, pause: writePause(pause) };
+  return { type: pause.runType ?? null, pause: writePause(pause) };
 }
 
 function writeMiss({ firstMs, lastMs, count, reason }: MissView): JobJson {

@@ -152,6 +152,7 @@ test('a queue that does not exist yet is empty, and the response says so', async
   assert.equal(((await call('GET', '/v1/queues/new?missing=empty')) as WholeQueue).waiting, 0);
   assert.equal(((await call('GET', '/v1/queues/new/failures?missing=empty')) as KeptFailures).count, 0);
   await assert.rejects(call('GET', '/v1/queues/new'), /404 /);
+  await assert.rejects(call('POST', '/v1/runs/delete?job=new&since=1h'), /404 /);
 });
 
 test('a scan whose job is deleted meanwhile fails instead of seeming complete', async () => {

@@ -7,6 +7,7 @@ import { isPurgeUndoable } from '../../../scheduler/state/events/payload-quota.t
 import { deletionRefusal } from '../../../scheduler/state/model/run-deletion.ts';
 import { hasEnded } from '../../../scheduler/state/model/run-row.ts';
 import type { ListedRun } from '../../../scheduler/state/model/views.ts';
+import { unknownJob } from '../../problem.ts';
 import { readFields } from '../../query.ts';
 import {
   type ApiContext,
@@ -76,6 +77,8 @@ async function deleteRuns(context: ApiContext, request: ApiRequest) {
   };
   const writer = writerOf(context, request, isPreview);
   const progress = await actOnSelection(context, { ...selection, order: 'oldest' }, writer, accepts);
+  // With a mistyped name, an erasure must not look successful.
+  if (progress.unknownJob !== undefined) throw unknownJob(progress.unknownJob);
   const { matched, changed, skipped, skippedBecause } = writer;
   const body = {
     ...{ matched, changed, ...counts, skipped, skipped_because: skippedBecause },
