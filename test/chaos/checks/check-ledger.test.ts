@@ -63,6 +63,13 @@ function refused(detail: string, isOversized = false): Partial<Ledger> {
 const CASES: Readonly<Record<string, readonly [Partial<Ledger & FinalState>, ...Rule[]]>> = {
   'work that ran once': [{ runs: SUCCEEDED }],
   'lost work': [{ deliveries: [], writes: [OTHER_CANCEL] }, 'accounted'],
+  'a run without a record': [{ jobs: { mail: { ...JOB, hasShortRetention: false } } }, 'result'],
+  'a deleted run without a record': [
+    {
+      jobs: { mail: { ...JOB, hasShortRetention: false } },
+      writes: [{ ...CANCEL, targets: [{ effect: 'delete', job: 'mail', run: 'r1' }] }],
+    },
+  ],
   'cancelled work': [{ deliveries: [], writes: [CANCEL], changes: [CHANGE] }],
   'a run that started although it was cancelled during its delay': [
     { items: [DELAYED], writes: [DONE_CANCEL] },

@@ -19,6 +19,7 @@ import {
 
 /** Parents share 64 KiB for their results, including some overhead. */
 const PARENT_RESULT_BYTES = 60_000;
+const DISMISSALS: readonly Target['effect'][] = ['cancel', 'discard', 'delete'];
 
 interface Evidence {
   readonly item: Item;
@@ -86,7 +87,7 @@ function checkChange({ resource, description, fromMs, toMs }: Change, writes: re
 function* checkAccounted(evidence: readonly Evidence[], state: FinalState): Iterable<Finding> {
   const dropped = new Map<string, number>();
   for (const { item, deliveries, children, effects } of evidence) {
-    if (item.outcome !== 'accepted' || effects.includes('cancel') || effects.includes('discard')) continue;
+    if (item.outcome !== 'accepted' || effects.some((effect) => DISMISSALS.includes(effect))) continue;
     if (item.isInRange && deliveries.length === 0) continue;
     const job = state.jobs[item.job];
     if (deliveries.some(({ hasSucceeded }) => hasSucceeded)) {
@@ -104,7 +105,7 @@ function* checkAccounted(evidence: readonly Evidence[], state: FinalState): Iter
   }
 }
 
-function* checkContent({ item, deliveries, children }: Evidence, state: FinalState): Iterable<Finding> {
+function* checkContent({ item, deliveries, children, effects }: Evidence, state: FinalState): Iterable<Finding> {
   if (/problem:(unauthorized|forbidden)/.test(item.detail ?? ''))
     yield findingFor('access', item, `had valid credentials, but got ${item.detail}`);
   if (!item.isOversized && item.outcome !== 'accepted' && blamesInput(item.detail ?? ''))
@@ -115,7 +116,7 @@ function* checkContent({ item, deliveries, children }: Evidence, state: FinalSta
     if (payload !== item.payload || job !== item.job)
       yield findingFor('payload', item, `was sent as ${item.payload}, and reached ${job} as ${payload}`);
     const record = state.runs[run];
-    if (record === undefined && state.jobs[job]?.hasShortRetention === false)
+    if (record === undefined && state.jobs[job]?.hasShortRetention === false && !effects.includes('delete'))
       yield findingFor('result', item, `has no record of run ${run}`);
     const success = record?.attempts.find(({ outcome }) => outcome === 'succeeded');
     if (success !== undefined && success.result !== item.result)

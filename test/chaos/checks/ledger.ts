@@ -57,7 +57,7 @@ export interface Delivery {
 
 /** What a write refers to, and may do to it. An absent selector matches everything in the job. */
 export interface Target {
-  readonly effect: 'edit' | 'schedule' | 'cancel' | 'discard' | 'retry' | 'promote';
+  readonly effect: 'edit' | 'schedule' | 'cancel' | 'discard' | 'delete' | 'retry' | 'promote';
   readonly job: string;
   readonly run?: string;
   readonly key?: string;
@@ -185,7 +185,7 @@ export const EFFECTS: Readonly<Record<Resource['kind'], readonly Target['effect'
   job: ['edit'],
   schedule: ['schedule'],
   delayed: ['cancel', 'promote'],
-  failure: ['discard', 'retry'],
+  failure: ['discard', 'delete', 'retry'],
 };
 
 export function selects(target: Target, { job, run, key }: Pick<Resource, 'job' | 'run' | 'key'>): boolean {

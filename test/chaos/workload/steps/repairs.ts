@@ -73,11 +73,11 @@ export const REPAIR_STEPS: Steps = {
     run: onFailed(bySelector('retry', 'retry', '&as_scheduled=true')),
   },
   'discard-by-selector': { operations: ['runs-discard'], run: onFailed(bySelector('discard', 'discard')) },
-  'delete-by-selector': { operations: ['runs-delete'], ...deletion(bySelector('delete', 'discard')) },
+  'delete-by-selector': { operations: ['runs-delete'], ...deletion(bySelector('delete', 'delete')) },
   delete: {
     operations: ['run-delete'],
     ...deletion(async (team, { job, run }) => {
-      const { outcome } = await team.write(`DELETE /v1/runs/${run}`, [{ effect: 'discard', job, run }]);
+      const { outcome } = await team.write(`DELETE /v1/runs/${run}`, [{ effect: 'delete', job, run }]);
       if (outcome !== 'accepted') return;
       const { status } = await team.options.operator.send(`GET /v1/runs/${run}?consistent=true`);
       if (status < 500) team.compare('effect', `the deleted run ${run} is found`, status === 200, false);
