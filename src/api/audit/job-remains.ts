@@ -1,4 +1,4 @@
-/** What the restore of a version returns to a job that has been deleted: its pauses, stream position and statistics. */
+/** The pauses, stream position and statistics that a deleted job gets back when one of its versions is restored. */
 import { definedFields } from '../../base/defined-fields.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';

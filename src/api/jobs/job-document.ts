@@ -24,7 +24,7 @@ interface ReadJob {
 /** `stored` is the existing job of that name. It is set only if the document has local times or a cycle. */
 export interface DocumentContext extends JobCheckContext, LocalTimeContext {
   readonly stored?: StoredTimes;
-  /** What a document without a schedule or another trigger means. Default: its schedule is invalid. */
+  /** How to read a document without a schedule or another trigger. By default, its schedule is invalid. */
   readonly withoutTrigger?: 'manual' | 'refused' | undefined;
 }
 

@@ -79,7 +79,7 @@ export interface OutputActorOptions {
   readonly jobBytesMax?: number;
 }
 
-/** What this server's stored state says about deleted runs. It is polled, so a server that was down misses nothing. */
+/** The deleted runs in this server's stored state. They are polled, so a server that was down misses nothing. */
 export interface RunDeletions {
   /** When a run of the job was last deleted; null if none was. */
   readonly lastMs: (uid: string) => number | null;

@@ -1,4 +1,4 @@
-/** What a request to cancel one run has done. */
+/** The outcome of a request to cancel one run. */
 
 import type { RunState } from '../run.ts';
 
